@@ -61,7 +61,7 @@ export async function listenTls(
     // A connection that breaks is its caller's to make again.
     socket.on("error", () => undefined);
     onShaken?.(socket);
-    if (closed === undefined) injector.injectConnection(socket);
+    if (closed === undefined && !socket.destroyed) injector.injectConnection(socket);
     else socket.destroy();
   });
   server.on("tlsClientError", (_error, socket) => {

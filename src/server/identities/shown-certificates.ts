@@ -8,21 +8,38 @@ import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 import { nodeNames, type OutsideIdentity } from "../../services/access/outside-identity.ts";
 
-export class ShownCertificates {
-  readonly #shown = new Map<string, X509Certificate>();
+interface FarEnd {
+  readonly certificate: X509Certificate | undefined;
+  connections: number;
+}
 
-  /** To be told of each connection, once its handshake is over. */
+export class ShownCertificates {
+  readonly #farEnds = new Map<string, FarEnd>();
+
+  /**
+   * To be told of each connection, once its handshake is over. Two callers have the same far end
+   * when they call two addresses of this node from one machine, or through one NAT. Their calls
+   * cannot be told apart: if either has shown a certificate, the later connection is destroyed.
+   */
   note(socket: TLSSocket): void {
     const certificate = socket.getPeerX509Certificate();
-    if (certificate === undefined) return;
     // As gRPC names the far end of a call.
     const peer = `${socket.remoteAddress ?? ""}:${socket.remotePort ?? 0}`;
-    this.#shown.set(peer, certificate);
-    socket.once("close", () => this.#shown.delete(peer));
+    const farEnd = this.#farEnds.get(peer) ?? { certificate, connections: 0 };
+    if (farEnd.connections > 0 && (farEnd.certificate ?? certificate) !== undefined) {
+      socket.destroy();
+      return;
+    }
+    farEnd.connections += 1;
+    this.#farEnds.set(peer, farEnd);
+    socket.once("close", () => {
+      farEnd.connections -= 1;
+      if (farEnd.connections === 0) this.#farEnds.delete(peer);
+    });
   }
 
   get(peer: string): X509Certificate | undefined {
-    return this.#shown.get(peer);
+    return this.#farEnds.get(peer)?.certificate;
   }
 }
 
