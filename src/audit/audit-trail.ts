@@ -10,6 +10,7 @@ import { refuseCall } from "../base/errors.ts";
 import type { AuditEvent, AuditFields } from "./audit-event.ts";
 import type { AuditSink } from "./audit-sink.ts";
 import { eventText, linkAfter, type ChainHead } from "./chain.ts";
+import type { RecalledHead } from "./recalled-heads.ts";
 import { serviceEvent, type ServiceEventParts } from "./service-event.ts";
 import { surplusFiles } from "./surplus-files.ts";
 import { takeUpTrail, type TrailEnd } from "./take-up-trail.ts";
@@ -53,6 +54,8 @@ export class AuditTrail {
   readonly #parts: AuditTrailParts;
   readonly #writer: TrailWriter;
   readonly #waiting = new WaitingEvents();
+  /** Where the files ended when the node started. */
+  readonly #foundSeq: number;
   #head: ChainHead;
   /** The number of the last record, if that is a signature: there is nothing new to sign. */
   #signedSeq = 0;
@@ -68,6 +71,7 @@ export class AuditTrail {
 
   private constructor(parts: AuditTrailParts, end: TrailEnd) {
     this.#parts = parts;
+    this.#foundSeq = end.head.seq;
     this.#head = end.head;
     this.#writer = new TrailWriter(parts, end);
   }
@@ -126,6 +130,16 @@ export class AuditTrail {
       this.#begin();
     });
     if (fate === "not_written") throw refuseCall("audit_unavailable", {});
+  }
+
+  /**
+   * Writes down what the region had committed of this trail before the node started. Refuses
+   * `audit_unavailable`.
+   */
+  async recall({ chainId, seq, hash }: ChainHead): Promise<void> {
+    if (!this.isWritable) throw refuseCall("audit_unavailable", {});
+    const told = { chainId, seq, hash, foundSeq: this.#foundSeq } satisfies RecalledHead;
+    await this.recordFirst(serviceEvent(this.#parts, "RecallAuditHead", told));
   }
 
   /**

@@ -16,6 +16,8 @@ const sources = {
   // Its operator asked for something that has to do with the region's keys.
   OperateNode: holdfast,
   CreateKeyring: holdfast,
+  // It shows another certificate from now on, or trusts other authorities.
+  ReplaceCertificate: holdfast,
   // A new region took up the principals and policies that it was given.
   TakeUpFirstStart: holdfast,
   BecomeLeader: holdfast,
@@ -39,6 +41,8 @@ const sources = {
   // Of KMS keys: their period is over, or the time that somebody gave them before deletion.
   RotateKey: keyManagement,
   DeleteKey: keyManagement,
+  // After a rotation all data keys were sealed again, and retired versions perhaps destroyed.
+  RewrapDataKeys: holdfast,
   // Values on their way to another region, and what came of it.
   ReplicationStarted: secretsManager,
   ReplicationSucceeded: secretsManager,
@@ -53,6 +57,7 @@ const sources = {
   ReachRegion: holdfast,
   // Of the trail itself.
   ContinueAuditTrail: holdfast,
+  RecallAuditHead: holdfast,
   SignAuditTrail: holdfast,
   RemoveAuditFiles: holdfast,
   MissAuditRecords: holdfast,

@@ -3,8 +3,9 @@
 // to there if the node said so when it went on.
 //
 // Whoever can write to the files can also make a chain anew that holds together. Only the heads
-// that the region has committed tell that it is another: see `CommittedHead`.
+// that the region has committed tell that it is another: see `CommittedHead` and `RecalledHead`.
 import { emptyChain, follows, readLink, type ChainedRecord, type ChainHead } from "./chain.ts";
+import { recalledHeads, type RecalledHead } from "./recalled-heads.ts";
 import { recordLines, type RecordLine } from "./record-lines.ts";
 import { isRightlySigned, isSignature, type IsSigned } from "./trail-signature.ts";
 
@@ -39,15 +40,17 @@ export interface TrailProblem {
 export interface VerifyOptions {
   /** All files there are, the oldest first. */
   readonly files: readonly TrailText[];
-  /** `part`: what was before the first file is somewhere else. */
-  readonly extent: "whole" | "part";
+  /** `part`: what was before the first file is somewhere else. `older`: and what came after. */
+  readonly extent: "whole" | "part" | "older";
   readonly heads?: readonly CommittedHead[];
   /** Absent where the region's public key is not known: signatures count for nothing then. */
   readonly isSigned?: IsSigned | undefined;
 }
 
 export async function verifyTrail(options: VerifyOptions): Promise<VerifiedTrail> {
-  const walk = new TrailWalk(options);
+  const recalled: RecalledHead[] = [];
+  for (const file of options.files) recalled.push(...recalledHeads(await file.read()));
+  const walk = new TrailWalk(options, recalled);
   for (const [at, file] of options.files.entries()) {
     await walk.file(file, options.files.slice(at + 1));
     if (walk.problem !== undefined) break;
@@ -57,6 +60,10 @@ export async function verifyTrail(options: VerifyOptions): Promise<VerifiedTrail
 
 class TrailWalk {
   readonly #options: VerifyOptions;
+  /** What the region has ever been seen to have committed, by the number of the record. */
+  readonly #committed = new Map<number, readonly ChainHead[]>();
+  /** Of the starts at which the files held less than that. */
+  readonly #cuts: readonly RecalledHead[];
   #records = 0;
   #first: ChainedRecord | undefined;
   #last: ChainHead | undefined;
@@ -65,17 +72,23 @@ class TrailWalk {
   #isBeginningKnown = false;
   problem: TrailProblem | undefined;
 
-  constructor(options: VerifyOptions) {
+  constructor(options: VerifyOptions, recalled: readonly RecalledHead[]) {
     this.#options = options;
+    this.#cuts = recalled.filter(({ foundSeq, seq }) => foundSeq < seq);
+    for (const head of [...(options.heads ?? []), ...recalled]) {
+      this.#committed.set(head.seq, [...(this.#committed.get(head.seq) ?? []), head]);
+    }
   }
 
   async file(file: TrailText, later: readonly TrailText[]): Promise<void> {
     let line = 0;
     for (const each of recordLines(await file.read())) {
       line += 1;
-      const sentence = this.#record(each);
+      const cut = this.#cutHere();
+      const sentence = cut ?? this.#record(each);
       if (sentence === undefined) continue;
-      if (await isKnownTorn(later, file.name, each.start)) return;
+      // No crash tears what the region has committed: that was on the disk.
+      if (cut === undefined && (await isKnownTorn(later, file.name, each.start))) return;
       this.problem = { file: file.name, line, sentence };
       return;
     }
@@ -89,6 +102,13 @@ class TrailWalk {
       signedSeq: this.#signedSeq,
       problem: this.problem ?? this.#missingBeginning() ?? this.#missingEnd(),
     };
+  }
+
+  #cutHere(): string | undefined {
+    const cut = this.#cuts.find(({ foundSeq }) => foundSeq === this.#last?.seq);
+    if (cut === undefined) return undefined;
+    const records = `records ${cut.foundSeq + 1} to ${cut.seq}, which the region had committed,`;
+    return `${records} were cut or changed before the node started again`;
   }
 
   /** Says what is wrong with it. */
@@ -112,10 +132,8 @@ class TrailWalk {
       if (chainId !== this.#last.chainId) return `record ${seq} is of another chain`;
       return `record ${seq} does not follow ${this.#place()}: records are missing, moved or replaced`;
     }
-    const committed = this.#options.heads?.find(
-      (head) => head.chainId === chainId && head.seq === seq,
-    );
-    if (committed === undefined || committed.hash === hash) return undefined;
+    const committed = this.#committed.get(seq) ?? [];
+    if (committed.every((head) => head.chainId !== chainId || head.hash === hash)) return undefined;
     return `record ${seq} is not the one that the region committed: it was replaced`;
   }
 
@@ -135,14 +153,15 @@ class TrailWalk {
   }
 
   #missingBeginning(): TrailProblem | undefined {
-    if (this.#options.extent === "part" || this.#isBeginningKnown) return undefined;
+    if (this.#options.extent !== "whole" || this.#isBeginningKnown) return undefined;
     const first = this.#first;
     if (first === undefined || follows(first, emptyChain(first.chainId))) return undefined;
     return { sentence: `the records before ${first.seq} are missing, and nothing says why` };
   }
 
   #missingEnd(): TrailProblem | undefined {
-    const { heads = [] } = this.#options;
+    const { heads = [], extent } = this.#options;
+    if (extent === "older") return undefined;
     const ahead = heads.find(({ chainId, seq }) => {
       return chainId !== this.#last?.chainId || seq > this.#last.seq;
     });

@@ -117,7 +117,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
     },
   });
   // The lock on the data is the lock on the trail.
-  const audit = await openNodeAudit({ configuration, log, clock, entropy: systemEntropy });
+  const audit = await openNodeAudit({ ...around, entropy: systemEntropy });
   const { keys, close: closeKeys } = await openKeyringService({
     ...around,
     group: node,

@@ -33,6 +33,8 @@ export interface WholeNode extends AsyncDisposable {
   readonly credentials: ReturnType<typeof mintCredentials>;
   /** Why the node would have stopped, if it would. */
   readonly fatal: { readonly error: unknown };
+  /** Stops it, and starts it again over its files as `meanwhile` leaves them. */
+  restart(meanwhile: () => void): Promise<void>;
 }
 
 export async function startWholeNode(): Promise<WholeNode> {
@@ -41,25 +43,31 @@ export async function startWholeNode(): Promise<WholeNode> {
   const credentials = mintCredentials("administrator");
   const tls = await loopbackCertificate();
   const fatal = { error: undefined as unknown };
-  const node = await startNode(
-    loadConfiguration(
-      await writeConfiguration(folder.path, {
-        listen: {
-          grpc: `127.0.0.1:${String(grpc)}`,
-          https: `127.0.0.1:${String(https)}`,
-          peer: `127.0.0.1:${String(peer)}`,
-        },
-        tls,
-        administrator: administratorOf(credentials),
-      }),
-    ),
-    createLog("silent", {}),
-    (error) => {
-      fatal.error = error;
-    },
+  const configuration = loadConfiguration(
+    await writeConfiguration(folder.path, {
+      listen: {
+        grpc: `127.0.0.1:${String(grpc)}`,
+        https: `127.0.0.1:${String(https)}`,
+        peer: `127.0.0.1:${String(peer)}`,
+      },
+      tls,
+      administrator: administratorOf(credentials),
+    }),
   );
+  const start = (): Promise<RunningNode> =>
+    startNode(configuration, createLog("silent", {}), (error) => {
+      fatal.error = error;
+    });
+  let node = await start();
   return {
-    node,
+    get node() {
+      return node;
+    },
+    restart: async (meanwhile) => {
+      await node.close(0);
+      meanwhile();
+      node = await start();
+    },
     tls,
     credentials,
     fatal,

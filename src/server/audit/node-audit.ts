@@ -13,10 +13,12 @@ import type { TrailSigner } from "../../audit/trail-signature.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { later } from "../../base/later.ts";
+import { certificatesIn } from "../../crypto/certificate-text.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { Log } from "../../observability/log.ts";
 import type { NodeTrail } from "../../services/node-trail.ts";
 import type { KeyringHolder } from "../../services/parts.ts";
+import type { NodeCertificates } from "../certificates/node-certificates.ts";
 import { ConfigurationError, type Configuration } from "../config.ts";
 import { AuditedCalls } from "./audited-calls.ts";
 import { warnOfDrops } from "./drop-warnings.ts";
@@ -32,6 +34,8 @@ export interface NodeAudit extends NodeTrail {
   readonly head: () => ChainHead | undefined;
   /** Nothing when there is no trail. */
   readonly health: () => TrailHealth | undefined;
+  /** Writes down what the region had committed of the trail. Refuses `audit_unavailable`. */
+  readonly recall: (committed: ChainHead) => Promise<void>;
   /** Signs all that is on the disk, if there is a trail. */
   readonly sign: (signer: TrailSigner, appliedIndex: number) => Promise<void>;
   /** Writes what waits. Nothing is recorded any more. */
@@ -45,6 +49,7 @@ interface AuditedNode {
 
 export interface NodeAuditParts {
   readonly configuration: Configuration;
+  readonly certificates: Pick<NodeCertificates, "server" | "peer">;
   readonly log: Log;
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -61,6 +66,7 @@ export async function openNodeAudit(parts: NodeAuditParts): Promise<NodeAudit> {
   };
   const events = new NodeEvents(tell);
   tell("StartNode");
+  tellOfCertificates(parts, tell);
   const calls = new AuditedCalls({ region, account, clock, entropy, trail: trail ?? nowhere });
   return {
     calls,
@@ -79,12 +85,24 @@ export async function openNodeAudit(parts: NodeAuditParts): Promise<NodeAudit> {
     },
     head: () => trail?.head,
     health: () => trail?.health,
+    recall: async (committed) => trail?.recall(committed),
     sign: async (signer, appliedIndex) => trail?.sign(signer, appliedIndex),
     close: async () => {
       tell("StopNode");
       await trail?.close();
     },
   };
+}
+
+function tellOfCertificates({ certificates }: NodeAuditParts, tell: NodeTrail["tell"]): void {
+  const fingerprints = (pem: string) => certificatesIn(pem).map((each) => each.fingerprint256);
+  for (const use of ["server", "peer"] as const) {
+    certificates[use].onReplaced?.(() => {
+      const [certificate] = fingerprints(certificates[use].cert);
+      const authorities = use === "peer" ? fingerprints(certificates.peer.ca) : [];
+      tell("ReplaceCertificate", { use, certificate, authorities });
+    });
+  }
 }
 
 /** For a node that is told to keep no trail. */

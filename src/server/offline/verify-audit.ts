@@ -36,12 +36,15 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   };
 }
 
-function factsOf([{ nodeId, files }, { records, signedSeq }]: readonly [
+function factsOf([{ nodeId, files, extent }, { records, first, signedSeq }]: readonly [
   FoundTrail,
   VerifiedTrail,
 ]): readonly Fact[] {
   const signed = signedSeq === 0 ? "" : `, signed up to record ${signedSeq}`;
-  return [[nodeId, nodeId, `${records} records in ${files.length} files${signed}`]];
+  const begun = first === undefined || first.seq === 1 ? "" : `, none before record ${first.seq}`;
+  const later = extent === "older" ? ", later files not looked at" : "";
+  const counted = `${records} records in ${files.length} files`;
+  return [[nodeId, nodeId, `${counted}${begun}${signed}${later}`]];
 }
 
 /** Whose trails the region knows, and nobody has named here. */

@@ -14,6 +14,10 @@ export interface AuditHead {
 export interface AuditHeadReportParts {
   /** Nothing: the node keeps no trail. */
   readonly head: () => AuditHead | undefined;
+  /** What the region has of a chain, behind a read barrier. Throws `RefusedError`. */
+  readonly committed: (chainId: string, options: WaitOptions) => Promise<AuditHead | undefined>;
+  /** Has that written into the trail, and on the disk. Throws `RefusedError`. */
+  readonly recall: (committed: AuditHead) => Promise<void>;
   /** Has the trail signed up to there, if the node can. */
   readonly sign: () => Promise<void>;
   /** Has the leader take it down, whichever node it is. Throws `RefusedError`. */
@@ -36,6 +40,7 @@ export class AuditHeadReport {
   readonly #parts: AuditHeadReportParts;
   #toldSeq = 0;
   #toldAtMs = -Infinity;
+  #isRecalled = false;
   #isClosed = false;
   #stopWaiting: () => void = () => undefined;
   #underWay: Promise<void> = Promise.resolve();
@@ -69,11 +74,12 @@ export class AuditHeadReport {
 
   async #tell(waitMs: number): Promise<void> {
     const { head, sign, tell, clock, onFatal } = this.#parts;
-    if ((head()?.seq ?? 0) <= this.#toldSeq) return;
-    await sign();
-    const last = head();
-    if (last === undefined) return;
+    const before = head();
+    if (before === undefined || before.seq <= this.#toldSeq) return;
     try {
+      await this.#recallOnce(before.chainId, { deadlineMs: clock.monotonicMs() + waitMs });
+      await sign();
+      const last = head() ?? before;
       await tell(last, { deadlineMs: clock.monotonicMs() + waitMs });
       this.#toldSeq = last.seq;
       this.#toldAtMs = clock.monotonicMs();
@@ -81,5 +87,13 @@ export class AuditHeadReport {
       // Such as no leader at the moment, or an upgrade under way: it is told at the next look.
       if (!(error instanceof RefusedError)) onFatal(error);
     }
+  }
+
+  /** Before the node vouches for the files that it found: they may have been changed. */
+  async #recallOnce(chainId: string, options: WaitOptions): Promise<void> {
+    if (this.#isRecalled) return;
+    const committed = await this.#parts.committed(chainId, options);
+    if (committed !== undefined) await this.#parts.recall(committed);
+    this.#isRecalled = true;
   }
 }

@@ -5,6 +5,8 @@ import { later } from "../../base/later.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/audit-signer.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../change-records.ts";
 import { FirstStartUpkeep, type FirstStartParts } from "../access/first-start-upkeep.ts";
 import { AccessReport } from "./access-report.ts";
 import { AuditHeadReport, type AuditHeadReportParts } from "./audit-head-report.ts";
@@ -24,6 +26,7 @@ export interface NodeUpkeepParts {
   readonly onFatal: (error: unknown) => void;
   readonly audit: {
     readonly head: AuditHeadReportParts["head"];
+    readonly recall: AuditHeadReportParts["recall"];
     /** Signs all that is in the trail, up to how far the node has applied the region's log. */
     readonly sign: (signer: AuditSigner) => Promise<void>;
   };
@@ -61,6 +64,11 @@ export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
   });
   const auditHeads = new AuditHeadReport({
     head: audit.head,
+    committed: async (chainId, options) => {
+      await group.readBarrier(options);
+      return readRecord(group.view, recordTables.auditHead, chainId);
+    },
+    recall: audit.recall,
     sign: async () => {
       const signer = services.keys.keyring()?.auditSigner;
       if (signer !== undefined) await audit.sign(signer);

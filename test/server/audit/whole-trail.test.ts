@@ -1,6 +1,7 @@
 // What a whole node has written to its disk after a rotation that it did by itself.
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { X509Certificate } from "node:crypto";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
@@ -9,6 +10,7 @@ import { verifyTrail } from "../../../src/audit/verify-trail.ts";
 import type { Face } from "../../conformance/aws-answer.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";
+import { loopbackCertificate } from "../../support/test-certificates.ts";
 
 const canary = "canary-7c1f0b9e";
 
@@ -70,6 +72,23 @@ describe("the trail of a whole node", function () {
     assert.ok(reads.length > 0);
     assert.ok(writes.length > 0);
     assert.match(String(succeeded?.["requestID"]), /^Rotation-arn:aws:secretsmanager:/);
+  });
+
+  it("has each certificate that the node takes up, by its fingerprint", async () => {
+    const { cert, key } = await loopbackCertificate();
+    writeFileSync(join(whole.folder, "server.crt"), cert);
+    writeFileSync(join(whole.folder, "server.key"), key);
+
+    whole.node.lookForCertificates();
+    // Its answer leaves once all before it is on the disk.
+    await done("DescribeSecret", { SecretId: "db" });
+
+    const order = { kind: "search_audit", limit: 10, action: "ReplaceCertificate" } as const;
+    const { lists } = await searchAudit({ ...order, paths: [folder] });
+    assert.deepEqual(
+      lists?.["records"]?.map(({ additionalEventData }) => additionalEventData),
+      [{ use: "server", certificate: new X509Certificate(cert).fingerprint256, authorities: [] }],
+    );
   });
 
   it("is whole, and has no value, no token and no key", async () => {

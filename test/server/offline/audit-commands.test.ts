@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
@@ -140,6 +140,25 @@ describe("audit verify", () => {
       verifyAudit({ ...order, paths, publicKey: "abc" }),
       /64 hexadecimal digits/,
     );
+  });
+
+  it("takes the files of one node that are named together for one trail", async () => {
+    await using other = await temporaryFolder();
+    const trail = await openTrail(await openTrailFolder(other.path), { fileBytes: 1_100 });
+    for (const word of "12345") await trail.recordFirst(anEvent(word));
+    await trail.close();
+    const paths = readdirSync(other.path)
+      .toSorted()
+      .map((name) => join(other.path, name));
+    const last = { nodeId: "n1", ...trail.head };
+    const said = async (paths: readonly string[], head = last) =>
+      (await verifyAudit({ ...order, paths, heads: [head] })).facts.at(-1)?.[2];
+
+    assert.equal(await said(paths.toReversed()), "5 records in 3 files");
+    assert.equal(await said(paths.slice(0, 1)), "2 records in 1 files, later files not looked at");
+    assert.equal(await said(paths.slice(1)), "3 records in 2 files, none before record 3");
+    await assert.rejects(said(paths.toSpliced(1, 1)), /record 5 does not follow record 2/);
+    await assert.rejects(said(paths, { ...last, seq: 6 }), /the trail ends after 5/);
   });
 
   it("says which line was edited, and ends with 1", async () => {

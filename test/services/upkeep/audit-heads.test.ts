@@ -58,6 +58,8 @@ describe("AuditHeadReport", () => {
   let timers: SetTimers;
   let told: number[];
   let signed: number[];
+  let recalled: number[];
+  let isCutOff: boolean;
   let seq: number;
   let isRefused: boolean;
   let report: AuditHeadReport;
@@ -65,10 +67,19 @@ describe("AuditHeadReport", () => {
     timers = new SetTimers();
     told = [];
     signed = [];
+    recalled = [];
+    isCutOff = false;
     seq = 0;
     isRefused = false;
     report = new AuditHeadReport({
       head: () => headAt(seq),
+      committed: async () => {
+        if (isCutOff) throw refuseCall("no_leader", {});
+        return headAt(7);
+      },
+      recall: async (head) => {
+        recalled.push(head.seq);
+      },
       sign: async () => {
         signed.push(seq);
       },
@@ -100,6 +111,20 @@ describe("AuditHeadReport", () => {
     for (let second = 0; second < 30; second += 1) await afterSecond();
     assert.deepEqual(told, [1, 2]);
     assert.deepEqual(signed, told);
+  });
+
+  it("signs and tells nothing before the trail has what the region knew of it, once", async () => {
+    seq = 8;
+    isCutOff = true;
+    await afterSecond();
+    assert.deepEqual([recalled, signed, told], [[], [], []]);
+
+    isCutOff = false;
+    await afterSecond();
+    seq = 9;
+    await report.close();
+    assert.deepEqual(recalled, [7]);
+    assert.deepEqual(told, [8, 9]);
   });
 
   it("tells sooner when there are a thousand more, again when it was refused, and at the end", async () => {
