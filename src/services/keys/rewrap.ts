@@ -47,10 +47,10 @@ async function takeStep(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<vo
       ? { rewrapped: 0 }
       : await propose(call, { kind: "rewrap_data_keys", secrets });
   const isNeeded = isLast && walk.destroysRetired && (await opensOrphans(call, key));
-  await changeKeyRecords(call, (records) => {
+  const ended = await changeKeyRecords(call, (records) => {
     const known = records.get(keyRewrap, key.id);
     // The key was rotated again meanwhile, and all begins anew.
-    if (known?.version !== walk.version) return;
+    if (known?.version !== walk.version) return undefined;
     const next = {
       ...known,
       seenThrough,
@@ -59,14 +59,19 @@ async function takeStep(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<vo
     };
     if (!isLast) {
       records.put(keyRewrap, key.id, next);
-      return;
+      return undefined;
     }
     records.remove(keyRewrap, key.id);
-    if (!next.destroysRetired || next.failed > 0 || isNeeded) return;
+    const { keyId, version } = next;
+    const told = { keyId, version, rewrapped: next.rewrapped, failed: next.failed };
     const current = keyWithId({ ...keySearch(call.parts), records }, key.id);
-    if (current === undefined) return;
+    const keepsAll = !next.destroysRetired || next.failed > 0 || isNeeded;
+    if (keepsAll || current === undefined) return { ...told, destroyedVersions: [] };
     putKey(records, { ...current, versions: current.versions.slice(-1) }, stateTime(call.parts));
+    const retired = current.versions.slice(0, -1);
+    return { ...told, destroyedVersions: retired.map((each) => each.version) };
   });
+  if (ended !== undefined) call.parts.trail.tell("RewrapDataKeys", ended);
 }
 
 /** Whether a retired version of the key is all that opens a value that was kept aside. */

@@ -225,6 +225,22 @@ describe("a rotation", () => {
     assert.deepEqual(fatal, []);
   });
 
+  it("is in the audit trail when it is over, with the versions that were destroyed", async () => {
+    const keyId = await withKey(node);
+    await withSealed(node, "a", keyId);
+
+    for (const destroyRetired of [false, true]) {
+      await node.call("RotateKeyOnDemand", { keyId, destroyRetired });
+      await timers.run(20_000);
+    }
+
+    const told = { keyId, rewrapped: 1, failed: 0 };
+    assert.deepEqual(node.parts.trail.of("RewrapDataKeys"), [
+      ["RewrapDataKeys", { ...told, version: 2, destroyedVersions: [] }],
+      ["RewrapDataKeys", { ...told, version: 3, destroyedVersions: [1, 2] }],
+    ]);
+  });
+
   it("destroys no version while a data key did not open", async () => {
     const keyId = await withKey(node);
     await withSealed(node, "a", keyId);
