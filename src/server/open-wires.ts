@@ -121,6 +121,7 @@ async function openGrpc(
   const watches = new WatchService({
     group: parts.node,
     home: configuration,
+    keys: parts.keys,
     authorize: parts.services.authorize,
     clock,
     limits: watchLimits(configuration.watch),

@@ -6,6 +6,8 @@ import type { EventPage } from "../../machine/state-view.ts";
 import type { SecretEvent } from "../../secrets/secret-event.ts";
 import type { Asker, Authorize } from "../authorization.ts";
 import type { Caller } from "../caller.ts";
+import type { KeyringHolder } from "../parts.ts";
+import { requireKeyring } from "../require-keyring.ts";
 import { heartbeat, LiveWatch, type Confirmation } from "./live-watch.ts";
 import { isAfter, shownEvents } from "./watch-events.ts";
 import { WatchFeed, type WatchFeedParts } from "./watch-feed.ts";
@@ -15,6 +17,7 @@ import { watchFilter, type WatchFilter } from "./watch-request.ts";
 
 export interface WatchParts extends Omit<WatchFeedParts, "heartbeatMs"> {
   readonly authorize: Authorize;
+  readonly keys: KeyringHolder;
   readonly limits: WatchLimits;
 }
 
@@ -59,8 +62,8 @@ export class WatchService {
   /**
    * Heartbeats and events until the caller has had enough: its signal aborts, or it asks for no
    * more. Refuses `validation_failed`, `access_denied`, `too_many_watches`, `position_elsewhere`,
-   * `position_in_future`, `position_too_old`, `watcher_too_slow`, `watch_ended`, `no_leader` and
-   * `timed_out`.
+   * `position_in_future`, `position_too_old`, `watcher_too_slow`, `watch_ended`, `node_locked`,
+   * `no_leader` and `timed_out`.
    */
   async *watch(caller: Caller, request: WatchRequest): AsyncGenerator<WatchResponse> {
     const filter = watchFilter(request);
@@ -71,7 +74,11 @@ export class WatchService {
     const { arn } = caller.principal;
     this.#admit(arn);
     try {
-      yield* this.#stream(caller, filter, given);
+      for await (const response of this.#stream(caller, filter, given)) {
+        // The node may have been sealed since the stream began.
+        requireKeyring(this.#parts.keys);
+        yield response;
+      }
     } catch (error) {
       if (!(error instanceof RefusedError)) this.#parts.onBroken(error);
       throw error;

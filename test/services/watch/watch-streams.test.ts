@@ -242,6 +242,18 @@ describe("the streams of a WatchService", () => {
     }
   });
 
+  it("tells nothing more once the node is sealed, not even what waited", async () => {
+    const node = await WatchedNode.start();
+    const watching = node.watch();
+    await watching.beat();
+    await node.create("db", 1);
+
+    node.node.keys.lock();
+
+    await assertRefused(watching.next(), "node_locked");
+    assert.equal(node.timers, 0);
+  });
+
   it("ends all streams when the node stops, and begins none", async () => {
     const node = await WatchedNode.start();
     const watching = node.watch();

@@ -38,6 +38,7 @@ export class WatchedNode {
       group: choices.group?.(node.group) ?? node.group,
       home,
       authorize: choices.authorize ?? node.parts.authorize,
+      keys: node.keys,
       clock: node.clock,
       limits: { ...usualWatchLimits, heartbeatMs, ...choices.limits },
       later: (_ms, callback) => {
