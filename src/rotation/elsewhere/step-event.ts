@@ -1,5 +1,6 @@
 // What a function elsewhere is told of a step, whichever way it is called.
 import type { RotationCall, RotationFunction } from "../functions/rotation-function.ts";
+import { withinLimit } from "../functions/time-limit.ts";
 
 export type StepName = "createSecret" | "setSecret" | "testSecret" | "finishSecret";
 
@@ -16,10 +17,10 @@ export function functionElsewhere(
 ): RotationFunction {
   const inTime =
     (step: StepName) =>
-    (call: RotationCall): Promise<void> => {
-      const signal = AbortSignal.any([call.signal, AbortSignal.timeout(stepLimitMs)]);
-      return invoke(step, { ...call, rotationToken: call.rotationToken ?? "", signal });
-    };
+    (call: RotationCall): Promise<void> =>
+      withinLimit(call.signal, stepLimitMs, (signal) =>
+        invoke(step, { ...call, rotationToken: call.rotationToken ?? "", signal }),
+      );
   return {
     name,
     createSecret: inTime("createSecret"),

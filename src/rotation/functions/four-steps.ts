@@ -7,6 +7,7 @@ import {
   type RotationCall,
   type RotationFunction,
 } from "./rotation-function.ts";
+import { withinLimit } from "./time-limit.ts";
 
 /** What differs from one kind of credential to the next. Values are the text of a version. */
 export interface CredentialKind {
@@ -75,7 +76,15 @@ async function inTime<Call extends CheckCall, Answer>(
   call: Call,
   work: (step: Call) => Promise<Answer>,
 ): Promise<Answer> {
-  const signal = AbortSignal.any([call.signal, AbortSignal.timeout(stepLimitMs)]);
+  return await withinLimit(call.signal, stepLimitMs, (signal) =>
+    untilEnded(signal, () => work({ ...call, signal })),
+  );
+}
+
+async function untilEnded<Answer>(
+  signal: AbortSignal,
+  work: () => Promise<Answer>,
+): Promise<Answer> {
   return await new Promise<Answer>((resolve, reject) => {
     const end = (): void => {
       reject(new RotationError("transport", "The step took too long, or was called off."));
@@ -85,7 +94,7 @@ async function inTime<Call extends CheckCall, Answer>(
       return;
     }
     signal.addEventListener("abort", end, { once: true });
-    work({ ...call, signal })
+    work()
       .then(resolve, reject)
       .finally(() => {
         signal.removeEventListener("abort", end);

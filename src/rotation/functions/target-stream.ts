@@ -4,6 +4,7 @@ import { connect, type Socket } from "node:net";
 import { addAbortSignal, Duplex } from "node:stream";
 import type { Login } from "./login.ts";
 import { RotationError } from "./rotation-function.ts";
+import { withinLimit } from "./time-limit.ts";
 
 /** For the connection, and again for the login on it. */
 export const connectLimitMs = 10_000;
@@ -15,9 +16,13 @@ const heardLimitBytes = 1024 * 1024;
 
 /** Connects to where a login leads. Throws `transport`. */
 export async function connectTo(login: Login, signal: AbortSignal): Promise<TargetStream> {
+  const socket = await withinLimit(signal, connectLimitMs, (limit) => connected(login, limit));
+  return new TargetStream(socket, login.host, signal);
+}
+
+async function connected(login: Login, limit: AbortSignal): Promise<Socket> {
   const place = `${login.host}:${login.port}`;
   const socket = connect({ host: login.host, port: login.port, noDelay: true });
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(connectLimitMs)]);
   return await new Promise((resolve, reject) => {
     const fail = (reason: string): void => {
       socket.destroy();
@@ -37,7 +42,7 @@ export async function connectTo(login: Login, signal: AbortSignal): Promise<Targ
     socket.once("connect", () => {
       limit.removeEventListener("abort", giveUp);
       socket.removeAllListeners("error");
-      resolve(new TargetStream(socket, login.host, signal));
+      resolve(socket);
     });
   });
 }
