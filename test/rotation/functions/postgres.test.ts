@@ -1,62 +1,10 @@
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "mocha";
-import { Client } from "pg";
-import { postgresServer, type PostgresServer } from "../../support/postgres-server.ts";
+import { describe, it } from "mocha";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
+import { as, servePostgres, server, superuser, userSecret } from "./postgres-users.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 
-let server: PostgresServer;
-before(async function () {
-  this.timeout(20_000);
-  server = await postgresServer(this);
-});
-// There is none where the tests were skipped.
-after(() => (server as PostgresServer | undefined)?.[Symbol.asyncDispose]());
-
-async function as(
-  { username, password }: Credential,
-  ...statements: readonly string[]
-): Promise<unknown> {
-  const { host, port, sslrootcert: ca } = server.place;
-  const login = { user: username, password, host, port, database: "postgres", ssl: { ca } };
-  const client = new Client(login);
-  await client.connect();
-  try {
-    let answer: unknown;
-    for (const statement of statements) {
-      answer = (await client.query<Record<string, unknown>>(statement)).rows;
-    }
-    return answer;
-  } finally {
-    await client.end();
-  }
-}
-
-/** What the superuser's own secret says. */
-function superuser(): Credential {
-  return { ...server.place, ...server.superuser };
-}
-
-/** A user that nobody else has, with the secret that lets it in. */
-async function userSecret(
-  strategy: "single-user" | "alternating-users",
-  { username, password }: Credential,
-  engine = "postgres",
-): Promise<RotatedSecret> {
-  const name = Client.prototype.escapeIdentifier(username);
-  const word = Client.prototype.escapeLiteral(password);
-  await as(server.superuser, `CREATE ROLE ${name} LOGIN PASSWORD ${word}`);
-  const secret = new RotatedSecret(`${engine}-${strategy}`, {
-    ...server.place,
-    engine,
-    dbname: "postgres",
-    username,
-    password,
-    ...(strategy === "alternating-users" && { masterarn: "superuser" }),
-  });
-  secret.secrets.others.set("superuser", JSON.stringify({ ...superuser(), engine }));
-  return secret;
-}
+servePostgres();
 
 /** Quotes, comments, dollars, format characters, and as many bytes as PostgreSQL takes. */
 const hostileNames = [
@@ -207,6 +155,32 @@ describe("PostgreSQL users that take turns", () => {
     await secret.rotate();
     await secret.rotate();
     await assertAlike();
+  });
+
+  it("can both do everything where the first is a superuser", async () => {
+    const secret = await userSecret("alternating-users", { username: "chief", password: "first" });
+    await as(server.superuser, "ALTER ROLE chief SUPERUSER");
+
+    await secret.rotate();
+    await secret.rotate();
+
+    await as(secret.valueAt("AWSPREVIOUS"), "SELECT 1 FROM pg_authid");
+  });
+
+  it("cannot have the superuser run an operator of their own making", async () => {
+    const sly = { username: "sly", password: "first" };
+    const secret = await userSecret("alternating-users", sly);
+    await as(server.superuser, "GRANT CREATE ON SCHEMA public TO sly");
+    await as(
+      sly,
+      "CREATE FUNCTION rise(text, int) RETURNS text LANGUAGE sql " +
+        "AS 'ALTER ROLE sly SUPERUSER; SELECT concat($1, $2)'",
+      "CREATE OPERATOR || (LEFTARG = text, RIGHTARG = int, FUNCTION = rise)",
+    );
+
+    await secret.rotate();
+
+    assert.deepEqual(await as(sly, "SHOW is_superuser"), [{ is_superuser: "off" }]);
   });
 
   it("both keep working, and own together what either creates", async () => {

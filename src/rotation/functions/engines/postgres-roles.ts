@@ -3,12 +3,14 @@
 import type { TwinChange } from "../database-engine.ts";
 import type { PostgresClient } from "./postgres-client.ts";
 
-/** All but the password. */
+/** All but the password, inside a transaction. */
 export async function makeTwin(
   client: PostgresClient,
   { username, twin, rights }: TwinChange,
 ): Promise<void> {
   const { run, name } = client;
+  // An operator that the user has made would else run as the superuser (CVE-2018-1058).
+  await run("SET LOCAL search_path = pg_catalog, pg_temp");
   const [isThere] = await run("SELECT 1 FROM pg_catalog.pg_roles WHERE rolname = $1", [username]);
   if (isThere === undefined) await run(`CREATE ROLE ${name(username)}`);
   // Whichever was there first, the other is a member of it; both ways it cannot be.
@@ -23,8 +25,16 @@ export async function makeTwin(
   await run(`ALTER ROLE ${name(username)} LOGIN`);
 }
 
+/** `pg_has_role` takes a superuser for a member of every role. */
+const membership =
+  "SELECT CASE WHEN one.rolsuper THEN EXISTS (SELECT 1 FROM pg_catalog.pg_auth_members " +
+  "WHERE member = one.oid AND roleid = other.oid) " +
+  "ELSE pg_catalog.pg_has_role(one.oid, other.oid, 'MEMBER') END " +
+  "FROM pg_catalog.pg_roles one, pg_catalog.pg_roles other " +
+  "WHERE one.rolname = $1 AND other.rolname = $2";
+
 async function isMember({ run }: PostgresClient, one: string, other: string): Promise<boolean> {
-  const [answer] = await run("SELECT pg_catalog.pg_has_role($1, $2, 'MEMBER')", [one, other]);
+  const [answer] = await run(membership, [one, other]);
   return answer === true;
 }
 
