@@ -24,7 +24,7 @@ export function functionAt(place: FunctionPlace, rules: FunctionRules): Rotation
   return functionElsewhere(name, async (step, call) => {
     const addresses = await checkedAddresses(address.host, rules);
     await (url === undefined
-      ? invokeGrpc({ ...address, authorities }, step, call)
+      ? invokeGrpc({ ...address, addresses, authorities }, step, call)
       : invokeLambda({ url, addresses, authorities }, step, call));
   });
 }

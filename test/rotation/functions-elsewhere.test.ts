@@ -5,8 +5,11 @@ import type { AddressInfo } from "node:net";
 import { Server, ServerCredentials, status, type sendUnaryData } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { rotationFunctionService } from "../../src/base/public-services.ts";
+import { invokeGrpc } from "../../src/rotation/elsewhere/grpc-function.ts";
 import { functionAt } from "../../src/rotation/function-at.ts";
 import { token, type ServiceNode } from "../services/service-node.ts";
+import { loopbackCertificate } from "../support/test-certificates.ts";
+import { RotatedSecret } from "./functions/rotated-secret.ts";
 import { RotatingNode, rotatingNode, ScriptedTarget } from "./scripted-rotation.ts";
 
 interface StepEvent {
@@ -122,6 +125,20 @@ describe("a rotation function of AWS's kind", () => {
       /createSecret: ValueError$/,
     ],
     [
+      "its time running out, which AWS's runtime emulator tells with status 200",
+      async (_event, response) => {
+        response.end("Task timed out after 300.00 seconds");
+      },
+      /createSecret: its time ran out/,
+    ],
+    [
+      "an error without a type",
+      async (_event, response) => {
+        response.end(JSON.stringify({ errorMessage: "hunter2" }));
+      },
+      /createSecret: Unhandled$/,
+    ],
+    [
       "a redirect, which is not followed",
       async (_event, response) => {
         response.writeHead(307, { location: "http://127.0.0.1:1/" }).end();
@@ -177,7 +194,10 @@ describe("a rotation function on this very machine", () => {
 describe("a rotation function over gRPC", () => {
   type Rotate = (request: Readonly<Record<string, string>>) => Promise<void>;
 
-  async function serveGrpc(rotate: Rotate): Promise<string> {
+  async function serveGrpc(
+    rotate: Rotate,
+    shown = ServerCredentials.createInsecure(),
+  ): Promise<string> {
     const server = new Server();
     server.addService(rotationFunctionService(), {
       Rotate: (
@@ -195,7 +215,7 @@ describe("a rotation function over gRPC", () => {
       },
     });
     const port = await new Promise<number>((resolve, reject) => {
-      server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, bound) => {
+      server.bindAsync("127.0.0.1:0", shown, (error, bound) => {
         if (error === null) resolve(bound);
         else reject(error);
       });
@@ -220,6 +240,26 @@ describe("a rotation function over gRPC", () => {
 
     assert.equal(run?.state, "succeeded", run?.problem);
     assert.equal(events.length, 4);
+  });
+
+  it("is called at the addresses that were checked, and has to prove its name there", async () => {
+    const host = "rotation.invalid";
+    const { cert, key } = await loopbackCertificate([{ type: "dns", value: host }]);
+    const pair = { cert_chain: Buffer.from(cert), private_key: Buffer.from(key) };
+    const grpc = await serveGrpc(async () => undefined, ServerCredentials.createSsl(null, [pair]));
+    // Nobody listens at the first.
+    const addresses = [
+      { address: "::1", family: 6 },
+      { address: "127.0.0.1", family: 4 },
+    ];
+    const port = Number(grpc.split(":")[1]);
+    const place = { host, port, addresses, isPlain: false, authorities: cert };
+    const call = { ...new RotatedSecret("random-value", {}).call(), rotationToken: token(8) };
+
+    await invokeGrpc(place, "testSecret", call);
+
+    const other = invokeGrpc({ ...place, host: "other.invalid" }, "testSecret", call);
+    await assert.rejects(other, { failure: "transport" });
   });
 
   for (const [code, state, refused] of [

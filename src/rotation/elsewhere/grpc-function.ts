@@ -1,5 +1,6 @@
 // A rotation function that a team serves over gRPC: proto/holdfast/v1/rotation_function.proto.
 import { Client, credentials, status, type ServiceError, type StatusObject } from "@grpc/grpc-js";
+import type { LookupAddress } from "node:dns";
 import { rootCertificates } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import { rotationFunctionService } from "../../base/public-services.ts";
@@ -8,6 +9,8 @@ import { RotationError, type RotationFailure } from "../functions/rotation-funct
 import type { StepName, TokenCall } from "./step-event.ts";
 
 export interface GrpcPlace extends FunctionAddress {
+  /** Of its host. No other is asked for, so that nobody can answer with another one now. */
+  readonly addresses: readonly LookupAddress[];
   readonly authorities: string | undefined;
 }
 
@@ -20,23 +23,45 @@ const failures: ReadonlyMap<status, RotationFailure> = new Map([
 
 /** Throws `RotationError`, without what the function says: that may hold what it must not. */
 export async function invokeGrpc(place: GrpcPlace, step: StepName, call: TokenCall): Promise<void> {
-  const { host, port, isPlain, authorities } = place;
+  let code: status = status.UNAVAILABLE;
+  for (const target of targetsOf(place)) {
+    const client = clientOf(target, place);
+    try {
+      await rotate(client, step, call);
+      return;
+    } catch (error) {
+      ({ code } = error as Pick<StatusObject, "code">);
+      if (code !== status.UNAVAILABLE) break;
+    } finally {
+      client.close();
+    }
+  }
+  const failure = failures.get(code) ?? "transport";
+  throw new RotationError(failure, `The function failed in ${step}: ${status[code]}`);
+}
+
+/** One name of gRPC holds addresses of one family (gRPC: "Name Resolution"). */
+function targetsOf({ addresses, port }: GrpcPlace): readonly string[] {
+  return Array.from(new Set(addresses.map(({ family }) => family)), (family) => {
+    const own = addresses.filter((each) => each.family === family);
+    return `ipv${family}:${own.map(({ address }) => withPort(address, port)).join(",")}`;
+  });
+}
+
+function withPort(host: string, port: number): string {
+  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+function clientOf(target: string, { host, port, isPlain, authorities }: GrpcPlace): Client {
   const ca = [...rootCertificates, ...(authorities === undefined ? [] : [authorities])].join("\n");
   const channel = isPlain ? credentials.createInsecure() : credentials.createSsl(Buffer.from(ca));
-  const client = new Client(`${host.includes(":") ? `[${host}]` : host}:${port}`, channel, {
+  return new Client(target, channel, {
+    "grpc.default_authority": withPort(host, port),
+    "grpc.ssl_target_name_override": host,
     "grpc.max_receive_message_length": 65_536,
     "grpc.enable_retries": 0,
     "grpc.enable_http_proxy": 0,
   });
-  try {
-    await rotate(client, step, call);
-  } catch (error) {
-    const { code } = error as Pick<StatusObject, "code">;
-    const failure = failures.get(code) ?? "transport";
-    throw new RotationError(failure, `The function failed in ${step}: ${status[code]}`);
-  } finally {
-    client.close();
-  }
 }
 
 function rotate(client: Client, step: StepName, call: TokenCall): Promise<void> {

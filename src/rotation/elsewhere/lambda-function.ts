@@ -50,6 +50,9 @@ function failureIn({ status, functionError, body }: Reply): string | undefined {
   const isError = typeof errorType === "string" && errorMessage !== undefined;
   if (isError) return errorType.slice(0, 100);
   if (functionError !== undefined) return functionError.slice(0, 100);
+  // AWS's runtime emulator tells these with status 200, and without that header.
+  if (typeof errorMessage === "string") return "Unhandled";
+  if (body.startsWith("Task timed out")) return "its time ran out.";
   return status === 200 ? undefined : `it answered with HTTP status ${status}.`;
 }
 
