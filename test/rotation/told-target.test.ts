@@ -73,6 +73,36 @@ describe("a rotation whose target was told", () => {
   });
 });
 
+async function failRotation(): Promise<void> {
+  target.at = () => {
+    throw new RotationError("misconfigured", "A right is missing.");
+  };
+  await leader.rotate();
+  await leader.settle();
+  assert.equal(leader.run()?.state, "failed");
+}
+
+describe("the timeline of a rotation that a value by hand has ended", () => {
+  it("still says so when the next rotation has begun", async () => {
+    const { node } = leader;
+    const secretId = "db";
+    await failRotation();
+    await node.call("PutSecretValue", {
+      secretId,
+      clientRequestToken: token(8),
+      secretString: "x",
+    });
+    const [ended] = (await node.call("DescribeRotation", { secretId })).timelines ?? [];
+    await leader.after(1_000);
+
+    await node.call("RotateSecret", { secretId, clientRequestToken: token(9) });
+
+    const { timelines } = await node.call("DescribeRotation", { secretId });
+    assert.equal(ended?.moments?.at(-1)?.outcome, "abandoned");
+    assert.deepEqual(timelines?.[1], ended);
+  });
+});
+
 describe("the audit trail", () => {
   it("hears of a rotation that a value by hand has ended while it waited", async () => {
     target.at = () => {
@@ -92,6 +122,14 @@ describe("the audit trail", () => {
       told.map(([, fields]) => [fields?.["versionId"], fields?.["attempt"]]),
       [[versionId, 1]],
     );
+  });
+
+  it("hears of a rotation that is given up after it has failed", async () => {
+    await failRotation();
+
+    await leader.node.call("AbandonRotation", { secretId: "db" });
+
+    assert.equal(leader.node.parts.trail.of("RotationAbandoned").length, 1);
   });
 
   it("hears once of a rotation that succeeded, also when the answer to that was lost", async () => {

@@ -7,7 +7,7 @@ import type { NewVersion, SecretRecord, SecretTarget } from "../../secrets/secre
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { planUntilApplied, readRecord } from "../change-records.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
-import { withNote, type RunNote } from "./rotation-history.ts";
+import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
 import { tellGivenUp } from "./tell-given-up.ts";
 import { stateTime } from "../state-time.ts";
 
@@ -58,7 +58,8 @@ async function proposeRotation(
   at: EpochMs,
 ): Promise<void> {
   const { rotationHistory } = recordTables;
-  const told = readRecord(call.parts.group.view, rotationHistory, arn) ?? { rotations: [] };
+  const kept = readRecord(call.parts.group.view, rotationHistory, arn) ?? { rotations: [] };
+  const told = withEndByHand(kept, before?.run);
   const history = note && rotationHistory.encode(withNote(told, note.run, { ...note, at }));
   const expectedRevision = before?.revision ?? 0;
   const change = { expectedRevision, rotation, version, history };

@@ -44,6 +44,17 @@ export function withNote(
   return { rotations: [{ ...newest, notes: fitting([...newest.notes, note]) }, ...older] };
 }
 
+/** That a write by hand has ended `run` is in the secret's record alone, until this notes it. */
+export function withEndByHand(
+  history: RotationHistory,
+  run: RotationRun | undefined,
+): RotationHistory {
+  const [newest] = history.rotations;
+  if (run?.state !== "abandoned" || newest?.startedAt !== run.startedAt) return history;
+  if (newest.notes.at(-1)?.outcome === "abandoned") return history;
+  return withNote(history, run, { outcome: "abandoned", at: run.at });
+}
+
 function fitting(notes: readonly RotationNote[]): readonly RotationNote[] {
   const { first, last } = notesMost;
   if (notes.length <= first + last) return notes;

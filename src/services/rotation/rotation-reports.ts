@@ -10,6 +10,7 @@ import { findSecret } from "../secrets/find-secret.ts";
 import { requireAllowedNow, type Handler } from "../operation-call.ts";
 import type { ResponseOf } from "../operations/operations.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
+import { withEndByHand } from "./rotation-history.ts";
 
 const standardPageSize = 100;
 
@@ -41,9 +42,7 @@ export const describeRotation: Handler<"DescribeRotation"> = async (call, { secr
     rotation: summaryOf(secret),
     rotationLambdaArn: rotation?.functionArn,
     rotationRules: rotation?.rules,
-    timelines: history?.rotations.map((past, at) =>
-      timelineOf(past, at === 0 ? secret : undefined),
-    ),
+    timelines: history && withEndByHand(history, rotation?.run).rotations.map(timelineOf),
   };
 };
 
@@ -68,27 +67,9 @@ function summaryOf(secret: SecretRecord): Summary {
 
 type Timeline = NonNullable<ResponseOf<"DescribeRotation">["timelines"]>[number];
 
-/** That somebody else ended the newest one is in the secret's record alone. */
-function timelineOf(
-  { versionId, purpose, startedAt, notes }: PastRotation,
-  secret: SecretRecord | undefined,
-): Timeline {
+function timelineOf({ versionId, purpose, startedAt, notes }: PastRotation): Timeline {
   const moments = notes.map(({ at, attempt, step, outcome, reason }) => {
     return { date: epochMs(at), attempt, step, outcome, reason };
   });
-  const run = secret?.rotation?.run;
-  const isTold = notes.at(-1)?.outcome === "abandoned";
-  const isAbandoned = run?.state === "abandoned" && run.startedAt === startedAt && !isTold;
-  const end = isAbandoned
-    ? [
-        {
-          date: run.at,
-          attempt: run.attempt,
-          step: run.step,
-          outcome: run.state,
-          reason: undefined,
-        },
-      ]
-    : [];
-  return { versionId, purpose, startedDate: epochMs(startedAt), moments: [...moments, ...end] };
+  return { versionId, purpose, startedDate: epochMs(startedAt), moments };
 }

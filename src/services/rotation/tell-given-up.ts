@@ -1,6 +1,7 @@
 // A rotation that somebody has given up, or written over by hand, is told of by the node that was
 // asked for that: the one that rotates may have no attempt under way, and nothing to say.
 import type { RotationRun } from "../../secrets/rotation.ts";
+import { isOpen } from "../../secrets/rotation-progress.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { ServiceParts } from "../parts.ts";
 
@@ -18,7 +19,7 @@ export function tellGivenUp(
 }
 
 function isGivenUp(before: RotationRun | undefined, after: RotationRun): boolean {
-  const isSame = before?.state === "running" && before.startedAt === after.startedAt;
+  const isSame = isOpen(before) && before.startedAt === after.startedAt;
   return isSame && (after.state === "abandoned" || after.state === "cancelled");
 }
 
