@@ -39,7 +39,9 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
           what: "The superuser may make a second user like the first, or change its password.",
           look: async () => {
             const login = read(current);
-            const other = { ...login, username: otherUser(login.username, engine) };
+            // Such as a rotation makes, so that the target's rules for passwords are tried too.
+            const password = await call.secrets.getRandomPassword(engine.passwords);
+            const other = { ...login, username: otherUser(login.username, engine), password };
             await using superuser = await openSuperuser(call, engine, parseMembers(current));
             return await superuser.tryTwin(twinChange(other, login.username, engine));
           },

@@ -1,6 +1,9 @@
 // A check before the first rotation: one look after the other, each with a sentence for a person.
 import { RotationError, type Finding } from "./rotation-function.ts";
 
+/** The answer of a look that could try nothing at all: nobody knows then whether it works. */
+export const notUndoable = "Setting the password was not tried: it could not be undone.";
+
 export interface Look {
   /** What is so when the look goes well. */
   readonly what: string;
@@ -25,7 +28,7 @@ async function found(what: string, look: Look["look"]): Promise<readonly Finding
   try {
     const untried = await look();
     const rest = untried.map((sentence) => ({ verdict: "untried", sentence }) as const);
-    return [{ verdict: "works", sentence: what }, ...rest];
+    return untried.includes(notUndoable) ? rest : [{ verdict: "works", sentence: what }, ...rest];
   } catch (error) {
     if (!(error instanceof RotationError)) throw error;
     return [{ verdict: "fails", sentence: `${what}: ${error.message}` }];

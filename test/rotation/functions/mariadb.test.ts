@@ -135,7 +135,7 @@ describe("a MariaDB target", () => {
     assert.deepEqual(
       findings.map((each) => each.map(({ verdict }) => verdict)),
       [
-        ["works", "works", "works", "untried"],
+        ["works", "works", "untried"],
         ["works", "works", "works"],
       ],
     );
@@ -177,5 +177,23 @@ describe("a MariaDB target", () => {
     });
     const verdicts = (await turns.check()).map(({ verdict }) => verdict);
     assert.deepEqual(verdicts, ["works", "works", "works"]);
+  });
+
+  it("that judges passwords is asked about such as a rotation makes, also by a check", async () => {
+    const first = { username: "strict", password: "First-1." };
+    const secret = await userSecret("alternating-users", first);
+    const rule = "SET GLOBAL simple_password_check";
+    await as(
+      server.superuser,
+      "INSTALL SONAME 'simple_password_check'",
+      `${rule}_minimal_length = 33`,
+    );
+
+    assert.match((await secret.check()).at(-1)?.sentence ?? "", /not satisfy the current policy/);
+
+    await as(server.superuser, `${rule}_letters_same_case = 2`);
+    const second = { username: "strict_clone", password: "Long-1.".repeat(5) };
+    await secret.rotate({ ...secret.valueAt("AWSCURRENT"), ...second });
+    await as(second, "SELECT 1");
   });
 });

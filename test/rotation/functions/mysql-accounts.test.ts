@@ -52,7 +52,7 @@ describe("a MySQL account", () => {
     await setTwin(client, change);
 
     const [created = "", ...others] = told;
-    assert.match(created, /^CREATE USER `app_clone`@`10.%` IDENTIFIED BY '.{38}' REQUIRE SSL$/);
+    assert.match(created, /^CREATE USER `app_clone`@`10.%` IDENTIFIED BY '.{36}next' REQUIRE SSL$/);
     assert.deepEqual(others, [
       "GRANT SELECT ON `shop`.* TO `app_clone`@`10.%`",
       "GRANT `reader`@`%`,`writer`@`%` TO `app_clone`@`10.%`",

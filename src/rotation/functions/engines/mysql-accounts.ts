@@ -41,7 +41,7 @@ export async function setTwin(
   for (const original of originals) {
     const account = { username, host: original.host };
     const isNew = !there.some(({ host }) => host === account.host);
-    if (isNew) await create(client, account, original);
+    if (isNew) await create(client, account, { original, coming: password });
     if (isNew || rights === "of_twin") await copyRights(client, original, account);
   }
   // Last: whoever can log in with it can do everything. Nothing here is undone when it breaks off.
@@ -70,14 +70,13 @@ async function setPassword(client: MysqlClient, account: string, password: strin
   await client.run(`SET PASSWORD FOR ${account} = ${value}`, [password]);
 }
 
-/** With a capital too, for servers that ask for one. */
-export function unknownPassword(): string {
-  return `${systemEntropy.uuid()}-A`;
-}
-
-/** With a password that nobody knows. */
-async function create(client: MysqlClient, account: Account, original: Account): Promise<void> {
-  const password = unknownPassword();
+/** With a password that nobody knows, and that has all that rules may ask of the `coming` one. */
+async function create(
+  client: MysqlClient,
+  account: Account,
+  { original, coming }: { readonly original: Account; readonly coming: string },
+): Promise<void> {
+  const password = systemEntropy.uuid() + coming;
   const value = (await takesHashes(client))
     ? `PASSWORD '${hashOf(password)}'`
     : client.text(password);
@@ -86,6 +85,7 @@ async function create(client: MysqlClient, account: Account, original: Account):
   const required = tls === "" ? "NONE" : tls === "ANY" ? "SSL" : "X509";
   await client.run(`CREATE USER ${quoted(account)} IDENTIFIED BY ${value} REQUIRE ${required}`, [
     password,
+    coming,
   ]);
 }
 

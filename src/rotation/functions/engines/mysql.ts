@@ -2,7 +2,8 @@
 import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../database-engine.ts";
 import type { Login } from "../login.ts";
-import { drop, setOwnPassword, setPasswordOf, setTwin, unknownPassword } from "./mysql-accounts.ts";
+import { notUndoable } from "../preflight.ts";
+import { drop, setOwnPassword, setPasswordOf, setTwin } from "./mysql-accounts.ts";
 import { openMysql, type MysqlClient } from "./mysql-client.ts";
 
 const family = {
@@ -39,17 +40,20 @@ function sessionOf(client: MysqlClient, loggedIn: string): Session {
         ? setOwnPassword(client, password)
         : setPasswordOf(client, username, password),
     setTwin: (change) => setTwin(client, change),
-    tryPassword: async () => ["Setting the password was not tried: it could not be undone."],
+    tryPassword: async () => [notUndoable],
     tryTwin: (change) => tryTwin(client, change),
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };
 }
 
 /** With a user that is gone right afterwards, and has a password that nobody knows until then. */
-async function tryTwin(client: MysqlClient, { twin }: TwinChange): Promise<readonly string[]> {
+async function tryTwin(
+  client: MysqlClient,
+  { twin, password }: TwinChange,
+): Promise<readonly string[]> {
   const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
   try {
-    await setTwin(client, { username, password: unknownPassword(), twin, rights: "own" });
+    await setTwin(client, { username, password, twin, rights: "own" });
   } finally {
     await drop(client, username);
   }

@@ -4,6 +4,7 @@ import type { Connection } from "oracledb";
 import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../database-engine.ts";
 import { trustOf, type Login } from "../login.ts";
+import { notUndoable } from "../preflight.ts";
 import { RotationError, type RotationFailure } from "../rotation-function.ts";
 import { failureFrom } from "../target-failure.ts";
 import { connectLimitMs, connectTo } from "../target-stream.ts";
@@ -94,10 +95,9 @@ export function oracleSession(connection: Connection, login: Login): Session {
       });
     },
     setTwin,
-    tryPassword: async () => ["Setting the password was not tried: it could not be undone."],
-    async tryTwin({ twin }) {
+    tryPassword: async () => [notUndoable],
+    async tryTwin({ twin, password }) {
       const username = `HOLDFAST_${systemEntropy.uuid().slice(0, 8).toUpperCase()}`;
-      const password = passwordOfNobody();
       try {
         await setTwin({ username, password, twin, rights: "own" });
       } finally {
