@@ -28,6 +28,7 @@ async function target(): Promise<Target> {
       if (password.length === 4) throw new Error("Password validation failed. It is too short.");
       if (change) passwords.set(name.replaceAll("]]", "]"), password);
       else if (user === "sa") batches.push(batch);
+      if (batch.includes("sys.server_permissions")) return ["GRANT CONNECT SQL TO [o'x]"];
       return batch.startsWith("SELECT CASE state") ? ["GRANT SELECT ON SCHEMA::[shop] TO [x]"] : [];
     },
   });
@@ -65,6 +66,35 @@ describe("a SQL Server login", () => {
     assert(server.batches.includes("GRANT SELECT ON SCHEMA::[shop] TO [x]"));
     assert(server.batches.some((batch) => batch.includes("SUSER_ID(N'o''brien];--Ü')")));
     assert(!server.batches.join().includes(quoted));
+  });
+
+  it("has its twin granted rights on the server in master, where alone that can be done", async () => {
+    await using server = await target();
+
+    await secretFor("alternating-users", server.port).rotate();
+
+    const grants = server.batches.filter((batch) => batch.includes("CONNECT SQL"));
+    assert.deepEqual(grants, ["EXEC master.sys.sp_executesql N'GRANT CONNECT SQL TO [o''x]'"]);
+  });
+
+  it("that a contained database keeps changes its password as ALTER USER wants it", async () => {
+    const batches: string[] = [];
+    await using server = await tdsServer({
+      admits: (_user, password) => password === "first",
+      answer: (batch) => {
+        batches.push(batch);
+        return batch.includes("authentication_type = 2") ? [username] : [];
+      },
+    });
+    const secret = secretFor("single-user", server.port);
+    secret.begin({ ...secret.valueAt("AWSCURRENT"), password: "next" });
+
+    await secret.run("setSecret");
+
+    assert.equal(
+      batches.at(-1),
+      `ALTER USER ${quoted}] WITH PASSWORD = N'next' OLD_PASSWORD = N'first'`,
+    );
   });
 
   it("may do with another password when the policy refuses one", async () => {

@@ -9,19 +9,22 @@ const object =
   " + ISNULL('(' + QUOTENAME(COL_NAME(major_id, NULLIF(minor_id, 0))) + ')', '')";
 
 /** Queries whose rows are statements. The names are texts as a statement has them. */
-export function copiedRights(from: string, to: string, kind: "login" | "user"): readonly string[] {
+export function copiedRights(
+  from: string,
+  to: string,
+): Readonly<Record<"ofServer" | "ofDatabase", readonly string[]>> {
   const name = `QUOTENAME(${to})`;
   const ofServer = [
     `SELECT 'ALTER SERVER ROLE ' + QUOTENAME(SUSER_NAME(role_principal_id)) + ' ADD MEMBER ' + ${name} ` +
       `FROM sys.server_role_members WHERE member_principal_id = SUSER_ID(${from})`,
     `SELECT ${grant} + ' TO ' + ${name} + ${option} FROM sys.server_permissions ` +
       `WHERE class = 100 AND grantee_principal_id = SUSER_ID(${from})`,
-    // A login is somebody in a database only as a user there.
+  ];
+  const ofDatabase = [
+    // A login is somebody in a database only as a user there; a contained user is one by now.
     `SELECT 'CREATE USER ' + ${name} + ' FOR LOGIN ' + ${name} + ` +
       `ISNULL(' WITH DEFAULT_SCHEMA = ' + QUOTENAME(default_schema_name), '') ` +
       `FROM sys.database_principals WHERE name = ${from} AND USER_ID(${to}) IS NULL`,
-  ];
-  const ofDatabase = [
     `SELECT 'ALTER ROLE ' + QUOTENAME(USER_NAME(role_principal_id)) + ' ADD MEMBER ' + ${name} ` +
       `FROM sys.database_role_members WHERE member_principal_id = USER_ID(${from})`,
     `SELECT ${grant} + CASE class WHEN 1 THEN ${object} ` +
@@ -29,5 +32,5 @@ export function copiedRights(from: string, to: string, kind: "login" | "user"): 
       `+ ' TO ' + ${name} + ${option} FROM sys.database_permissions ` +
       `WHERE class IN (0, 1, 3) AND grantee_principal_id = USER_ID(${from})`,
   ];
-  return kind === "login" ? [...ofServer, ...ofDatabase] : ofDatabase;
+  return { ofServer, ofDatabase };
 }

@@ -2,6 +2,7 @@
 // passwords out of its own traces.
 import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, PasswordChange, Session, TwinChange } from "../database-engine.ts";
+import { notUndoable } from "../preflight.ts";
 import { openSqlServer, type SqlServerClient } from "./sql-server-client.ts";
 import { copiedRights } from "./sql-server-rights.ts";
 
@@ -22,12 +23,10 @@ function sessionOf(client: SqlServerClient): Session {
     },
     setPassword: (change) => setPassword(client, change),
     setTwin: (change) => together(client, "COMMIT", () => setTwin(client, change)),
-    tryPassword: async () => ["Setting the password was not tried: it could not be undone."],
+    tryPassword: async () => [notUndoable],
     async tryTwin(change) {
       const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
-      // Classes of characters that policies ask for are all in it.
-      const password = `${systemEntropy.uuid()}-A`;
-      await together(client, "ROLLBACK", () => setTwin(client, { ...change, username, password }));
+      await together(client, "ROLLBACK", () => setTwin(client, { ...change, username }));
       return [];
     },
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
@@ -51,10 +50,9 @@ async function together(
 
 async function setPassword(client: SqlServerClient, change: PasswordChange): Promise<void> {
   const { username, password, former } = change;
-  const isContained = await isKeptByDatabase(client, username);
-  const [kind, comma] = isContained ? ["USER", ","] : ["LOGIN", ""];
+  const kind = (await isKeptByDatabase(client, username)) ? "USER" : "LOGIN";
   await client.run(
-    `ALTER ${kind} ${name(username)} WITH PASSWORD = ${text(password)}${comma} ` +
+    `ALTER ${kind} ${name(username)} WITH PASSWORD = ${text(password)} ` +
       `OLD_PASSWORD = ${text(former)}`,
     [password, former],
   );
@@ -71,7 +69,22 @@ async function setTwin(client: SqlServerClient, change: TwinChange): Promise<voi
     password,
   ]);
   if (there.length > 0 && rights === "own") return;
-  for (const query of copiedRights(text(twin), text(username), isContained ? "user" : "login")) {
+  await copyRights(client, change, kind);
+}
+
+async function copyRights(
+  client: SqlServerClient,
+  { username, twin }: TwinChange,
+  kind: "USER" | "LOGIN",
+): Promise<void> {
+  const { ofServer, ofDatabase } = copiedRights(text(twin), text(username));
+  for (const query of kind === "USER" ? [] : ofServer) {
+    // Rights on the server are granted in master alone (SQL Server: error 4621).
+    for (const statement of await client.run(query)) {
+      await client.run(`EXEC master.sys.sp_executesql ${text(statement)}`);
+    }
+  }
+  for (const query of ofDatabase) {
     for (const statement of await client.run(query)) await client.run(statement);
   }
 }
