@@ -78,6 +78,10 @@ function serve(socket: Socket, users: Map<string, User>): void {
 }
 
 function answerTo(command: Document, visit: Visit, users: Map<string, User>): Document {
+  // DocumentDB knows no restrictions.
+  if (Object.keys(command).some((key) => key.endsWith("Restrictions"))) {
+    return { ok: 0, code: 2, errmsg: "not a valid argument" };
+  }
   const [kind = ""] = Object.keys(command);
   if (/^(hello|ismaster)$/i.test(kind)) return greeting;
   if (kind === "saslStart") return begin(command, visit, users);

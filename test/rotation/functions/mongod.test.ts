@@ -74,6 +74,25 @@ describe("a user of a real MongoDB", () => {
     assert.deepEqual(await rolesOf(first), await rolesOf(second));
   });
 
+  it("has a second one that may come from the same places only", async () => {
+    const secret = await userSecret("alternating-users", "near");
+    const authenticationRestrictions = [{ clientSource: ["127.0.0.1"] }];
+    await server.as(server.superuser, { updateUser: "near", authenticationRestrictions });
+    const ofSecond = async (): Promise<unknown> => {
+      const asked = { usersInfo: "near_clone", showAuthenticationRestrictions: true };
+      const { users } = await server.as(server.superuser, asked);
+      return (users as Record<string, unknown>[])[0]?.["authenticationRestrictions"];
+    };
+
+    await secret.rotate();
+    assert.deepEqual(await ofSecond(), authenticationRestrictions);
+
+    await server.as(server.superuser, { updateUser: "near", authenticationRestrictions: [] });
+    await secret.rotate();
+    await secret.rotate();
+    assert.deepEqual(await ofSecond(), []);
+  });
+
   it("is checked without a trace", async () => {
     const secret = await userSecret("alternating-users", "checked");
     const before = await usersAsTheyAre();

@@ -4,7 +4,8 @@ import type { Document } from "mongodb";
 import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../database-engine.ts";
 import { trustOf, type Login } from "../login.ts";
-import type { RotationFailure } from "../rotation-function.ts";
+import { notUndoable } from "../preflight.ts";
+import { RotationError, type RotationFailure } from "../rotation-function.ts";
 import { failureFrom } from "../target-failure.ts";
 import { connectLimitMs, connectTo } from "../target-stream.ts";
 
@@ -79,10 +80,10 @@ function sessionOf(client: MongodbClient): Session {
       await client.run({ updateUser: username, pwd: password }, password);
     },
     setTwin: (change) => setTwin(client, change),
-    tryPassword: async () => ["Setting the password was not tried: it could not be undone."],
-    async tryTwin({ twin }) {
+    tryPassword: async () => [notUndoable],
+    async tryTwin({ twin, password }) {
       const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
-      await setTwin(client, { username, password: systemEntropy.uuid(), twin, rights: "own" });
+      await setTwin(client, { username, password, twin, rights: "own" });
       await client.run({ dropUser: username });
       return [];
     },
@@ -92,23 +93,40 @@ function sessionOf(client: MongodbClient): Session {
 
 async function setTwin(client: MongodbClient, change: TwinChange): Promise<void> {
   const { username, password, twin, rights } = change;
-  const isThere = (await rolesOf(client, username)) !== undefined;
-  const roles = (await rolesOf(client, twin)) ?? [];
+  const there = await userOf(client, username);
+  const { roles = [], authenticationRestrictions = [] } = (await userOf(client, twin)) ?? {};
+  // Named only where there are any: that takes a right of its own, and DocumentDB has none.
+  const isRestricted =
+    [...authenticationRestrictions, ...(there?.authenticationRestrictions ?? [])].length > 0;
+  const alike = { roles, ...(isRestricted && { authenticationRestrictions }) };
   const pwd = password;
-  if (!isThere) await client.run({ createUser: username, pwd, roles }, pwd);
+  if (there === undefined) await client.run({ createUser: username, pwd, ...alike }, pwd);
   else if (rights === "own") await client.run({ updateUser: username, pwd }, pwd);
-  else await client.run({ updateUser: username, pwd, roles }, pwd);
+  else await client.run({ updateUser: username, pwd, ...alike }, pwd);
 }
 
-async function rolesOf({ run }: MongodbClient, username: string): Promise<unknown> {
-  const { users } = (await run({ usersInfo: username })) as { users: readonly Document[] };
-  return users[0]?.["roles"];
+interface User {
+  readonly roles: readonly unknown[];
+  /** From where, and at which address of the server, it may log in. */
+  readonly authenticationRestrictions?: readonly unknown[];
+}
+
+async function userOf({ run }: MongodbClient, username: string): Promise<User | undefined> {
+  const asked = { usersInfo: username };
+  const answer = await run({ ...asked, showAuthenticationRestrictions: true }).catch(
+    (error: unknown) => {
+      // A server that knows no restrictions may refuse the question.
+      if (error instanceof RotationError && error.failure === "misconfigured") return run(asked);
+      throw error;
+    },
+  );
+  return (answer["users"] as readonly User[])[0];
 }
 
 /** By number (MongoDB: "Error Codes"). */
 function failureOf(code: string): RotationFailure | undefined {
   // AuthenticationFailed.
   if (code === "18") return "refused";
-  // BadValue, UserNotFound, Unauthorized, CommandNotFound.
-  return ["2", "11", "13", "59"].includes(code) ? "misconfigured" : undefined;
+  // BadValue, UserNotFound, Unauthorized, CommandNotFound; what DocumentDB does not support.
+  return ["2", "11", "13", "59", "303"].includes(code) ? "misconfigured" : undefined;
 }
