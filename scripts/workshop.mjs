@@ -22,7 +22,10 @@ const commands = {
   },
   stop: (words) => withoutBuilding("stop", words),
   status: (words) => withoutBuilding("status", words),
-  test: (words) => check(root, words),
+  test: (words) => {
+    installPrograms();
+    return check(root, words);
+  },
   bench: (words) => built("dist/scripts/benchmark.js", words),
   conformance: (words) => built("dist/test/conformance/main.js", words),
   policies: (words) => built("dist/test/access/differential/main.js", words),
@@ -54,6 +57,12 @@ export async function runCommand(name, words) {
     console.error(error.message);
     return 1;
   }
+}
+
+/** For root on Debian. What is missing after it, the tests that need it say. */
+function installPrograms() {
+  if (process.getuid?.() !== 0 || !existsSync("/etc/debian_version")) return;
+  spawnSync("bash", [join(root, "scripts/install-programs.sh")], { stdio: "inherit" });
 }
 
 /**

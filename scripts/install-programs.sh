@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Installs what Debian has and the tests call, as far as it is missing. Needs root.
+set -euo pipefail
+
+missing=()
+[ -x /usr/bin/aws ] || missing+=(awscli)
+[ -x /usr/bin/openssl ] || missing+=(openssl)
+# The nemesis preloads a library of its own into the nodes.
+[ -x /usr/bin/gcc ] || missing+=(gcc libc6-dev)
+# Databases whose passwords are rotated: each test starts its own.
+compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgresql)
+[ -x /usr/sbin/mariadbd ] || missing+=(mariadb-server)
+[ -x /usr/bin/redis-server ] || missing+=(redis-server)
+# Hosts rotation functions as AWS Lambda does.
+[ -x /usr/bin/python3 ] || missing+=(python3)
+# gRPC clients of other makes.
+/usr/bin/python3 -c "import grpc" 2>/dev/null || missing+=(python3-grpcio)
+[ -x /usr/bin/h2load ] || missing+=(nghttp2-client)
+if [ "${#missing[@]}" -gt 0 ]; then
+  echo "Installing ${missing[*]}"
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+fi
