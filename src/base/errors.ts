@@ -137,7 +137,8 @@ export interface RefusalFacts {
   records_changed: None;
   node_locked: None;
   outcome_unknown: {
-    reason: "leadership_lost" | "timed_out" | "leader_unreachable" | "audit_unavailable";
+    reason:
+      "leadership_lost" | "timed_out" | "leader_unreachable" | "audit_unavailable" | "partly_done";
   };
   timed_out: None;
   decryption_failed: None;

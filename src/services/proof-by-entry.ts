@@ -2,7 +2,7 @@
 // node still led when the state was read. What is answered without an entry (most refusals) is
 // proven by a round afterwards, which is as good: whoever leads in the same term then has led all
 // the while (thesis 6.4 asks the same of a read, in the other order).
-import { refuseCall, RefusedError } from "../base/errors.ts";
+import { refuseCall, RefusedError, type RefusalCode } from "../base/errors.ts";
 import type { LogIndex, Term } from "../base/ids.ts";
 import type {
   AppliedOutcome,
@@ -13,6 +13,17 @@ import type {
 } from "../consensus/raft-group.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
 import { GroupInCall } from "./group-in-call.ts";
+
+/** Whoever is told one of these takes it that nothing was done. */
+const sayUnchanged: ReadonlySet<RefusalCode> = new Set([
+  "low_space",
+  "no_leader",
+  "node_locked",
+  "overloaded",
+  "records_changed",
+  "timed_out",
+  "upgrade_under_way",
+]);
 
 /**
  * Runs one call, on the leader. `run` may do nothing but read and propose: what it did in any other
@@ -33,8 +44,8 @@ export async function provenByEntry<Reply>(
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     await proving.prove(options);
-    if (proving.changes === 0 || !saysUnchanged(error)) throw error;
-    throw refuseCall("outcome_unknown", { reason: "leadership_lost" });
+    if (proving.changes === 0 || !sayUnchanged.has(error.refusal.code)) throw error;
+    throw refuseCall("outcome_unknown", { reason: "partly_done" });
   }
   await proving.prove(options);
   return reply;
@@ -77,8 +88,4 @@ class ProvingGroup extends GroupInCall {
       throw refuseCall("no_leader", {});
     }
   }
-}
-
-function saysUnchanged({ refusal }: RefusedError): boolean {
-  return ["no_leader", "overloaded", "timed_out"].includes(refusal.code);
 }

@@ -116,6 +116,22 @@ describe("provenByEntry", () => {
     await assertRefused(refused, "outcome_unknown");
   });
 
+  for (const code of [
+    "low_space",
+    "node_locked",
+    "records_changed",
+    "upgrade_under_way",
+  ] as const) {
+    it(`does not say so with ${code} either`, async () => {
+      const refused = provenByEntry(group, wait, async (inCall) => {
+        await inCall.propose(command, wait);
+        throw refuseCall(code, {});
+      });
+
+      await assertRefused(refused, "outcome_unknown");
+    });
+  }
+
   it("proves at once what is read after something was proposed, and on a follower", async () => {
     await provenByEntry(group, wait, async (inCall) => {
       await inCall.propose(command, wait);
