@@ -28,6 +28,8 @@ export interface Resource {
   readonly secret?: SecretRecord | undefined;
   /** The text of its policy, where the secret is gone and was kept with it. */
   readonly keptPolicy?: string | undefined;
+  /** The tags that it had, where the secret is gone. */
+  readonly keptTags?: SecretRecord["tags"];
   /** Whether it is the request that makes it. */
   readonly isNew?: true;
   /** The same, of a KMS key: who is not let in by its policy may do nothing with it. */

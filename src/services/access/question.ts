@@ -101,10 +101,10 @@ function policyOf(
 
 /** What is about to be made has the tags that it is asked with. */
 function tagsOf(
-  { secret, key, role, changed, isNew }: Resource,
+  { secret, key, role, changed, keptTags, isNew }: Resource,
   { tags }: RequestFacts,
 ): RequestFacts["tags"] {
-  return isNew === true ? tags : (secret ?? key ?? role ?? changed)?.tags;
+  return isNew === true ? tags : ((secret ?? key ?? role ?? changed)?.tags ?? keptTags);
 }
 
 function userNameOf(arn: string): string | undefined {

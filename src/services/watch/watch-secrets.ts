@@ -211,12 +211,14 @@ export class WatchService {
   }
 
   /** Asked when an event is about to be told, not when it happened. */
-  #mayKnow(caller: Asker, { name, arn }: SecretEvent): boolean {
+  #mayKnow(caller: Asker, { name, arn, tags }: SecretEvent): boolean {
     const found = this.#parts.group.view.secret(name);
     const secret = found?.arn === arn ? found : undefined;
     const action = "secretsmanager:DescribeSecret";
     const asker = { ...caller, isUntold: true } as const;
-    return this.#parts.authorize(asker, action, { named: name, arn, secret }) === undefined;
+    const keptTags = secret === undefined ? tags : undefined;
+    const resource = { named: name, arn, secret, keptTags };
+    return this.#parts.authorize(asker, action, resource) === undefined;
   }
 }
 

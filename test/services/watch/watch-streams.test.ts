@@ -83,6 +83,41 @@ describe("the streams of a WatchService", () => {
     await watching.end();
   });
 
+  for (const [effect, told] of [
+    ["Allow", "tagged"],
+    ["Deny", "plain"],
+  ] as const) {
+    it(`tells of a secret that is gone by the tags it had, under ${effect}`, async () => {
+      const node = await WatchedNode.start();
+      const Action = "secretsmanager:DescribeSecret";
+      const Condition = { StringEquals: { "aws:ResourceTag/team": "a" } };
+      const statements = [
+        {
+          Effect: "Allow",
+          Action: effect === "Deny" ? "*" : "secretsmanager:List*",
+          Resource: "*",
+        },
+        { Effect: effect, Action, Resource: "*", Condition },
+      ];
+      const { principal } = await addUser(node.node, "alice", { statements });
+      await node.create("tagged", 1, [{ key: "team", value: "a" }]);
+      await node.create("plain", 2);
+      const watching = node.watch({}, { principal });
+      await watching.beat();
+
+      for (const secretId of ["tagged", "plain"]) {
+        await node.node.call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
+      }
+
+      const { events } = await watching.untilBeat();
+      assert.deepEqual(
+        events.map(({ name, kind }) => [name, kind]),
+        [[told, "removed"]],
+      );
+      await watching.end();
+    });
+  }
+
   it("tells nothing to whoever was denied it before this node heard of it", async () => {
     let isDenied = false;
     const node = await WatchedNode.start({
