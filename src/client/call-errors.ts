@@ -53,6 +53,33 @@ export interface Failure {
 /** Nothing was done, and nothing is wrong but how much is asked at once. */
 const throttles: ReadonlySet<CallErrorCode> = new Set(["overloaded", "rate_exceeded"]);
 
+const outages: ReadonlySet<CallErrorCode> = new Set([
+  ...throttles,
+  "audit_unavailable",
+  "internal_error",
+  "low_space",
+  "no_leader",
+  "node_locked",
+  "outcome_unknown",
+  "records_changed",
+  "timed_out",
+  "unreachable",
+  "upgrade_under_way",
+]);
+
+/** Whether the code says that the region could not serve, and nothing about what was asked. */
+export function isOutage(code: CallErrorCode): boolean {
+  return outages.has(code);
+}
+
+/**
+ * What to tell of a call whose last try failed. An outage says that this try did nothing: it does
+ * not settle an earlier one whose outcome is not known.
+ */
+export function finalError(earlier: HoldfastError | undefined, last: HoldfastError): HoldfastError {
+  return earlier?.code === "outcome_unknown" && isOutage(last.code) ? earlier : last;
+}
+
 /** Reads the status of a call that did reach a node, or that was cut off on the way. */
 export function failureOf(error: ServiceError, repeatability: Repeatability): Failure {
   const refusal = firstText(error, "holdfast-refusal") as RefusalCode | undefined;

@@ -12,11 +12,18 @@ import {
   type StatusResponse,
   type WatchResponse,
 } from "../generated/public-contract.ts";
-import { failureOf, unreachable, type Failure, type Repeatability } from "./call-errors.ts";
+import {
+  failureOf,
+  finalError,
+  unreachable,
+  type Failure,
+  type HoldfastError,
+  type Repeatability,
+} from "./call-errors.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import { NodeConnection, type UnaryCall } from "./node-connection.ts";
 import { Routes, type ReadRouting } from "./routes.ts";
-import type { WatchedNode } from "./watch.ts";
+import { watchSecrets, type WatchedNode, type WatchOptions } from "./watch.ts";
 
 /** What a client needs of the world. Tests hand in their own. */
 export interface World {
@@ -110,6 +117,7 @@ export class ClientCalls {
   readonly #routes: Routes<NodeConnection>;
   readonly #leaderSearch: LeaderSearch<NodeConnection>;
   readonly #connections: readonly NodeConnection[];
+  readonly #closing = new AbortController();
 
   constructor(settings: CallSettings, world: World) {
     this.#settings = settings;
@@ -142,6 +150,7 @@ export class ClientCalls {
     const end = this.#world.clock.monotonicMs() + this.#settings.deadlineMs;
     if (call.repeatability !== "read") this.#leaderSearch.noteWrite(this.#routes.leader);
     const failures = { all: 0, unreachable: 0, throttled: 0 };
+    let error: HoldfastError | undefined;
     for (;;) {
       const result = await this.#attempt(call, end);
       if (result.kind === "reply") return result.reply;
@@ -150,11 +159,9 @@ export class ClientCalls {
       else if (result.throttle !== undefined) failures.throttled += 1;
 
       const pauseMs = this.#pauseMs(result, failures);
-      const isOver =
-        (result.kind === "failure" && result.again === "give_up") ||
-        this.#isEnough(failures) ||
-        pauseMs >= this.#leftMs(end);
-      if (isOver) throw await errorOf(result);
+      const isOver = isFinal(result) || this.#isEnough(failures) || pauseMs >= this.#leftMs(end);
+      if (isOver) throw finalError(error, await errorOf(result));
+      if (result.kind === "failure") error = finalError(error, result.error);
       await this.#world.wait(pauseMs);
     }
   }
@@ -179,24 +186,27 @@ export class ClientCalls {
       }
       failures.all += 1;
       const isLast = failures.all >= mostRounds * this.#routes.size;
-      if (isLast || (begun.kind === "failure" && begun.again === "give_up")) {
+      if (isLast || isFinal(begun)) {
         throw await errorOf(begun);
       }
       await this.#world.wait(this.#pauseMs(begun, failures));
     }
   }
 
-  /** Each node by itself, for a watch, which chooses among them and goes on by itself. */
-  watchedNodes(): readonly WatchedNode[] {
-    return this.#connections.map((node) => ({
+  /** Chooses among the nodes and goes on by itself, until its signal aborts or this is closed. */
+  watch(options: WatchOptions): AsyncGenerator<WatchResponse> {
+    const nodes = this.#connections.map((node): WatchedNode => ({
       endpoint: node.endpoint,
       isReady: (timeoutMs) => node.isReady(timeoutMs),
       explain: (timeoutMs) => node.explain(timeoutMs),
       watch: (request, signal) => this.#watch(node, request, signal),
     }));
+    const ends = [this.#closing.signal, options.signal].filter((end) => end !== undefined);
+    return watchSecrets(nodes, { ...options, signal: AbortSignal.any(ends) }, this.#world);
   }
 
   close(): void {
+    this.#closing.abort();
     for (const connection of this.#connections) connection.close();
   }
 
@@ -325,7 +335,11 @@ async function* convertedMessages(
   }
 }
 
-async function errorOf(result: Failed): Promise<Error> {
+function isFinal(result: Failed): boolean {
+  return result.kind === "failure" && result.again === "give_up";
+}
+
+async function errorOf(result: Failed): Promise<HoldfastError> {
   if (result.kind === "failure") return result.error;
   return unreachable(result.node.endpoint, await result.node.explain(connectMs));
 }

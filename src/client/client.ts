@@ -26,7 +26,7 @@ import { KeyClient } from "./key-client.ts";
 import { RegionCalls } from "./region-calls.ts";
 import type { ReadRouting } from "./routes.ts";
 import { SecretCache, type SecretSource } from "./secret-cache.ts";
-import { watchSecrets, type WatchOptions } from "./watch.ts";
+import type { WatchOptions } from "./watch.ts";
 
 export { HoldfastError, optionsFromEnvironment, SecretCache, SettingsError };
 export type {
@@ -378,11 +378,12 @@ export class HoldfastClient implements Disposable {
 
   /**
    * What becomes of secrets, as it happens: each change once, and heartbeats between that tell how
-   * fresh that is. Goes on by itself, on another node if need be, until `signal` aborts. Throws a
-   * `HoldfastError`: `position_too_old` means to list again and to watch from now on.
+   * fresh that is. Goes on by itself, on another node if need be, until `signal` aborts or the
+   * client is closed. Throws a `HoldfastError`: `position_too_old` means to list again and to watch
+   * from now on.
    */
   watch(options: WatchOptions = {}): AsyncGenerator<WatchResponse> {
-    return watchSecrets(this.#calls.watchedNodes(), options, this.#world);
+    return this.#calls.watch(options);
   }
 
   /**

@@ -2,7 +2,7 @@
 // does not answer. A secret may get another home at any time, and back.
 import { assert } from "../base/assert.ts";
 import { LruCache } from "../base/lru-cache.ts";
-import { HoldfastError, type CallErrorCode } from "./call-errors.ts";
+import { finalError, HoldfastError, isOutage, type CallErrorCode } from "./call-errors.ts";
 import type { ClientCalls, LogicalCall } from "./client-calls.ts";
 
 type Region = Pick<ClientCalls, "call">;
@@ -43,9 +43,10 @@ export class RegionCalls implements Region {
         if (written !== undefined) this.#homes.set(written, region);
         return reply;
       } catch (error) {
-        if (!this.#mayAskOthers(region, error)) throw error;
+        if (!(error instanceof HoldfastError)) throw error;
+        if (!this.#mayAskOthers(region, call, error.code)) throw finalError(failure, error);
         // A home that does not answer is why all the others refuse.
-        if (failure === undefined || error.code === "unreachable") failure = error;
+        if (failure === undefined || isOutage(error.code)) failure = finalError(failure, error);
       }
     }
     assert(failure !== undefined, "a region was asked");
@@ -59,9 +60,10 @@ export class RegionCalls implements Region {
     return new Set([home ?? this.#near, this.#near, ...this.#others]);
   }
 
-  #mayAskOthers(region: Region, error: unknown): error is HoldfastError {
-    const passed = region === this.#near ? elsewhere : notThere;
-    return error instanceof HoldfastError && passed.has(error.code);
+  #mayAskOthers(region: Region, { repeatability }: LogicalCall, code: CallErrorCode): boolean {
+    // Only a home takes a write, and the next home knows the token if the version has reached it.
+    if (code === "outcome_unknown") return repeatability === "token";
+    return (region === this.#near ? elsewhere : notThere).has(code);
   }
 }
 

@@ -19,7 +19,7 @@ import {
 } from "./cache-settings.ts";
 import { followChanges, type SecretChange, type WatchStep } from "./cache-watch.ts";
 import type { CachedSecret, KeptValue } from "./cached-secret.ts";
-import { HoldfastError, type CallErrorCode } from "./call-errors.ts";
+import { HoldfastError, isOutage } from "./call-errors.ts";
 import type { WatchOptions } from "./watch.ts";
 import { Readings, type FoundValue, type Reading } from "./readings.ts";
 
@@ -42,25 +42,10 @@ const realWorld: CacheWorld = {
   clock: systemClock,
   entropy: systemEntropy,
   wait: async (ms, signal) => {
-    // Cut short is over, too.
-    await sleep(ms, undefined, { signal }).catch(() => undefined);
+    // Cut short is over, too. A program that has closed its client may end meanwhile.
+    await sleep(ms, undefined, { signal, ref: false }).catch(() => undefined);
   },
 };
-
-/** The region is not asked what it says, only whether it is there: these say that it is not. */
-const outages: ReadonlySet<CallErrorCode> = new Set([
-  "audit_unavailable",
-  "internal_error",
-  "low_space",
-  "no_leader",
-  "node_locked",
-  "outcome_unknown",
-  "overloaded",
-  "rate_exceeded",
-  "timed_out",
-  "unreachable",
-  "upgrade_under_way",
-]);
 
 const retryBackoff = { firstMs: 1_000, mostMs: 60_000 };
 /** Of the time a value lives, drawn: caches that were filled together do not ask together. */
@@ -214,7 +199,7 @@ export class SecretCache implements Disposable {
     const code = error instanceof HoldfastError ? error.code : "internal_error";
     this.#tell({ kind: "failed", secretId: asked.secretId, code });
     const before = this.#shelf.find(key);
-    if (error instanceof HoldfastError && !outages.has(code)) {
+    if (error instanceof HoldfastError && !isOutage(code)) {
       this.#keepRefusal(key, asked, error);
     } else if (before?.value !== undefined && this.#isUsable(before.value)) {
       const failures = before.failures + 1;

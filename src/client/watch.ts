@@ -53,6 +53,8 @@ interface Progress {
   silenceMs: number;
   /** Since something was last received. */
   failures: number;
+  /** Which of these failures was the first that holds for one node only. */
+  firstOfOneNode: number | undefined;
   hasBegun: boolean;
 }
 
@@ -71,6 +73,7 @@ export async function* watchSecrets(
     position: request.position,
     silenceMs: firstWordMs,
     failures: 0,
+    firstOfOneNode: undefined,
     hasBegun: false,
   };
   const isOver = (): boolean => stop.aborted;
@@ -78,7 +81,8 @@ export async function* watchSecrets(
     const node = nodes[at % nodes.length];
     if (node === undefined) return;
     try {
-      yield* stream(node, request, progress, stop);
+      const others = nodes.filter((other) => other !== node);
+      yield* untilOutdone({ node, others }, request, progress, stop);
     } catch (error) {
       if (isOver()) return;
       progress.failures += 1;
@@ -90,6 +94,33 @@ export async function* watchSecrets(
       stop,
     });
   }
+}
+
+/**
+ * A node that is cut off from its region speaks on, and hears of no change. It is left when another
+ * one serves, and not before: while none does, its heartbeats tell how stale the watch is.
+ */
+async function* untilOutdone(
+  { node, others }: { readonly node: WatchedNode; readonly others: readonly WatchedNode[] },
+  request: WatchRequest,
+  progress: Progress,
+  stop: AbortSignal,
+): AsyncGenerator<WatchResponse> {
+  for await (const response of stream(node, request, progress, stop)) {
+    yield response;
+    if ((response.heartbeat?.staleMs ?? 0) <= progress.silenceMs) continue;
+    const trials = others.map((other) =>
+      begins(stream(other, request, { ...progress, silenceMs: connectMs }, stop)),
+    );
+    if ((await Promise.all(trials)).includes(true)) return;
+  }
+}
+
+/** A node begins a stream only with the word of a quorum. */
+async function begins(trial: AsyncGenerator<WatchResponse>): Promise<boolean> {
+  const first = await trial.next().catch(() => undefined);
+  await trial.return(undefined);
+  return first?.done === false;
 }
 
 /** One stream of one node. Throws a `HoldfastError`. */
@@ -134,6 +165,7 @@ async function explained(failure: HoldfastError, node: WatchedNode): Promise<Hol
 function note({ event, heartbeat }: WatchResponse, progress: Progress): void {
   progress.position = event?.position ?? heartbeat?.position ?? progress.position;
   progress.failures = 0;
+  progress.firstOfOneNode = undefined;
   progress.hasBegun = true;
   const intervalMs = heartbeat?.intervalMs;
   if (intervalMs !== undefined) {
@@ -142,7 +174,10 @@ function note({ event, heartbeat }: WatchResponse, progress: Progress): void {
 }
 
 function mayGoOn({ code }: HoldfastError, progress: Progress, nodes: number): boolean {
-  if (ofOneNode.has(code)) return progress.failures < nodes;
+  if (ofOneNode.has(code)) {
+    progress.firstOfOneNode ??= progress.failures;
+    return progress.failures - progress.firstOfOneNode + 1 < nodes;
+  }
   if (!passing.has(code)) return false;
   return progress.hasBegun || progress.failures < roundsToBegin * nodes;
 }

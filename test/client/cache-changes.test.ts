@@ -1,12 +1,29 @@
 // What a cache does when it hears that secrets change.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { SecretCache } from "../../src/client/secret-cache.ts";
 import { arnOf, failureOf, openCache, refused, settled } from "./scripted-region.ts";
 
 const minuteMs = 60_000;
 
 describe("SecretCache, hearing", () => {
   describe("changes", () => {
+    it("keeps no process alive while it waits to watch again", async () => {
+      const timers = (): number =>
+        process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
+      // Mocha sets a timer of its own once the test has begun.
+      await Promise.resolve();
+      const before = timers();
+      using cache = new SecretCache({
+        getSecretValue: () => Promise.reject(new Error("closed")),
+        watch: () => assert.fail("closed"),
+      });
+
+      await assert.rejects(cache.get("db"));
+
+      assert.equal(timers(), before);
+    });
+
     it("reads a secret again at once when it changes, by its name or its ARN", async () => {
       using bench = openCache();
       const { cache, region, events } = bench;

@@ -172,6 +172,27 @@ describe("HoldfastClient", () => {
     });
   }
 
+  for (const [then, told] of [
+    ["no_leader", "outcome_unknown"],
+    ["timed_out", "outcome_unknown"],
+    ["low_space", "outcome_unknown"],
+    ["unreachable", "outcome_unknown"],
+    ["secret_not_found", "secret_not_found"],
+  ] as const) {
+    it(`says ${told} of a write that may have been done, and then met ${then}`, async () => {
+      let tries = 0;
+      await using region: GrpcRegion = await serveRegion(async () => {
+        tries += 1;
+        if (then === "unreachable") await region.listener.close(0);
+        else if (tries > 1) throw refuseCall(then, {});
+        throw refuseCall("outcome_unknown", { reason: "leadership_lost" });
+      });
+      using client = clientOf([region]);
+
+      assert.equal((await failureOf(client.putSecretValue({ secretId: "db" }))).code, told);
+    });
+  }
+
   it("waits longer and longer between repetitions, by the draw", async () => {
     await using failing = await regionThatFails("no_leader", 4);
     const { region } = failing;

@@ -68,6 +68,20 @@ describe("calls to the regions of a fleet", () => {
     await assert.rejects(calls.call(write()), isRefused("unreachable"));
   });
 
+  it("take a token to the next home when the last one is lost in the middle of a write", async () => {
+    const [near, other] = [new Region("outcome_unknown"), new Region()];
+    const calls = new RegionCalls(near, [other]);
+
+    const once = calls.call({ ...write("DeleteSecret"), repeatability: "once" });
+    await assert.rejects(once, isRefused("outcome_unknown"));
+    for (const refusal of ["replica_read_only", "unreachable", "no_leader"] as const) {
+      other.refusal = refusal;
+      await assert.rejects(calls.call(write()), isRefused("outcome_unknown"));
+    }
+    other.refusal = undefined;
+    assert.deepEqual(await calls.call(write()), { from: other });
+  });
+
   it("tell what a home refuses, and ask nobody else then", async () => {
     const [home, third] = [new Region("label_not_held"), new Region()];
     const calls = new RegionCalls(new Region("replica_read_only"), [home, third]);

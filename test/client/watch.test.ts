@@ -118,6 +118,31 @@ describe("HoldfastClient.watch", () => {
     assert.equal(asked[0]?.position, "p1");
   });
 
+  it("leaves a node that is cut off from its region, once another one serves", async () => {
+    const stale = { heartbeat: { position: "p1", staleMs: 20_000, intervalMs: 5_000 } };
+    await using cutOff = await serve(async function* (caller) {
+      for (let count = 0; count < 20; count += 1) yield stale;
+      await gone(caller);
+    });
+    let hasQuorum = false;
+    await using other = await serve(async function* (caller, { position }) {
+      if (!hasQuorum) throw refuseCall("no_leader", {});
+      yield event(`after ${String(position)}`);
+      await gone(caller);
+    });
+    using client = clientOf([cutOff, other]);
+
+    const found: WatchResponse[] = [];
+    for await (const response of client.watch()) {
+      found.push(response);
+      hasQuorum = found.length >= 3;
+      if (response.event !== undefined || found.length === 20) break;
+    }
+
+    assert.deepEqual(found.slice(0, 3), [stale, stale, stale]);
+    assert.deepEqual(found.at(-1), event("after p1"));
+  });
+
   it("does not call a node silent because its own caller is busy", async () => {
     let streams = 0;
     await using region = await serve(async function* (caller) {
@@ -167,6 +192,19 @@ describe("HoldfastClient.watch", () => {
     using client = clientOf([first, second]);
 
     assert.deepEqual(await take(client, 1, { position: "p0" }), [event("p1")]);
+  });
+
+  it("asks every node about its position after an outage, too", async () => {
+    let streams = 0;
+    await using region = await serve(async function* () {
+      streams += 1;
+      if (streams === 5) throw refuseCall("position_too_old", {});
+      if (streams === 1 || streams === 6) yield event(`p${streams}`);
+      throw refuseCall("no_leader", {});
+    });
+    using client = clientOf([region, region]);
+
+    assert.deepEqual(await take(client, 2), [event("p1"), event("p6")]);
   });
 
   const final: [code: RefusalCode, facts: object][] = [
@@ -226,6 +264,21 @@ describe("HoldfastClient.watch", () => {
     await another.next();
     const end = another.next();
     waiting.abort();
+    assert.equal((await end).done, true);
+  });
+
+  it("ends when its client is closed", async () => {
+    await using region = await serve(async function* (caller) {
+      yield event("p1");
+      await gone(caller);
+    });
+    const client = clientOf([region]);
+    const watching = client.watch();
+    await watching.next();
+    const end = watching.next();
+
+    client.close();
+
     assert.equal((await end).done, true);
   });
 
