@@ -364,6 +364,9 @@ function checkIndexes(node: SimNode, state: RaftState, before: RaftState | undef
   if (before === undefined) return;
   must(state.term >= before.term, `2: a term of ${node.id} goes back`);
   must(state.commitIndex >= before.commitIndex, `2: a commit index of ${node.id} goes back`);
+  if (before.role.kind !== "leader" || state.term !== before.term) return;
+  // An entry that is replaced by another of the same term shows in the chain (4).
+  must(state.log.lastIndex >= before.log.lastIndex, `5: ${node.id} leads and drops entries`);
 }
 
 /** What recovery vouches for: not a snapshot on its way in, nor what an old one left behind. */
