@@ -42,6 +42,12 @@ export function hasSameBytes(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
 }
 
+/** Not for secrets: it stops at the first difference. */
+export function beginsWith(bytes: Uint8Array, beginning: Uint8Array): boolean {
+  for (let at = 0; at < beginning.length; at += 1) if (bytes[at] !== beginning[at]) return false;
+  return true;
+}
+
 /** The same bytes, for whoever keeps them: not a window into memory that others share. */
 export function ownBytes(bytes: Uint8Array): Uint8Array {
   if (bytes.length === bytes.buffer.byteLength) return bytes;
@@ -50,13 +56,22 @@ export function ownBytes(bytes: Uint8Array): Uint8Array {
   return own;
 }
 
+const slabBytes = 64 * 1024;
+let slab = new ArrayBuffer(0);
+let slabUsed = slabBytes;
+
 /**
- * Bytes to be written, every one of them, and let go of soon: a piece of memory that others share,
- * which is had in half the time.
+ * Zeros that are let go of soon: a piece of memory that others share, which is had in a tenth of
+ * the time. Whoever keeps it keeps 64 KiB. Not for secrets.
  */
 export function shortLivedBytes(length: number): Uint8Array {
-  const room = Buffer.allocUnsafe(length);
-  return new Uint8Array(room.buffer, room.byteOffset, length);
+  if (4 * length > slabBytes) return new Uint8Array(length);
+  if (slabUsed + length >= slabBytes) {
+    slab = new ArrayBuffer(slabBytes);
+    slabUsed = 0;
+  }
+  slabUsed += length;
+  return new Uint8Array(slab, slabUsed - length, length);
 }
 
 export function concat(parts: readonly Uint8Array[]): Uint8Array {

@@ -12,9 +12,9 @@ export function contextOf(purpose: Purpose, fields: readonly string[]): Uint8Arr
   assert(!label.includes("\0"), "a label holds no zero byte");
   const lengths = fields.map((field) => Buffer.byteLength(field));
   const whole = lengths.reduce((sum, length) => sum + 4 + length, label.length + 1);
-  // Every read makes some: one piece of memory, and no list of pieces.
-  const context = Buffer.alloc(whole);
-  let at = context.write(label, "latin1") + 1;
+  // A context is no secret, and each byte of it is written here.
+  const context = Buffer.allocUnsafe(whole);
+  let at = context.writeUInt8(0, context.write(label, "latin1"));
   for (const [index, field] of fields.entries()) {
     at = context.writeUInt32BE(lengths[index] ?? 0, at);
     at += context.write(field, at, "utf8");
@@ -26,7 +26,5 @@ export function contextOf(purpose: Purpose, fields: readonly string[]): Uint8Arr
 /** Four bytes, most significant first. */
 export function u32be(count: number): Uint8Array {
   assert(Number.isInteger(count) && count >= 0 && count <= 0xff_ff_ff_ff, "a length is a u32");
-  const bytes = new Uint8Array(4);
-  new DataView(bytes.buffer).setUint32(0, count);
-  return bytes;
+  return Uint8Array.of(count >>> 24, count >>> 16, count >>> 8, count);
 }

@@ -75,7 +75,7 @@ export interface OpenKeys {
 const pageTokenKeyRef = "page-token#1";
 
 /** What opened a value, and by which data key. No value is ever kept. */
-interface OpenedVersion {
+interface OpenedVersion extends Omit<ValueHome, "versionId"> {
   /** Of the key version that seals the data key. */
   readonly keyRef: string;
   readonly sealedDataKey: Uint8Array;
@@ -89,7 +89,7 @@ export class Keyring implements Disposable {
   readonly #home: KeyringHome;
   readonly #keys: OpenKeys;
   readonly #entropy: Entropy;
-  /** By version and kind: of what is read again and again, the keys are derived once. */
+  /** By version id: of what is read again and again, the keys are derived once. */
   readonly #opened = new LruCache<string, OpenedVersion>(rememberedOpeners, {
     onForgotten: ({ opener }) => {
       opener[Symbol.dispose]();
@@ -176,8 +176,13 @@ export class Keyring implements Disposable {
     sealed: Pick<SealedVersion, "sealedValue" | "sealedDataKey">,
     under?: SealedMaterial,
   ): Plaintext {
-    using padded = Plaintext.take(this.#openerOf(home, sealed, under).open(sealed.sealedValue));
-    return Plaintext.take(unpad(padded.reveal()));
+    const padded = this.#openerOf(home, sealed, under).open(sealed.sealedValue);
+    try {
+      return Plaintext.take(unpad(padded));
+    } catch (error) {
+      padded.fill(0);
+      throw error;
+    }
   }
 
   /** A keyed digest: the same for the same value of the same version, useless without the key. */
@@ -288,11 +293,11 @@ export class Keyring implements Disposable {
     under: SealedMaterial | undefined,
   ): BlobOpener {
     const { kind, versionId, arn } = home;
-    // The length keeps two versions from having one place, whatever is in their ids.
-    const place = `${kind} ${versionId.length} ${versionId} ${arn}`;
-    const known = this.#opened.get(place);
+    // Versions of two secrets may have one id, though hardly any do: they take turns here.
+    const known = this.#opened.get(versionId);
     if (
-      known !== undefined &&
+      known?.arn === arn &&
+      known.kind === kind &&
       hasSameBytes(known.sealedDataKey, sealedDataKey) &&
       known.opener.isFor(sealedValue)
     ) {
@@ -304,7 +309,8 @@ export class Keyring implements Disposable {
     const context = this.#valueContext(home, keyRefOf(sealedValue));
     const opener = BlobOpener.prove(dataKey, context, sealedValue);
     const keyRef = keyRefOf(sealedDataKey);
-    this.#opened.set(place, { keyRef, sealedDataKey: Uint8Array.from(sealedDataKey), opener });
+    const ownCopy = new Uint8Array(sealedDataKey);
+    this.#opened.set(versionId, { arn, kind, keyRef, sealedDataKey: ownCopy, opener });
     return opener;
   }
 

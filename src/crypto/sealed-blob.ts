@@ -10,7 +10,7 @@
 //   commitment               = HMAC-SHA-256(commitment key, everything before it ‖ context)
 import { createHash } from "node:crypto";
 import { assert } from "../base/assert.ts";
-import { concat, hasSameBytes, textOf, utf8Key } from "../base/bytes.ts";
+import { beginsWith, concat, textOf, utf8Key } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { hkdfSha256, hmacSha256 } from "./keyed-hash.ts";
 import { OpenError } from "./open-error.ts";
@@ -44,19 +44,20 @@ export interface Sealing {
 export function seal(sealing: Sealing, entropy: Entropy): Uint8Array {
   const { key, keyRef, context, plaintext } = sealing;
   assert(keyRefPattern.test(keyRef), "a key reference is 1 to 64 printable characters");
+  const { saltAt, nonceAt, commitmentAt, boxAt } = layoutOf(keyRef.length);
   const salt = entropy.bytes(saltBytes);
-  const nonce = entropy.bytes(nonceBytes);
-  const header = concat([
-    magic,
-    Uint8Array.of(algorithm, keyRef.length),
-    utf8Key(keyRef),
-    salt,
-    nonce,
-  ]);
+  const blob = new Uint8Array(boxAt + boxOverheadBytes + plaintext.length);
+  blob.set(magic);
+  blob[magic.length] = algorithm;
+  blob[keyRefAt - 1] = keyRef.length;
+  blob.set(utf8Key(keyRef), keyRefAt);
+  blob.set(salt, saltAt);
+  blob.set(entropy.bytes(nonceBytes), nonceAt);
 
   using keys = deriveKeys(key, salt, context);
-  const box = secretbox.seal(plaintext, nonce, keys.box);
-  return concat([header, commitment(keys, header, context), box]);
+  blob.set(commitment(keys, blob.subarray(0, commitmentAt), context), commitmentAt);
+  blob.set(secretbox.seal(plaintext, blob.subarray(nonceAt, commitmentAt), keys.box), boxAt);
+  return blob;
 }
 
 /**
@@ -76,27 +77,27 @@ export class BlobOpener implements Disposable {
   readonly #nonce: Uint8Array;
   readonly #boxKey: Uint8Array;
 
-  private constructor(head: Uint8Array, nonce: Uint8Array, boxKey: Uint8Array) {
-    this.#head = head;
-    this.#nonce = nonce;
-    this.#boxKey = boxKey;
+  /** Copies both, side by side: a slice would hold on to the whole row it came in. */
+  private constructor(head: Uint8Array, boxKey: Uint8Array) {
+    const own = concat([boxKey, head]);
+    this.#boxKey = own.subarray(0, keyBytes);
+    this.#head = own.subarray(keyBytes);
+    this.#nonce = own.subarray(-commitmentBytes - nonceBytes, -commitmentBytes);
   }
 
   /** Throws `OpenError` when the key or the context is another one than it was sealed with. */
   static prove(key: SecretKey, context: Uint8Array, blob: Uint8Array): BlobOpener {
-    const { header, salt, nonce, committed } = parse(blob);
+    const { header, salt, committed } = parse(blob);
     using keys = deriveKeys(key, salt, context);
     if (!isSameSecret(commitment(keys, header, context), committed)) {
       throw new OpenError("not_authentic");
     }
-    // Copies: a slice of a Buffer would hold on to the whole row it came in.
-    const head = Uint8Array.from(blob.subarray(0, header.length + committed.length));
-    return new BlobOpener(head, Uint8Array.from(nonce), Uint8Array.from(keys.box));
+    return new BlobOpener(blob.subarray(0, header.length + committed.length), keys.box);
   }
 
   /** Whether this is the sealing that was proved, as far as can be told without opening it. */
   isFor(blob: Uint8Array): boolean {
-    return hasSameBytes(blob.subarray(0, this.#head.length), this.#head);
+    return beginsWith(blob, this.#head);
   }
 
   /** As the function of this name does. */
@@ -121,19 +122,21 @@ interface BlobParts {
   readonly keyRef: string;
   readonly header: Uint8Array;
   readonly salt: Uint8Array;
-  readonly nonce: Uint8Array;
   readonly committed: Uint8Array;
-  readonly box: Uint8Array;
+}
+
+function layoutOf(keyRefLength: number) {
+  const saltAt = keyRefAt + keyRefLength;
+  const nonceAt = saltAt + saltBytes;
+  const commitmentAt = nonceAt + nonceBytes;
+  return { saltAt, nonceAt, commitmentAt, boxAt: commitmentAt + commitmentBytes };
 }
 
 function parse(blob: Uint8Array): BlobParts {
-  if (!hasSameBytes(blob.subarray(0, magic.length), magic)) throw new OpenError("malformed");
+  if (!beginsWith(blob, magic)) throw new OpenError("malformed");
   if (blob[magic.length] !== algorithm) throw new OpenError("malformed");
 
-  const saltAt = keyRefAt + (blob[keyRefAt - 1] ?? 0);
-  const nonceAt = saltAt + saltBytes;
-  const commitmentAt = nonceAt + nonceBytes;
-  const boxAt = commitmentAt + commitmentBytes;
+  const { saltAt, nonceAt, commitmentAt, boxAt } = layoutOf(blob[keyRefAt - 1] ?? 0);
   if (blob.length < boxAt + boxOverheadBytes) throw new OpenError("malformed");
 
   const keyRef = textOf(blob.subarray(keyRefAt, saltAt));
@@ -142,9 +145,7 @@ function parse(blob: Uint8Array): BlobParts {
     keyRef,
     header: blob.subarray(0, commitmentAt),
     salt: blob.subarray(saltAt, nonceAt),
-    nonce: blob.subarray(nonceAt, commitmentAt),
     committed: blob.subarray(commitmentAt, boxAt),
-    box: blob.subarray(boxAt),
   };
 }
 
@@ -153,13 +154,23 @@ interface BlobKeys extends Disposable {
   readonly commitment: Uint8Array;
 }
 
+/** The keys of the one blob that is being sealed or proved: no collector moves them about. */
+const derived = new Uint8Array(new ArrayBuffer(2 * keyBytes));
+let isDerived = false;
+const blobKeys: BlobKeys = {
+  box: derived.subarray(0, keyBytes),
+  commitment: derived.subarray(keyBytes),
+  [Symbol.dispose]: () => {
+    derived.fill(0);
+    isDerived = false;
+  },
+};
+
 function deriveKeys(key: SecretKey, salt: Uint8Array, context: Uint8Array): BlobKeys {
-  const derived = hkdfSha256(key.reveal(), salt, infoOf(context));
-  return {
-    box: derived.subarray(0, keyBytes),
-    commitment: derived.subarray(keyBytes),
-    [Symbol.dispose]: () => derived.fill(0),
-  };
+  assert(!isDerived, "one blob is sealed or proved at a time");
+  hkdfSha256(key.reveal(), salt, infoOf(context), derived);
+  isDerived = true;
+  return blobKeys;
 }
 
 /**

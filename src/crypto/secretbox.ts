@@ -1,34 +1,18 @@
 // NaCl's secretbox (XSalsa20-Poly1305), by tweetnacl, or by libsodium where the optional package
 // `sodium-native` could be installed: the same bytes in a fifth of the time.
-import { createRequire } from "node:module";
 import nacl from "tweetnacl";
-import { hasSameBytes } from "../base/bytes.ts";
+import { hasSameBytes, shortLivedBytes } from "../base/bytes.ts";
+import { sodium as installed } from "./sodium.ts";
 
 export const nonceBytes = nacl.secretbox.nonceLength;
 /** How much longer a box is than what is in it. */
 export const boxOverheadBytes = nacl.secretbox.overheadLength;
 
 export interface Secretbox {
-  /** Gives fresh bytes. */
+  /** Gives bytes to be copied by whoever keeps them. */
   seal(plaintext: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array;
   /** Fresh bytes, which the caller wipes; nothing for a box of another key, nonce or content. */
   open(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | undefined;
-}
-
-/** What holdfast uses of the package, which comes without types. */
-interface Sodium {
-  crypto_secretbox_easy(
-    box: Uint8Array,
-    plain: Uint8Array,
-    nonce: Uint8Array,
-    key: Uint8Array,
-  ): void;
-  crypto_secretbox_open_easy(
-    plain: Uint8Array,
-    box: Uint8Array,
-    nonce: Uint8Array,
-    key: Uint8Array,
-  ): boolean;
 }
 
 export const portableSecretbox: Secretbox = {
@@ -45,11 +29,11 @@ export const portableSecretbox: Secretbox = {
 
 /** Nothing where the package is not there, or was built for another machine. */
 export function nativeSecretbox(): Secretbox | undefined {
-  const sodium = installedSodium();
+  const sodium = installed;
   if (sodium === undefined) return undefined;
   const native: Secretbox = {
     seal: (plaintext, nonce, key) => {
-      const box = new Uint8Array(plaintext.length + boxOverheadBytes);
+      const box = shortLivedBytes(plaintext.length + boxOverheadBytes);
       sodium.crypto_secretbox_easy(box, plaintext, nonce, key);
       return box;
     },
@@ -60,15 +44,6 @@ export function nativeSecretbox(): Secretbox | undefined {
     },
   };
   return isAlike(native) ? native : undefined;
-}
-
-function installedSodium(): Sodium | undefined {
-  try {
-    return createRequire(import.meta.url)("sodium-native") as Sodium;
-  } catch {
-    // Whatever the reason is, the other one does the same.
-    return undefined;
-  }
 }
 
 /** What it seals now must open for ever, on machines that do not have it too. */

@@ -1,5 +1,6 @@
 // Hides how long a secret value is: a length, the value, then zeros up to the next step.
 import { assert } from "../base/assert.ts";
+import { u32be } from "./context.ts";
 import { OpenError } from "./open-error.ts";
 
 const lengthBytes = 4;
@@ -20,21 +21,25 @@ const largestStep = 1024;
 /** Fresh bytes, as secret as the value: the caller wipes them. */
 export function pad(value: Uint8Array, padding: Padding): Uint8Array {
   const padded = new Uint8Array(paddedLength(value.length, padding));
-  new DataView(padded.buffer).setUint32(0, value.length);
+  padded.set(u32be(value.length));
   padded.set(value, lengthBytes);
   return padded;
 }
 
-/** A copy of the value inside. Only the two ways to pad are taken that there ever were. */
+/**
+ * The value inside, where it is: around it are only zeros and its length. Throws `OpenError`
+ * unless it is padded in one of the two ways that there ever were.
+ */
 export function unpad(padded: Uint8Array): Uint8Array {
   if (padded.length < lengthBytes) throw new OpenError("malformed");
-  const length = new DataView(padded.buffer, padded.byteOffset).getUint32(0);
+  let length = 0;
+  for (let at = 0; at < lengthBytes; at += 1) length = 256 * length + (padded[at] ?? 0);
   const isPadded = (padding: Padding): boolean => padded.length === paddedLength(length, padding);
   if (!isPadded("fine") && !isPadded("coarse")) throw new OpenError("malformed");
   for (let at = lengthBytes + length; at < padded.length; at += 1) {
     if (padded[at] !== 0) throw new OpenError("malformed");
   }
-  return padded.slice(lengthBytes, lengthBytes + length);
+  return padded.subarray(lengthBytes, lengthBytes + length);
 }
 
 /** Padded finely, more than a few hundred bytes become a quarter more at most. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { textOf, utf8, utf8Key } from "../../src/base/bytes.ts";
+import { textOf, utf8, utf8Key, shortLivedBytes } from "../../src/base/bytes.ts";
 
 describe("utf8 and textOf", () => {
   for (const text of ["", "abc", "\ufeff", "\ufeffabc", "\ufeff\ufeff{}", "é😀\u0000"]) {
@@ -25,4 +25,16 @@ describe("utf8Key", () => {
       });
     }
   }
+});
+
+describe("shortLivedBytes", () => {
+  it("gives zeros that nobody else has, of any length", () => {
+    const lengths = [0, 1, 1_000, 16_384, 16_385, 70_000];
+    for (const length of Array.from({ length: 20 }, () => lengths).flat()) {
+      const bytes = shortLivedBytes(length);
+
+      assert.deepEqual(bytes, new Uint8Array(length));
+      bytes.fill(1);
+    }
+  });
 });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createHmac, hkdfSync, randomBytes } from "node:crypto";
 import { describe, it } from "mocha";
 import { hkdfSha256, hmacSha256 } from "../../src/crypto/keyed-hash.ts";
@@ -35,6 +36,25 @@ describe("hmacSha256", () => {
 });
 
 describe("hkdfSha256", () => {
+  it("is the same without libsodium", () => {
+    const folder = new URL("../../src/crypto", import.meta.url).href;
+    const program = `
+      import { sodium } from "${folder}/sodium.js";
+      import { hkdfSha256 } from "${folder}/keyed-hash.js";
+      const derived = hkdfSha256(...["key", "salt", "context"].map((text) => Buffer.from(text)));
+      console.log(typeof sodium, derived.join());`;
+
+    const said = execFileSync(process.execPath, [
+      "--no-addons",
+      "--input-type=module",
+      "-e",
+      program,
+    ]);
+
+    const expected = new Uint8Array(hkdfSync("sha256", "key", "salt", "context", 64));
+    assert.equal(said.toString(), `undefined ${expected.join()}\n`);
+  });
+
   it("is what Node makes of it", () => {
     for (const length of lengths.filter((each) => each <= 1_024)) {
       const [key, salt, context] = [randomBytes(32), randomBytes(32), randomBytes(length)];

@@ -118,6 +118,16 @@ describe("Keyring.sealValue and openValue", () => {
     });
   }
 
+  for (const [name, other] of Object.entries(changedHomes)) {
+    it(`open nothing for ${name} with what they remember of a value`, () => {
+      const ring = keyring();
+      const sealed = ring.sealValue(db, plaintext("hunter2"));
+      ring.openValue(db, sealed);
+
+      assert.throws(() => ring.openValue(other, sealed), OpenError);
+    });
+  }
+
   it("refuse a value of another version together with its own data key", () => {
     const ring = keyring();
     const ours = ring.sealValue(db, plaintext("hunter2"));
