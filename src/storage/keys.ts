@@ -116,6 +116,15 @@ function rowKey(kind: RowKind, name: Uint8Array): Uint8Array {
   return key;
 }
 
+/**
+ * The key of a state row as `keyText` writes it, without making its bytes: most rows that are asked
+ * for are remembered under it.
+ */
+export function rowKeyText(kind: RowKind, name = ""): string {
+  const text = String.fromCharCode(tags[kind]) + name;
+  return /[\u0080-\uffff]/.test(name) ? Buffer.from(text).toString("latin1") : text;
+}
+
 export function secretRowKey(name: string): Uint8Array {
   return rowKey("secret", utf8Key(name));
 }
@@ -133,8 +142,12 @@ export function policyRowKey(name: string): Uint8Array {
 }
 
 /** No name holds a zero byte, so no name and version can be taken for another pair. */
+export function valueRowName(name: string, versionId: string): string {
+  return `${name}\0${versionId}`;
+}
+
 export function valueRowKey(name: string, versionId: string): Uint8Array {
-  return rowKey("value", utf8Key(`${name}\0${versionId}`));
+  return rowKey("value", utf8Key(valueRowName(name, versionId)));
 }
 
 export function isValueRowKey(key: Uint8Array): boolean {

@@ -99,9 +99,9 @@ function method<Request, Reply>(
     path: `${path}/${name}`,
     requestStream: shape === "stream",
     responseStream: shape === "stream",
-    requestSerialize: (request) => toBuffer(encodeAs(codecs.request, request)),
+    requestSerialize: (request) => encodeAs(codecs.request, request),
     requestDeserialize: (bytes) => decodeAs(codecs.request, bytes, `a request of ${name}`),
-    responseSerialize: (reply) => toBuffer(encodeAs(codecs.reply, reply)),
+    responseSerialize: (reply) => encodeAs(codecs.reply, reply),
     responseDeserialize: (bytes) => decodeAs(codecs.reply, bytes, `a reply of ${name}`),
   };
 }
@@ -117,8 +117,4 @@ function frameOrNothing(bytes: Uint8Array): PeerFrame {
     if (error instanceof MalformedBytesError) return {};
     throw error;
   }
-}
-
-function toBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

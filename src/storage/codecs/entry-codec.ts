@@ -77,8 +77,9 @@ export function isChained(before: Uint8Array, entry: StoredEntry): boolean {
   return hasSameBytes(chainOf(before, entry), entry.chain);
 }
 
+const kinds = Object.keys(kindCodes) as Entry["kind"][];
+
 function kindOf(code: KindCode): Entry["kind"] {
-  const kinds = Object.keys(kindCodes) as Entry["kind"][];
   const kind = kinds.find((known) => kindCodes[known] === code);
   if (kind !== undefined) return kind;
   throw new MalformedBytesError(`Cannot read a log entry: its kind ${code} is not known`);

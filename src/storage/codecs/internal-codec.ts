@@ -33,16 +33,15 @@ let idleWriter: Writer | undefined;
  * Encodes a message with one writer for all of them: a buffer of its own for each, which grows as
  * it is written, would be most of the garbage that a write leaves. Nothing written stays in it.
  */
-export function encodeAs<Message>(
-  codec: Pick<Codec<Message>, "encode">,
-  message: Message,
-): Uint8Array {
+export function encodeAs<Message>(codec: Pick<Codec<Message>, "encode">, message: Message): Buffer {
   const writer = idleWriter ?? protobuf.Writer.create();
   // One that was left in the middle of a message, by an error, is not used again.
   idleWriter = undefined;
   codec.encode(message, writer);
-  const bytes = writer.finish();
-  writer.finish(true).fill(0);
+  const written = writer.finish(true);
+  const bytes = Buffer.allocUnsafe(written.length);
+  bytes.set(written);
+  written.fill(0);
   if (bytes.length <= keptBytes) idleWriter = writer.reset();
   return bytes;
 }

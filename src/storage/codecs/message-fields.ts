@@ -39,6 +39,14 @@ export function optionalText(field: Maybe<string>): string | undefined {
   return field ?? undefined;
 }
 
+let lastKeyRef = "";
+
+/** Nearly all versions are sealed under one key: their records share one string for it. */
+export function keyRefFrom(field: Maybe<string>): string {
+  if (field !== lastKeyRef) lastKeyRef = textOr(field);
+  return lastKeyRef;
+}
+
 export function bytesOr(field: Maybe<Uint8Array>): Uint8Array {
   return field ?? new Uint8Array();
 }
@@ -129,7 +137,7 @@ export function newVersionTo(version: NewVersion | undefined): Fields<"NewVersio
 export function newVersionFrom(field: Fields<"NewVersion">): NewVersion {
   return {
     versionId: textOr(field.versionId),
-    keyRef: textOr(field.keyRef),
+    keyRef: keyRefFrom(field.keyRef),
     fingerprint: ownBytesOr(field.fingerprint),
     value: sealedValueFrom(field.value),
   };

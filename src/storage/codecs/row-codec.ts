@@ -1,18 +1,12 @@
 // State rows as bytes and back: the messages of records.proto. Equal records give equal bytes on
 // every node, because everything in them has an order that the log decided.
-import { ownBytes } from "../../base/bytes.ts";
+import { concat } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import { storedSecretArn } from "../../base/arn.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { StoredRecord } from "../../machine/record-place.ts";
 import type { Counters } from "../../machine/state-view.ts";
-import type {
-  PlannedDeletion,
-  SealedValue,
-  SecretRecord,
-  VersionId,
-  VersionRecord,
-} from "../../secrets/secret.ts";
+import type { PlannedDeletion, SealedValue, SecretRecord } from "../../secrets/secret.ts";
 import {
   counterOf,
   decodeAs,
@@ -24,6 +18,7 @@ import {
 import {
   accessedDayFrom,
   bytesOr,
+  keyRefFrom,
   keyringFrom,
   keyringTo,
   namedFrom,
@@ -39,17 +34,19 @@ import {
 import { rotationFrom, rotationTo } from "./rotation-fields.ts";
 import { markFrom, markTo, placementFrom, placementTo } from "./placement-row.ts";
 
-export function encodeSecret(secret: SecretRecord): Uint8Array {
-  const versions = [...secret.versions].map(encodedVersion);
-  return encodeAs(secretWith(versions), secret);
+export function encodeSecret(
+  secret: SecretRecord,
+  versions: EncodedVersions = encodeVersions(secret.versions),
+): Uint8Array {
+  return encodeAs(secretWith(versions.bytes), secret);
 }
 
 /** A secret's row, in the order of its fields, around versions that are encoded already. */
-function secretWith(versions: readonly Uint8Array[]): Pick<Codec<SecretRecord>, "encode"> {
+function secretWith(versions: Uint8Array): Pick<Codec<SecretRecord>, "encode"> {
   return {
     encode: (secret, writer) => {
       internal.SecretRow.encode(fieldsBeforeVersions(secret), writer);
-      for (const version of versions) writer.raw(version);
+      writer.raw(versions);
       internal.SecretRow.encode(fieldsAfterVersions(secret), writer);
     },
   };
@@ -82,32 +79,43 @@ function fieldsAfterVersions(secret: SecretRecord): Fields<"SecretRow"> {
   };
 }
 
-/**
- * Each write of a secret writes down all its versions, of which it changes few: what did not change
- * is not encoded again.
- */
-const encodedVersions = new WeakMap<VersionRecord, EncodedVersion>();
+type Versions = SecretRecord["versions"];
 
-interface EncodedVersion {
-  readonly versionId: VersionId;
+/** The versions of a secret as fields of its row. */
+export interface EncodedVersions {
+  readonly of: Versions;
   readonly bytes: Uint8Array;
 }
 
-/** As a field of the row. */
-function encodedVersion([versionId, version]: readonly [VersionId, VersionRecord]): Uint8Array {
-  const known = encodedVersions.get(version);
-  if (known?.versionId === versionId) return known.bytes;
-  const field = {
-    versionId,
+const noVersions: EncodedVersions = { of: new Map(), bytes: new Uint8Array() };
+
+/**
+ * Each write of a secret writes down all its versions, and mostly adds one to those of `former`:
+ * they are not encoded again then.
+ */
+export function encodeVersions(versions: Versions, former = noVersions): EncodedVersions {
+  if (versions === former.of) return former;
+  const ids = [...versions.keys()];
+  const records = [...versions.values()];
+  const isLonger =
+    beginsWithAll(ids, former.of.keys()) && beginsWithAll(records, former.of.values());
+  const { of: known, bytes } = isLonger ? former : noVersions;
+  const added = records.slice(known.size).map((version, at) => ({
+    versionId: ids[known.size + at],
     createdAtMs: version.createdAt,
     keyRef: version.keyRef,
     fingerprint: version.fingerprint,
     accessedDay: version.accessedDay,
     written: version.written && markTo(version.written),
+  }));
+  return {
+    of: versions,
+    bytes: concat([bytes, encodeAs(internal.SecretRow, { versions: added })]),
   };
-  const bytes = ownBytes(encodeAs(internal.SecretRow, { versions: [field] }));
-  encodedVersions.set(version, { versionId, bytes });
-  return bytes;
+}
+
+function beginsWithAll<Item>(items: readonly Item[], first: Iterable<Item>): boolean {
+  return [...first].every((item, at) => item === items[at]);
 }
 
 export function decodeSecret(bytes: Uint8Array): SecretRecord {
@@ -197,7 +205,7 @@ export function decodeCounters(bytes: Uint8Array): Counters {
 function versionFrom(row: Fields<"VersionRow">) {
   const version = {
     createdAt: epochMs(counterOf(row.createdAtMs, "a version's creation")),
-    keyRef: textOr(row.keyRef),
+    keyRef: keyRefFrom(row.keyRef),
     fingerprint: ownBytesOr(row.fingerprint),
     ...accessedDayFrom(row.accessedDay),
     ...(row.written && { written: markFrom(row.written) }),

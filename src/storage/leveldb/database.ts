@@ -121,7 +121,7 @@ class LevelDatabase implements Database {
 
   get(key: Uint8Array): Uint8Array | undefined {
     try {
-      return this.#level.getSync<Uint8Array, Uint8Array | undefined>(key, {});
+      return this.#level.getSync(Buffer.from(key));
     } catch (cause) {
       throw readError(this.#path, cause);
     }
@@ -287,8 +287,10 @@ async function writeBatch(
 ): Promise<void> {
   const batch = level.batch();
   for (const change of changes) {
-    if (change.type === "put") batch.put(change.key, change.value);
-    else batch.del(change.key);
+    // A short array lives in V8's heap: a copy costs less than to have it moved out of there.
+    const key = Buffer.from(change.key);
+    if (change.type === "put") batch.put(key, change.value);
+    else batch.del(key);
   }
   // The types of level 10 do not know that the chained form takes write options.
   await (batch.write as (options: { sync: true }) => Promise<void>).call(batch, { sync: true });

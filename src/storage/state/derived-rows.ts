@@ -80,7 +80,7 @@ export class DerivedRows {
 
   /** Takes what the entry at an index changed; entries come one after the other. */
   absorb(changes: readonly DerivedChange[], at: LogIndex): void {
-    const events = changes.flatMap((change) => (change.row === "event" ? [change.event] : []));
+    const events = changes.filter((change) => change.row === "event").map(({ event }) => event);
     if (events.length > 0) this.#rows.set(eventRowKey(at), encodeEvents(events));
     // Whether it had any: a look would cost more than a removal that finds nothing.
     const outdated = at - this.#parts.eventsKept;

@@ -1,37 +1,42 @@
 // A state row as it was last read or written: its bytes or what they say, and once somebody asked,
 // what it counts in the digest. None of it changes until the row does.
 import { ownBytes } from "../../base/bytes.ts";
+import type { EncodedVersions } from "../codecs/row-codec.ts";
 import { isValueRowKey } from "../keys.ts";
 import { rowNumber, type StateDigest } from "./state-digest.ts";
 
 /** As measured: texts and maps take so much more than their bytes. A sealed value does not. */
-const decodedGrowth = 10;
+const decodedGrowth = 5;
 
 /** What is known of a row that was encoded just now. */
 interface WrittenRow {
   readonly record: object;
   readonly number: StateDigest;
+  readonly versions: EncodedVersions | undefined;
 }
 
 export class RememberedRow {
   readonly isThere: boolean;
   /** About what it takes of the memory, in bytes. */
   readonly weight: number;
+  /** Of a secret that was written here. */
+  readonly versions: EncodedVersions | undefined;
   /** Not kept of a row whose record is known from the start. */
   readonly #payload: Uint8Array | undefined;
   #number: StateDigest | undefined;
-  #decoded: { readonly row: unknown } | undefined;
+  #decoded: unknown;
 
   /** `payload` is `undefined` if there is no such row. */
   constructor(key: Uint8Array, payload: Uint8Array | undefined, written?: WrittenRow) {
     this.isThere = payload !== undefined;
     const growth = isValueRowKey(key) ? 1 : decodedGrowth;
     this.weight = 500 + key.length + growth * (payload?.length ?? 0);
+    this.versions = written?.versions;
     if (written === undefined) {
       this.#payload = payload && ownBytes(payload);
     } else {
       this.#number = written.number;
-      this.#decoded = { row: written.record };
+      this.#decoded = written.record;
     }
   }
 
@@ -43,7 +48,7 @@ export class RememberedRow {
 
   /** Each key has one kind of row, so `decode` is the same each time. */
   decoded<Row>(decode: (payload: Uint8Array) => Row): Row | undefined {
-    if (this.#payload !== undefined) this.#decoded ??= { row: decode(this.#payload) };
-    return this.#decoded?.row as Row | undefined;
+    if (this.#payload !== undefined) this.#decoded ??= decode(this.#payload);
+    return this.#decoded as Row | undefined;
   }
 }

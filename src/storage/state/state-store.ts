@@ -7,11 +7,12 @@ import { epochMs, type LogIndex, type NodeId } from "../../base/ids.ts";
 import { LruCache } from "../../base/lru-cache.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { JoinTokenRecord, MemberRecord, RemovedNode } from "../../machine/member-record.ts";
-import type {
-  FoundRecord,
-  RecordPlace,
-  RecordRange,
-  StoredRecord,
+import {
+  recordKey,
+  type FoundRecord,
+  type RecordPlace,
+  type RecordRange,
+  type StoredRecord,
 } from "../../machine/record-place.ts";
 import {
   eventsKept,
@@ -36,21 +37,14 @@ import { DerivedRows, type DerivedChange } from "./derived-rows.ts";
 import { frame } from "../codecs/frame.ts";
 import {
   appliedKey,
-  countersRowKey,
-  joinTokensRowKey,
-  keyringRowKey,
-  lineageRowKey,
-  memberRowKey,
   orderOfRowKey,
   orderRowKey,
-  policyRowKey,
   recordIdOfRowKey,
   recordRowKey,
-  removedRowKey,
-  secretRowKey,
+  rowKeyText,
   stateKey,
   statePrefix,
-  valueRowKey,
+  valueRowName,
 } from "../keys.ts";
 import { noteRemains, purgedValues, remainsOf, type Remains } from "../remains.ts";
 import { decodeJoinTokens, decodeMember, decodeRemovedNode } from "./member-rows.ts";
@@ -66,7 +60,7 @@ import {
 } from "../codecs/row-codec.ts";
 import { RememberedRow } from "./remembered-row.ts";
 import { rowNumber, withChange } from "./state-digest.ts";
-import { storedRow } from "./stored-row.ts";
+import { encodeRow, rowKeyOf } from "./stored-row.ts";
 
 const noCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };
 const lastOrder = Number.MAX_SAFE_INTEGER;
@@ -144,23 +138,23 @@ export class StateStore implements QueryView {
   }
 
   secret(name: string): SecretRecord | undefined {
-    return this.#read(secretRowKey(name), decodeSecret);
+    return this.#read(rowKeyText("secret", name), decodeSecret);
   }
 
   sealedValue(name: string, versionId: VersionId): SealedValue | undefined {
-    return this.#read(valueRowKey(name, versionId), decodeValue);
+    return this.#read(rowKeyText("value", valueRowName(name, versionId)), decodeValue);
   }
 
   resourcePolicy(name: string): string | undefined {
-    return this.#read(policyRowKey(name), decodePolicy);
+    return this.#read(rowKeyText("policy", name), decodePolicy);
   }
 
   keyring(): KeyringRecord | undefined {
-    return this.#read(keyringRowKey, decodeKeyring);
+    return this.#read(rowKeyText("keyring"), decodeKeyring);
   }
 
   record(place: RecordPlace): StoredRecord | undefined {
-    return this.#read(recordRowKey(place), decodeRecord);
+    return this.#read(rowKeyText("record", recordKey(place)), decodeRecord);
   }
 
   async records({ table, prefix, after, limit }: RecordRange): Promise<readonly FoundRecord[]> {
@@ -178,7 +172,7 @@ export class StateStore implements QueryView {
   }
 
   counters(): Counters {
-    return this.#read(countersRowKey, decodeCounters) ?? noCounters;
+    return this.#read(rowKeyText("counters"), decodeCounters) ?? noCounters;
   }
 
   configuration(): Configuration {
@@ -186,15 +180,15 @@ export class StateStore implements QueryView {
   }
 
   member(node: NodeId): MemberRecord | undefined {
-    return this.#read(memberRowKey(node), decodeMember);
+    return this.#read(rowKeyText("member", node), decodeMember);
   }
 
   removedNode(node: NodeId): RemovedNode | undefined {
-    return this.#read(removedRowKey(node), decodeRemovedNode);
+    return this.#read(rowKeyText("removed", node), decodeRemovedNode);
   }
 
   joinTokens(): readonly JoinTokenRecord[] {
-    return this.#read(joinTokensRowKey, decodeJoinTokens) ?? [];
+    return this.#read(rowKeyText("joinTokens"), decodeJoinTokens) ?? [];
   }
 
   async namesByOrder(range: OrderRange): Promise<readonly OrderedName[]> {
@@ -207,7 +201,7 @@ export class StateStore implements QueryView {
   }
 
   forgottenTimes(): readonly ForgottenTime[] {
-    return (this.#read(lineageRowKey, decodeLineage) ?? []).flatMap(({ backupAt, at }) =>
+    return (this.#read(rowKeyText("lineage"), decodeLineage) ?? []).flatMap(({ backupAt, at }) =>
       backupAt === undefined ? [] : [{ after: backupAt, until: at }],
     );
   }
@@ -257,11 +251,12 @@ export class StateStore implements QueryView {
       this.#applied = { ...this.#applied, configuration: change.configuration };
       return;
     }
-    const { key, payload } = storedRow(change);
+    const key = rowKeyOf(change);
     const place = keyText(key);
     const former =
       this.#remembered.get(place) ??
       new RememberedRow(key, isNew(change) ? undefined : this.#rows.get(key));
+    const { payload, record, versions } = encodeRow(change, former.versions);
     const number = payload === undefined ? 0n : rowNumber(key, payload);
     const { position, rowCount, configuration } = this.#applied;
     this.#applied = {
@@ -271,20 +266,19 @@ export class StateStore implements QueryView {
       configuration,
     };
     this.#rows.set(key, payload);
-    const record = recordIn(change);
     if (record === undefined) this.#remembered.delete(place);
-    else this.#remembered.set(place, new RememberedRow(key, payload, { record, number }));
+    else this.#remembered.set(place, new RememberedRow(key, payload, { record, number, versions }));
   }
 
-  #read<Row>(key: Uint8Array, decode: (payload: Uint8Array) => Row): Row | undefined {
-    const row = this.#row(key);
+  #read<Row>(place: string, decode: (payload: Uint8Array) => Row): Row | undefined {
+    const row = this.#row(place);
     return this.#rows.checked(() => row.decoded(decode));
   }
 
-  #row(key: Uint8Array): RememberedRow {
-    const place = keyText(key);
+  #row(place: string): RememberedRow {
     const known = this.#remembered.get(place);
     if (known !== undefined) return known;
+    const key = Buffer.from(place, "latin1");
     const row = new RememberedRow(key, this.#rows.get(key));
     this.#remembered.set(place, row);
     return row;
@@ -315,15 +309,6 @@ function orderedName({ key, payload }: FoundRow): OrderedName {
   const name = textOf(payload);
   if (name === undefined) throw new CorruptionError("the order of secrets", "a name is no text");
   return { order: orderOfRowKey(key), name };
-}
-
-/**
- * What the next command reads again, without decoding it. Other rows are remembered once they are
- * read: most values that are written are not, for a while.
- */
-function recordIn(change: RowChange): object | undefined {
-  if (change.row === "secret") return change.record;
-  return change.row === "counters" ? change.counters : undefined;
 }
 
 /** Most values that are written are: to look for each in vain would hold up all that is applied. */

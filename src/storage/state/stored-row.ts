@@ -21,6 +21,8 @@ import {
   encodeRecord,
   encodeSecret,
   encodeValue,
+  encodeVersions,
+  type EncodedVersions,
 } from "../codecs/row-codec.ts";
 
 export interface StoredRow {
@@ -38,41 +40,53 @@ export type RowOfState = Exclude<RowChange, { row: "configuration" | "index" | "
 type RowKind = RowOfState["row"];
 type ChangeOf<Kind extends RowKind> = Extract<RowOfState, { row: Kind }>;
 
-const encoders: { readonly [Kind in RowKind]: (change: ChangeOf<Kind>) => StoredRow } = {
-  secret: ({ name, record }) => ({
-    key: secretRowKey(name),
-    payload: record && encodeSecret(record),
-  }),
-  value: ({ name, versionId, value }) => ({
-    key: valueRowKey(name, versionId),
-    payload: value && encodeValue(value),
-  }),
-  policy: ({ name, policy }) => ({
-    key: policyRowKey(name),
-    payload: policy === undefined ? undefined : encodePolicy(policy),
-  }),
-  order: ({ order, name }) => ({
-    key: orderRowKey(order),
-    payload: name === undefined ? undefined : utf8(name),
-  }),
-  keyring: ({ record }) => ({ key: keyringRowKey, payload: encodeKeyring(record) }),
-  record: ({ place, record }) => ({
-    key: recordRowKey(place),
-    payload: record && encodeRecord(record),
-  }),
-  counters: ({ counters }) => ({ key: countersRowKey, payload: encodeCounters(counters) }),
-  member: ({ nodeId, record }) => ({
-    key: memberRowKey(nodeId),
-    payload: record && encodeMember(record),
-  }),
-  removed_node: ({ record }) => ({
-    key: removedRowKey(record.nodeId),
-    payload: encodeRemovedNode(record),
-  }),
-  join_tokens: ({ tokens }) => ({ key: joinTokensRowKey, payload: encodeJoinTokens(tokens) }),
+const keys: { readonly [Kind in RowKind]: (change: ChangeOf<Kind>) => Uint8Array } = {
+  secret: ({ name }) => secretRowKey(name),
+  value: ({ name, versionId }) => valueRowKey(name, versionId),
+  policy: ({ name }) => policyRowKey(name),
+  order: ({ order }) => orderRowKey(order),
+  keyring: () => keyringRowKey,
+  record: ({ place }) => recordRowKey(place),
+  counters: () => countersRowKey,
+  member: ({ nodeId }) => memberRowKey(nodeId),
+  removed_node: ({ record }) => removedRowKey(record.nodeId),
+  join_tokens: () => joinTokensRowKey,
 };
 
-export function storedRow(change: RowOfState): StoredRow {
-  const encode = encoders[change.row] as (change: RowOfState) => StoredRow;
-  return encode(change);
+export function rowKeyOf(change: RowOfState): Uint8Array {
+  return (keys[change.row] as (change: RowOfState) => Uint8Array)(change);
+}
+
+export interface EncodedRow extends Pick<StoredRow, "payload"> {
+  /**
+   * What the next command reads again, without decoding it. Other rows are remembered once they are
+   * read: most values that are written are not, for a while.
+   */
+  readonly record?: object;
+  /** Of a secret, for the next time it is written. */
+  readonly versions?: EncodedVersions;
+}
+
+type Encoder<Change> = (change: Change, former?: EncodedVersions) => EncodedRow;
+
+const encoders: { readonly [Kind in RowKind]: Encoder<ChangeOf<Kind>> } = {
+  secret: ({ record }, former) => {
+    if (record === undefined) return { payload: undefined };
+    const versions = encodeVersions(record.versions, former);
+    return { payload: encodeSecret(record, versions), record, versions };
+  },
+  value: ({ value }) => ({ payload: value && encodeValue(value) }),
+  policy: ({ policy }) => ({ payload: policy === undefined ? undefined : encodePolicy(policy) }),
+  order: ({ name }) => ({ payload: name === undefined ? undefined : utf8(name) }),
+  keyring: ({ record }) => ({ payload: encodeKeyring(record) }),
+  record: ({ record }) => ({ payload: record && encodeRecord(record) }),
+  counters: ({ counters }) => ({ payload: encodeCounters(counters), record: counters }),
+  member: ({ record }) => ({ payload: record && encodeMember(record) }),
+  removed_node: ({ record }) => ({ payload: encodeRemovedNode(record) }),
+  join_tokens: ({ tokens }) => ({ payload: encodeJoinTokens(tokens) }),
+};
+
+/** `former`: of the row that is replaced. It saves time, and changes no byte. */
+export function encodeRow(change: RowOfState, former?: EncodedVersions): EncodedRow {
+  return (encoders[change.row] as Encoder<RowOfState>)(change, former);
 }

@@ -138,7 +138,7 @@ describe("storage codecs", () => {
 
     it(`read ${name} from 20,000 spoilt bytes, or say that it is malformed`, () => {
       const chance = new Chance(seed).split(name);
-      const records = fc.sample(any, { seed, numRuns: 200 }).map(encode);
+      const records = fc.sample(any, { seed, numRuns: 200 }).map((record) => encode(record));
       let refused = 0;
 
       for (let run = 0; run < 20_000; run += 1) {

@@ -41,6 +41,19 @@ describe("StateStore", () => {
     { row: "counters", counters },
   ];
 
+  it("reads what is written after a look that found nothing, whatever the characters", async () => {
+    await using folder = await folderInMemory();
+    await using store = await openStore(folder.path);
+    for (const id of ["plain", "é", "Ã©", "\u{10ffff}", "\ud800"]) {
+      const place = { table: "one", id };
+      assert.equal(store.state.record(place), undefined);
+
+      absorb(store, [{ row: "record", place, record }]);
+
+      assert.deepEqual(plain(store.state.record(place)), plain(record));
+    }
+  });
+
   it("finds the records of a table by the beginning of their ids, page by page", async () => {
     await using folder = await folderInMemory();
     await using store = await openStore(folder.path);
