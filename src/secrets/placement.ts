@@ -2,6 +2,7 @@
 // of a secret: every change makes a new one, and of two documents the later mark wins.
 import { regionOf, type SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
+import { withMembers } from "../base/with-members.ts";
 import type { SecretChange, SecretRecord } from "./secret.ts";
 
 /** A moment in the life of a document. */
@@ -159,7 +160,7 @@ export function nextDocument(
   const versions = new Map(secret.versions);
   for (const { versionId } of change.putValues) {
     const version = versions.get(versionId);
-    if (version !== undefined) versions.set(versionId, { ...version, written });
+    if (version !== undefined) versions.set(versionId, withMembers(version, { written }));
   }
   return { ...change, secret: { ...secret, versions, placement } };
 }

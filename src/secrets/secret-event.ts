@@ -48,10 +48,10 @@ export function secretEventsOf(
   if (shown === undefined) return [];
   const { name, arn, labels, tags = [] } = shown;
   const isRetagged = before !== undefined && before.tags !== shown.tags;
-  const former = isRetagged ? { formerTags: before.tags ?? [] } : {};
-  return [kindOf(before, change), rotationKindOf(before, change.secret)].flatMap((kind) =>
-    kind === undefined ? [] : [{ kind, name, arn, at, labels, tags, ...former }],
-  );
+  const events = [kindOf(before, change), rotationKindOf(before, change.secret)]
+    .filter((kind) => kind !== undefined)
+    .map((kind) => ({ kind, name, arn, at, labels, tags }));
+  return isRetagged ? events.map((event) => ({ ...event, formerTags: before.tags ?? [] })) : events;
 }
 
 /** A rotation that is tried again in a later window starts again. */

@@ -1,5 +1,6 @@
 // On which day secrets were last read (AWS: LastAccessedDate). Many reads travel in one command, so
 // that a read costs the log nothing.
+import { withMembers } from "../../base/with-members.ts";
 import { changeTo, isTarget } from "../change.ts";
 import type { SecretChange, SecretRecord, SecretTarget, VersionId } from "../secret.ts";
 
@@ -43,7 +44,12 @@ export function noteAccess(
   return isKnown ? undefined : changeTo(noted);
 }
 
-function readOn<Read extends { readonly accessedDay?: number }>(before: Read, day: number): Read {
+/** A secret or a version once it was read on `day`; the very same, if that is known of it. */
+export function readOn<Read extends { readonly accessedDay?: number }>(
+  before: Read,
+  day: number,
+): Read {
   const { accessedDay } = before;
-  return accessedDay === undefined || accessedDay < day ? { ...before, accessedDay: day } : before;
+  if (accessedDay !== undefined && accessedDay >= day) return before;
+  return withMembers(before, { accessedDay: day } as Partial<Read>);
 }

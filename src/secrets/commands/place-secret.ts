@@ -4,6 +4,7 @@
 import type { SecretArn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { without } from "../../base/without.ts";
+import { withMembers } from "../../base/with-members.ts";
 import { changeTo, removed } from "../change.ts";
 import { hasSamePlacement, type Placement } from "../placement.ts";
 import type { SealedValue, SecretChange, SecretRecord, VersionId } from "../secret.ts";
@@ -53,7 +54,7 @@ function isAsFound(secret: SecretRecord | undefined, found: FoundPlacement | und
 }
 
 function placed(secret: SecretRecord, placement: Placement, at: EpochMs): SecretChange {
-  const successor = { ...secret, placement };
+  const successor = withMembers(secret, { placement });
   // Who deleted it was not kept waiting for regions that were still to be told.
   const isOver = secret.deletion !== undefined && secret.deletion.scheduledFor <= at;
   return isOver && placement.copies.length === 0 ? removed(successor) : changeTo(successor);

@@ -91,9 +91,9 @@ export function indexChange(
 ): IndexChange {
   const added: IndexEntry[] = [];
   const dropped: IndexEntry[] = [];
-  for (const index of indexNames) {
+  for (const { index, isSame } of indexes) {
     // Breaking texts up into words costs more than all the rest of a change.
-    if (before !== undefined && after !== undefined && rules[index].isSame(before, after)) continue;
+    if (before !== undefined && after !== undefined && isSame(before, after)) continue;
     const now = termsOf(index, after);
     const then = termsOf(index, before);
     for (const term of now) if (!then.has(term)) added.push({ index, term });
@@ -185,7 +185,10 @@ const rules: Readonly<Record<IndexName, IndexRule>> = {
   },
 };
 
-const indexNames = Object.keys(rules) as readonly IndexName[];
+const indexes = Object.entries(rules).map(([name, { isSame }]) => ({
+  index: name as IndexName,
+  isSame,
+}));
 
 /** Of most secrets, all versions are sealed under one: they need not be held against each other. */
 function hasSameKey({ versions: ones }: SecretRecord, { versions: others }: SecretRecord): boolean {

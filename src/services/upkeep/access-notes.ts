@@ -2,7 +2,7 @@
 // which tells the day). Reads are noted here and told to the leader many at a time, so that a read
 // costs the log nothing.
 import type { Clock } from "../../base/clock.ts";
-import type { SecretRead } from "../../secrets/commands/note-accesses.ts";
+import { readOn, type SecretRead } from "../../secrets/commands/note-accesses.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import type { SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
 
@@ -126,10 +126,6 @@ export class AccessNotes {
 
 function isKnown(day: number | undefined, today: number): boolean {
   return day !== undefined && day >= today;
-}
-
-function readOn<Read extends { readonly accessedDay?: number }>(before: Read, day: number): Read {
-  return isKnown(before.accessedDay, day) ? before : { ...before, accessedDay: day };
 }
 
 function bytesOfSecret({ name, arn }: NotedSecret): number {

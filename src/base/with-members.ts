@@ -1,0 +1,12 @@
+// A record with members that it may not have had.
+
+/**
+ * `{ ...record, ...members }`, for records that are kept by the thousand. In Node.js 20 a spread
+ * that is added to has a hidden class of its own, which costs memory and slows every reader down.
+ */
+export function withMembers<Content extends object>(
+  record: Content,
+  members: Partial<NoInfer<Content>>,
+): Content {
+  return Object.assign({}, record, members);
+}
