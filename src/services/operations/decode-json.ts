@@ -3,7 +3,7 @@
 import { epochMs } from "../../base/ids.ts";
 import { malformed } from "./guarded-json.ts";
 import {
-  awsNameOf,
+  namedMembers,
   type ListShape,
   type MapShape,
   type Members,
@@ -18,14 +18,13 @@ const halfSurrogate = /\p{Surrogate}/u;
 /** Reads the members of a JSON object; `path` is where it stands, for the refusal. */
 export function decodeMembers(json: unknown, members: Members, path: string): JsonObject {
   const source = objectAt(json, path);
-  const decoded: [string, unknown][] = [];
-  for (const [name, member] of Object.entries(members)) {
-    const awsName = awsNameOf(name, member);
+  const decoded: Record<string, unknown> = {};
+  for (const { name, awsName, shape } of namedMembers(members)) {
     const value = Object.hasOwn(source, awsName) ? source[awsName] : undefined;
     if (value === undefined || value === null) continue;
-    decoded.push([name, decodeValue(value, member.shape, `${path}/${awsName}`)]);
+    decoded[name] = decodeValue(value, shape, `${path}/${awsName}`);
   }
-  return Object.fromEntries(decoded);
+  return decoded;
 }
 
 function decodeValue(json: unknown, shape: Shape, path: string): unknown {

@@ -1,17 +1,19 @@
 // From values to AWS JSON 1.1, by shape. Absent members are left out, never `null`; a timestamp is
 // written with its three decimals, which `JSON.stringify` would drop.
+import { jsonText } from "../../base/json-text.ts";
 import { malformed } from "./guarded-json.ts";
-import { awsNameOf, type Members, type Shape } from "./shape.ts";
+import { namedMembers, type Members, type Shape } from "./shape.ts";
 
 type Structure = Readonly<Record<string, unknown>>;
 
 export function encodeMembers(value: Structure, members: Members): string {
-  const written = Object.entries(members).flatMap(([name, member]) => {
+  let written = "";
+  for (const { name, awsName, shape } of namedMembers(members)) {
     const content = value[name];
-    if (content === undefined) return [];
-    return [`"${awsNameOf(name, member)}":${encodeValue(content, member.shape)}`];
-  });
-  return `{${written.join(",")}}`;
+    if (content === undefined) continue;
+    written += `${written === "" ? "" : ","}"${awsName}":${encodeValue(content, shape)}`;
+  }
+  return `{${written}}`;
 }
 
 function encodeValue(value: unknown, shape: Shape): string {
@@ -35,6 +37,7 @@ function encodeScalar(value: unknown, kind: ScalarKind): string {
   switch (kind) {
     case "string":
     case "enum":
+      return jsonText(value as string);
     case "boolean":
       return JSON.stringify(value);
     case "blob":

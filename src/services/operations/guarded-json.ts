@@ -68,7 +68,7 @@ function scan(text: string, limits: JsonLimits): void {
 }
 
 function noteKey(keys: Frame, literal: string): void {
-  const key = parseJson(literal);
+  const key = /^"\w*"$/.test(literal) ? literal.slice(1, -1) : parseJson(literal);
   if (keys === undefined || typeof key !== "string") return;
   if (key === "__proto__") throw malformed("The body uses a key that is not allowed.");
   if (keys.has(key)) throw malformed("The body has an object with the same key twice.");

@@ -199,3 +199,27 @@ function isSensitive(shape: Shape): boolean {
 export function awsNameOf(name: string, member: Member): string {
   return member.awsName ?? name.charAt(0).toUpperCase() + name.slice(1);
 }
+
+/** A member with the names that it goes by. */
+export interface NamedMember {
+  readonly name: string;
+  readonly awsName: string;
+  readonly shape: Shape;
+  readonly isRequired: boolean;
+}
+
+const listed = new WeakMap<Members, readonly NamedMember[]>();
+
+/** In their order. Made once: every request and every answer is walked by them. */
+export function namedMembers(members: Members): readonly NamedMember[] {
+  const known = listed.get(members);
+  if (known !== undefined) return known;
+  const named = Object.entries(members).map(([name, member]) => ({
+    name,
+    awsName: awsNameOf(name, member),
+    shape: member.shape,
+    isRequired: member.presence === "required",
+  }));
+  listed.set(members, named);
+  return named;
+}

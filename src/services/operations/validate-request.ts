@@ -5,10 +5,9 @@ import { beginningOf } from "../../base/fitting-text.ts";
 import { operations, type DraftOf, type OperationName, type RequestOf } from "./operations.ts";
 import { checkTokens } from "./request-tokens.ts";
 import {
-  awsNameOf,
+  namedMembers,
   type Bounds,
   type EnumShape,
-  type Member,
   type Members,
   type Shape,
   type StringShape,
@@ -55,26 +54,18 @@ function refusalOf(violations: readonly string[]): RefusedError {
 type Structure = Readonly<Record<string, unknown>>;
 
 function violationsOfMembers(draft: Structure, members: Members, prefix: string): string[] {
-  return entriesOf(members).flatMap(([name, member]) => {
+  const violations: string[] = [];
+  for (const { name, awsName, shape, isRequired } of namedMembers(members)) {
     const value = draft[name];
-    if (value === undefined && member.presence !== "required") return [];
-    const path = prefix + pathName(awsNameOf(name, member));
-    if (value !== undefined) return violationsOf(value, member.shape, path);
-    return [`Value null at '${path}' failed to satisfy constraint: Member must not be null`];
-  });
+    if (value === undefined ? !isRequired : isSoundText(value, shape)) continue;
+    violations.push(...violationsOf(value, shape, prefix + pathName(awsName)));
+  }
+  return violations;
 }
 
-type MemberEntries = readonly (readonly [string, Member])[];
-
-const knownEntries = new WeakMap<Members, MemberEntries>();
-
-/** Made once: every request is walked by them. */
-function entriesOf(members: Members): MemberEntries {
-  const known = knownEntries.get(members);
-  if (known !== undefined) return known;
-  const entries = Object.entries(members);
-  knownEntries.set(members, entries);
-  return entries;
+/** As most members are: no path has to be spelled for it. */
+function isSoundText(value: unknown, shape: Shape): boolean {
+  return shape.kind === "string" && brokenTextConstraints(value as string, shape).length === 0;
 }
 
 /** AWS puts the first letter of its own name in lower case: `secretId`, `rotationLambdaARN`. */
@@ -83,6 +74,9 @@ function pathName(awsName: string): string {
 }
 
 function violationsOf(value: unknown, shape: Shape, path: string): string[] {
+  if (value === undefined) {
+    return [`Value null at '${path}' failed to satisfy constraint: Member must not be null`];
+  }
   const broken = brokenConstraints(value, shape).map(
     (constraint) =>
       `Value${shown(value, shape)} at '${path}' failed to satisfy constraint: ${constraint}`,
@@ -116,10 +110,14 @@ function outsideEnum(value: string, { values }: EnumShape): string[] {
 }
 
 function brokenTextConstraints(value: string, shape: StringShape): string[] {
-  const length = shape.unit === "bytes" ? Buffer.byteLength(value) : Array.from(value).length;
+  const length = shape.unit === "bytes" ? Buffer.byteLength(value) : charactersOf(value);
   const broken = outOfBounds("length", length, shape);
   if (shape.pattern === undefined || matchesWhole(value, shape.pattern)) return broken;
   return [...broken, `Member must satisfy regular expression pattern: ${shape.pattern}`];
+}
+
+function charactersOf(text: string): number {
+  return /[\ud800-\udbff]/.test(text) ? Array.from(text).length : text.length;
 }
 
 /** Only patterns of the table, none of which backtracks over more than one character class. */

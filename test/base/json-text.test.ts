@@ -1,0 +1,12 @@
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { jsonText } from "../../src/base/json-text.ts";
+
+describe("jsonText", () => {
+  it("writes every UTF-16 unit as JSON.stringify does", () => {
+    for (let unit = 0; unit <= 0xffff; unit += 1) {
+      const text = `a${String.fromCharCode(unit)}b`;
+      assert.equal(jsonText(text), JSON.stringify(text));
+    }
+  });
+});
