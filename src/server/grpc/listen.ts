@@ -1,5 +1,5 @@
 // The gRPC listener for clients: TLS, limits, the public services, health, and reflection if asked.
-import type { UntypedServiceImplementation } from "@grpc/grpc-js";
+import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { TLSSocket } from "node:tls";
 import { ReflectionService } from "@grpc/reflection";
 import { publicPackage, publicService, type PublicService } from "../../base/public-services.ts";
@@ -12,6 +12,7 @@ import {
 import { defaultGrpcServer, openFrontEnd, type FrontEnd, type GrpcServer } from "./front-end.ts";
 import { CallGuard } from "./guarded-calls.ts";
 import { HealthService, healthService, type Health } from "./health.ts";
+import { encodingDirectly } from "./reply-encoding.ts";
 import { strict } from "./strict-decoding.ts";
 import { listenTls, type TlsListener } from "./tls-listener.ts";
 import type { UnaryParts } from "./unary.ts";
@@ -70,8 +71,7 @@ export async function listenGrpc(options: GrpcListenOptions): Promise<GrpcListen
     Watch: options.watch,
   };
   for (const [name, implementation] of Object.entries(services)) {
-    const definition = strict(publicService(name as PublicService));
-    server.addService(name === "Watch" ? serializedOnce(definition) : definition, implementation);
+    server.addService(definitionOf(name as PublicService), implementation);
   }
   const health = new HealthService(Object.keys(services).map((name) => `holdfast.v1.${name}`));
   server.addService(healthService, health.handlers());
@@ -97,6 +97,12 @@ export async function listenGrpc(options: GrpcListenOptions): Promise<GrpcListen
     },
     [Symbol.asyncDispose]: () => close(server, listener, 0),
   };
+}
+
+function definitionOf(name: PublicService): ServiceDefinition {
+  const definition = strict(publicService(name));
+  if (name === "SecretsManager") return encodingDirectly(definition);
+  return name === "Watch" ? serializedOnce(definition) : definition;
 }
 
 /**
