@@ -203,6 +203,6 @@ export function policiesOf(
 
 /** What has no account in its ARN is of the caller's own. */
 function isOfCallersAccount({ resource, caller }: StatementQuestion): boolean {
-  const account = resource.split(":", 5)[4] ?? "";
+  const account = /^(?:[^:]*:){4}([^:]*)/.exec(resource)?.[1] ?? "";
   return account === "" || account === caller.account;
 }

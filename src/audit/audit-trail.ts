@@ -4,6 +4,7 @@
 // Invariant: the files hold every event in the order in which it was taken. When the disk fails,
 // what waits stays in memory, up to a bound, and is written once the disk takes it again; what is
 // beyond the bound is counted, and the count is recorded.
+import { assert } from "../base/assert.ts";
 import { utf8 } from "../base/bytes.ts";
 import type { Clock } from "../base/clock.ts";
 import { refuseCall } from "../base/errors.ts";
@@ -119,17 +120,25 @@ export class AuditTrail {
     this.#wait(lazyMs);
   }
 
-  /** Resolves when the event is on the disk. Refuses `audit_unavailable` when it may not be. */
-  async recordFirst(event: AuditEvent): Promise<void> {
-    if (!this.isWritable) {
-      this.record(event);
-      throw refuseCall("audit_unavailable", {});
-    }
-    const fate = await new Promise<Fate>((settle) => {
-      this.#waiting.add({ text: eventText(event), settle });
-      this.#begin();
+  /**
+   * Resolves when the events are on the disk, where they go in one group. Refuses
+   * `audit_unavailable` when they may not be.
+   */
+  recordFirst(...events: readonly AuditEvent[]): Promise<void> {
+    return new Promise((resolve, reject) => {
+      assert(events.length > 0, "whoever waits has an event");
+      const settle = (fate: Fate): void => {
+        if (fate === "written") resolve();
+        else reject(refuseCall("audit_unavailable", {}));
+      };
+      if (this.isWritable) {
+        for (const event of events) this.#waiting.add({ text: eventText(event), settle });
+        this.#begin();
+      } else {
+        for (const event of events) this.record(event);
+        settle("not_written");
+      }
     });
-    if (fate === "not_written") throw refuseCall("audit_unavailable", {});
   }
 
   /**

@@ -20,6 +20,7 @@ export class TokenBuckets {
   readonly #fillMs: number;
   /** Those that may not be full, in the order of their last use. */
   readonly #buckets = new Map<string, Bucket>();
+  #lastKey: string | undefined;
 
   constructor(settings: BucketSettings) {
     this.#settings = settings;
@@ -35,7 +36,9 @@ export class TokenBuckets {
   take(key: string, nowMs: number): boolean {
     const tokens = this.#tokensOf(key, nowMs);
     const isThere = tokens >= 1;
-    this.#buckets.delete(key);
+    // Whoever asks again and again stands last already.
+    if (key !== this.#lastKey) this.#buckets.delete(key);
+    this.#lastKey = key;
     this.#buckets.set(key, { tokens: isThere ? tokens - 1 : tokens, atMs: nowMs });
     this.#forget(nowMs);
     return isThere;

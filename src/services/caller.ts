@@ -33,3 +33,30 @@ export interface Caller extends Origin {
   /** Told of each denial that the caller may learn of, by the id that it can be explained by. */
   readonly onDenied?: ((decision: string) => void) | undefined;
 }
+
+/** What a wire knows of a call besides its origin. */
+type CallFacts = Omit<Caller, keyof Origin | "onAllowed">;
+
+/**
+ * A caller with every member, always in one order: all that read it then meet one hidden class,
+ * where a spread that is added to makes a new one each time (Node.js 20).
+ */
+export function callerOf(
+  { principal, requestId, deadlineMs, signal, onReflected, onDenied }: CallFacts,
+  { sourceIp, userAgent, accessKeyId, clientCertificate }: Origin,
+  onAllowed?: Caller["onAllowed"],
+): Caller {
+  return {
+    principal,
+    requestId,
+    deadlineMs,
+    signal,
+    sourceIp,
+    userAgent,
+    accessKeyId,
+    clientCertificate,
+    onReflected,
+    onAllowed,
+    onDenied,
+  } satisfies Record<keyof Caller, unknown>;
+}

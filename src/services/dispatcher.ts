@@ -127,7 +127,7 @@ export class Dispatcher {
     }
   }
 
-  async #run<Name extends OperationName>(
+  #run<Name extends OperationName>(
     operation: Name,
     caller: Caller,
     draft: DraftOf<Name>,

@@ -97,9 +97,11 @@ export function answeredWith(
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {
   const answer: Answer = response;
   const { secretValues = [], errors = [] } = answer;
+  const own = [asked, toldOf(asked, answer)] as const;
+  if (secretValues.length + errors.length === 0) return [own];
   const one: AuditedRequest = { ...asked, eventName: "GetSecretValue", allowedBy: undefined };
   return [
-    [asked, toldOf(asked, answer)],
+    own,
     ...secretValues.map(
       (value) => [{ ...one, parameters: idOf(value.arn) }, toldOf(one, value)] as const,
     ),

@@ -6,7 +6,7 @@ import type { AuditEvent } from "../../audit/audit-event.ts";
 import { refuseCall, RefusedError } from "../../base/errors.ts";
 import { TokenBuckets } from "../../base/token-buckets.ts";
 import type { Clock } from "../../base/clock.ts";
-import type { Caller, Origin } from "../../services/caller.ts";
+import { callerOf, type Caller, type Origin } from "../../services/caller.ts";
 import {
   isRevealing,
   operationKind,
@@ -91,14 +91,22 @@ export class AuditedCalls {
       // An operation may need more than its own action; that one says why it was answered.
       if (action === policyAction(operation)) allowedBy ??= by;
     };
-    const response = await run({ ...caller, onAllowed }).catch(async (error: unknown) => {
+    let response: ResponseOf<Name>;
+    try {
+      response = await run(callerOf(caller, caller, onAllowed));
+    } catch (error) {
       await this.#recordRefused(asked, error);
       throw error;
-    });
+    }
     const answered = answeredWith({ ...asked, allowedBy }, response);
-    const events = answered.map((each) => this.#event(...each));
-    if (isFirst) await this.#recordFirst(operation, events);
-    else await Promise.all(events.map((event) => this.#recordIfWritable(event)));
+    const events = answered.map(([request, cameTo]) => this.#event(request, cameTo));
+    try {
+      await (isFirst
+        ? this.#parts.trail.recordFirst(...events)
+        : this.#recordIfWritable(...events));
+    } catch (error) {
+      throw this.#unrecorded(operation, error);
+    }
     return response;
   }
 
@@ -177,26 +185,21 @@ export class AuditedCalls {
    * For an answer without a value in it: while the disk does not take the trail, people have to
    * find out why. The trail keeps the record, and writes it when it can.
    */
-  async #recordIfWritable(event: AuditEvent): Promise<void> {
+  async #recordIfWritable(...events: readonly AuditEvent[]): Promise<void> {
     try {
-      await this.#parts.trail.recordFirst(event);
+      await this.#parts.trail.recordFirst(...events);
     } catch (error) {
       if (!(error instanceof RefusedError)) throw error;
     }
   }
 
-  async #recordFirst(operation: OperationName, events: readonly AuditEvent[]): Promise<void> {
-    const { trail } = this.#parts;
-    try {
-      await Promise.all(events.map((event) => trail.recordFirst(event)));
-    } catch (error) {
-      this.#markRecorded(error);
-      if (operationKind(operation) !== "write") throw error;
-      // It is done, and nobody could be told that it is on record.
-      const unknown = refuseCall("outcome_unknown", { reason: "audit_unavailable" });
-      this.#markRecorded(unknown);
-      throw unknown;
-    }
+  /** What a caller hears in place of an answer whose record is not on the disk. */
+  #unrecorded(operation: OperationName, error: unknown): unknown {
+    // A write is done, and nobody could be told that it is on record.
+    const isDone = operationKind(operation) === "write";
+    const told = isDone ? refuseCall("outcome_unknown", { reason: "audit_unavailable" }) : error;
+    this.#markRecorded(told);
+    return told;
   }
 
   #event(asked: AuditedRequest, cameTo: RequestOutcome): AuditEvent {

@@ -62,7 +62,7 @@ export function requestEvent(
   const { clientCertificate, invokedBy: inside = "" } = asked;
   const { errorCode, errorMessage } = cameTo.refused ?? errorMembers(error);
   return {
-    eventTime: new Date(clock.now()).toISOString(),
+    eventTime: timeText(clock.now()),
     eventSource: asked.source,
     eventName: asked.eventName ?? "Unknown",
     eventType: "AwsApiCall",
@@ -82,6 +82,14 @@ export function requestEvent(
     readOnly: asked.readOnly,
     tlsDetails: clientCertificate === undefined ? undefined : { clientCertificate },
   };
+}
+
+let lastTime = { ms: NaN, text: "" };
+
+/** ISO 8601. A busy node has many events in one millisecond. */
+function timeText(ms: number): string {
+  if (ms !== lastTime.ms) lastTime = { ms, text: new Date(ms).toISOString() };
+  return lastTime.text;
 }
 
 function additionalDataOf(

@@ -9,7 +9,7 @@ import { RefusedError, refuseCall } from "../../base/errors.ts";
 import { fromWire, toWire, type Message } from "../../base/message-shape.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
 import type { DeadlineLimit, OnLimit } from "../../observability/limit-names.ts";
-import type { Caller, Origin } from "../../services/caller.ts";
+import { callerOf, type Caller, type Origin } from "../../services/caller.ts";
 import type { FailedSignIns } from "../failed-sign-ins.ts";
 import { decisionIn, type RefusedSignIns } from "../refused-sign-ins.ts";
 import { internalError, wireStatus } from "../wire-status.ts";
@@ -161,25 +161,9 @@ async function answer(
 ): Promise<Message> {
   const principal = signedIn.get(call.metadata) ?? signIn(call.metadata, call.peer, parts);
   const { deadlineMs, signal } = callerTime(call, parts.clock);
-  const { sourceIp, userAgent, clientCertificate } = origin;
   const request = fromWire(messageShapes, method.request, call.request);
-  // With every member that a caller may have: to replace one is quick, and to add one is not.
-  const reply = await method.answer(
-    {
-      principal,
-      requestId,
-      deadlineMs,
-      signal,
-      sourceIp,
-      userAgent,
-      accessKeyId: undefined,
-      clientCertificate,
-      onReflected,
-      onAllowed: undefined,
-      onDenied,
-    },
-    request,
-  );
+  const facts = { principal, requestId, deadlineMs, signal, onReflected, onDenied };
+  const reply = await method.answer(callerOf(facts, origin), request);
   return toWire(messageShapes, method.reply, reply);
 }
 

@@ -35,11 +35,9 @@ export function parseAuthorization(text: string): Authorization {
   if (!signatureDigits.test(signature)) {
     throw incomplete("The Signature of the Authorization header is not 64 hexadecimal digits.");
   }
-  return {
-    ...parseCredential(scopeText),
-    signedHeaders: parseSignedHeaders(headersText),
-    signature,
-  };
+  const { accessKeyId, date, region, service } = parseCredential(scopeText);
+  const signedHeaders = parseSignedHeaders(headersText);
+  return { accessKeyId, date, region, service, signedHeaders, signature };
 }
 
 type Credential = Pick<Authorization, "accessKeyId" | "date" | "region" | "service">;

@@ -1,5 +1,5 @@
 // Answers in AWS JSON 1.1: a body and the headers that go with it.
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { utf8 } from "../../base/bytes.ts";
 import { describeRefusal, type Refusal } from "../../base/errors.ts";
 import type { LogIndex } from "../../base/ids.ts";
@@ -15,6 +15,11 @@ export interface AwsAnswer {
   readonly body: Uint8Array;
   /** AWS JSON 1.1 unless said otherwise. */
   readonly contentType?: string;
+}
+
+export interface Answered {
+  readonly answer: AwsAnswer;
+  readonly requestId: string;
   /** The log index that it reflects. */
   readonly index?: LogIndex | undefined;
 }
@@ -42,17 +47,18 @@ function errorAnswer(status: WireStatus, sentence: string): AwsAnswer {
 export function sendAnswer(
   request: IncomingMessage,
   response: ServerResponse,
-  { answer, requestId }: { readonly answer: AwsAnswer; readonly requestId: string },
+  { answer, requestId, index }: Answered,
 ): void {
-  response.writeHead(answer.http, {
+  const headers: OutgoingHttpHeaders = {
     "x-amzn-RequestId": requestId,
     "content-type": answer.contentType ?? awsJson,
     "content-length": answer.body.length,
     "cache-control": "no-store",
-    ...(answer.index === undefined ? {} : { "x-holdfast-index": String(answer.index) }),
-    // What is left of a request that was not read is not worth waiting for.
-    ...(request.complete || isWorthWaiting(request) ? {} : { connection: "close" }),
-  });
+  };
+  if (index !== undefined) headers["x-holdfast-index"] = String(index);
+  // What is left of a request that was not read is not worth waiting for.
+  if (!request.complete && !isWorthWaiting(request)) headers.connection = "close";
+  response.writeHead(answer.http, headers);
   response.end(answer.body);
 }
 

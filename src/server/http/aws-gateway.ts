@@ -8,12 +8,12 @@ import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { RefusedError, refuseCall } from "../../base/errors.ts";
 import type { LogIndex } from "../../base/ids.ts";
-import type { Caller, Origin } from "../../services/caller.ts";
+import { callerOf, type Caller, type Origin } from "../../services/caller.ts";
 import type { CredentialStore } from "../credential-store.ts";
 import type { FailedSignIns } from "../failed-sign-ins.ts";
 import { originOf } from "../origin.ts";
 import { decisionIn, type RefusedSignIns } from "../refused-sign-ins.ts";
-import { sendAnswer, type AwsAnswer } from "./aws-answer.ts";
+import { sendAnswer, type Answered, type AwsAnswer } from "./aws-answer.ts";
 import {
   secretsManagerFace,
   type AskedOperation,
@@ -107,13 +107,18 @@ export function awsGateway(parts: AwsGatewayParts): GatewayHandler {
     const face = isForSts(request.headers) ? stsFace : secretsManagerFace;
     try {
       if (parts.isLocked?.() === true) throw refuseCall("node_locked", {});
-      const head = readHead(request, { region: parts.region, hosts, face });
+      const { read, claim } = readHead(request, { region: parts.region, hosts, face });
       const leftMs = endMs - parts.clock.monotonicMs();
       const body = await readBody(request, { limitBytes: bodyLimitBytes, budget, leftMs });
       const onDenied = denialsTold(response);
-      const asked = { requestId, ...requestOrigin(request), signal: hangUp(response), onDenied };
-      const answer = await answerCall(parts, { ...head, face, body, asked, endMs });
-      sendAnswer(request, response, { answer, requestId });
+      const asked = {
+        requestId,
+        origin: requestOrigin(request),
+        signal: hangUp(response),
+        onDenied,
+      };
+      const answered = await answerCall(parts, { read, claim, face, body, asked, endMs });
+      sendAnswer(request, response, answered);
     } catch (error) {
       const shown = await timely(error, parts, { request, response });
       if (!(shown instanceof CallerGone)) {
@@ -213,42 +218,41 @@ async function timely(
 
 /** The name without its port and brackets: `[::1]:8443` is `::1`. */
 function bareHost(text: string): string {
-  return text.replace(/^\[(.*)\](?::\d{1,5})?$/, "$1").replace(/^([^:]*):\d{1,5}$/, "$1");
+  const inside = /^\[(.*)\](?::\d{1,5})?$/.exec(text)?.[1] ?? text;
+  return /^([^:]*):\d{1,5}$/.exec(inside)?.[1] ?? inside;
 }
 
 interface Received extends Head {
   readonly face: AwsFace;
   readonly body: Body;
-  readonly asked: Origin & Pick<Caller, "onDenied" | "requestId" | "signal">;
+  readonly asked: Pick<Caller, "onDenied" | "requestId" | "signal"> & { readonly origin: Origin };
   readonly endMs: number;
 }
 
-async function answerCall(parts: AwsGatewayParts, received: Received): Promise<AwsAnswer> {
+async function answerCall(parts: AwsGatewayParts, received: Received): Promise<Answered> {
   const { clock } = parts;
   const { face, asked, endMs } = received;
-  const { requestId } = asked;
+  const { requestId, signal, onDenied } = asked;
+  const { sourceIp, userAgent } = asked.origin;
   const { accessKeyId } = received.claim.authorization;
   const { principal, operation, draft } = openCall(parts, received);
   let index: LogIndex | undefined;
   const onReflected = (reflected: LogIndex): void => {
     index = reflected;
   };
-  const response = await withinDeadline(
-    parts.call(
-      operation,
-      { principal, ...asked, accessKeyId, deadlineMs: endMs, onReflected },
-      draft,
-    ),
-    {
-      operation,
-      leftMs: endMs - clock.monotonicMs(),
-      onLateError: (error) => failureAnswer(error, { parts, face, requestId }),
-    },
-  ).catch((error: unknown) => {
+  const caller = callerOf(
+    { principal, requestId, deadlineMs: endMs, signal, onReflected, onDenied },
+    { sourceIp, userAgent, accessKeyId },
+  );
+  const response = await withinDeadline(parts.call(operation, caller, draft), {
+    operation,
+    leftMs: endMs - clock.monotonicMs(),
+    onLateError: (error) => failureAnswer(error, { parts, face, requestId }),
+  }).catch((error: unknown) => {
     if (hasChangedNothing(error)) forgetSigned(received.claim, parts.credentials);
     throw error;
   });
-  return { ...face.answer(operation, response, requestId), index };
+  return { answer: face.answer(operation, response, requestId), requestId, index };
 }
 
 /** Of all refusals one alone leaves open whether something was done. */
@@ -270,7 +274,8 @@ function openCall(
   const { accessKeyId } = claim.authorization;
   const principal = signingIn(accessKeyId, () => proveSigner(claim, bytes, credentials));
   admitSigned(claim, bytes, { credentials, now: clock.now() });
-  return { principal, ...read(bytes) };
+  const { operation, draft } = read(bytes);
+  return { principal, operation, draft };
 }
 
 function failureAnswer(

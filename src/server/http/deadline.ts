@@ -18,13 +18,12 @@ const graceMs = 500;
  *
  * Refuses with timed_out, or with outcome_unknown where the work may still change something.
  */
-export async function withinDeadline<Result>(
+export function withinDeadline<Result>(
   work: Promise<Result>,
   { operation, leftMs, onLateError }: Wait,
 ): Promise<Result> {
-  let timer: NodeJS.Timeout | undefined;
-  const end = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => {
       // A broken invariant must stop the process, also when it comes late.
       work.catch(onLateError);
       reject(
@@ -33,10 +32,10 @@ export async function withinDeadline<Result>(
           : refuseCall("timed_out", {}),
       );
     }, leftMs + graceMs);
+    const stopWaiting = (): void => {
+      clearTimeout(timer);
+    };
+    work.then(stopWaiting, stopWaiting);
+    work.then(resolve, reject);
   });
-  try {
-    return await Promise.race([work, end]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

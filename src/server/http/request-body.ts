@@ -16,6 +16,21 @@ export interface Body extends Disposable {
   readonly bytes: Uint8Array;
 }
 
+class HeldBody implements Body {
+  readonly bytes: Uint8Array;
+  readonly #giveBack: () => void;
+
+  constructor(bytes: Uint8Array, giveBack: () => void) {
+    this.bytes = bytes;
+    this.#giveBack = giveBack;
+  }
+
+  [Symbol.dispose](): void {
+    this.bytes.fill(0);
+    this.#giveBack();
+  }
+}
+
 export interface BodyLimits {
   readonly limitBytes: number;
   /** What all bodies share that nobody has disposed of yet. */
@@ -54,14 +69,9 @@ export async function readBody(
   };
   try {
     await readChunks(request, keep, leftMs);
-    const bytes = concat(chunks);
-    return {
-      bytes,
-      [Symbol.dispose]: () => {
-        bytes.fill(0);
-        budget.giveBack(network, length);
-      },
-    };
+    return new HeldBody(concat(chunks), () => {
+      budget.giveBack(network, length);
+    });
   } catch (error) {
     budget.giveBack(network, length);
     throw error;

@@ -20,21 +20,18 @@ export interface Scope {
 }
 
 export function canonicalRequest({ headers, signedHeaders, bodySha256 }: SignedContent): string {
-  const canonicalHeaders = signedHeaders.map(
-    (name) => `${name}:${canonicalValue(headers.get(name) ?? "")}\n`,
-  );
-  return ["POST", "/", "", canonicalHeaders.join(""), signedHeaders.join(";"), bodySha256].join(
-    "\n",
-  );
+  let lines = "";
+  for (const name of signedHeaders) lines += `${name}:${canonicalValue(headers.get(name) ?? "")}\n`;
+  return `POST\n/\n\n${lines}\n${signedHeaders.join(";")}\n${bodySha256}`;
 }
 
 /** Trimmed, and one space where there were several. */
 function canonicalValue(value: string): string {
-  return value.trim().replace(/ +/g, " ");
+  return (value.includes("  ") ? value.replace(/ +/g, " ") : value).trim();
 }
 
 export function stringToSign(scope: Scope, request: string): string {
-  return ["AWS4-HMAC-SHA256", scope.time, scopeText(scope), sha256Hex(request)].join("\n");
+  return `AWS4-HMAC-SHA256\n${scope.time}\n${scopeText(scope)}\n${sha256Hex(request)}`;
 }
 
 /** What an access key signs with on one day, in one region, for one service. */
@@ -56,9 +53,9 @@ export function sha256Hex(content: string | Uint8Array): string {
 
 /** The same for all that one key signs on one day, in one region, for one service. */
 export function scopeText({ time, region, service }: Scope): string {
-  return [time.slice(0, 8), region, service, "aws4_request"].join("/");
+  return `${time.slice(0, 8)}/${region}/${service}/aws4_request`;
 }
 
 function hmac(key: Uint8Array, content: string): Uint8Array {
-  return hmacSha256(key, [utf8(content)]);
+  return hmacSha256(key, [Buffer.from(content)]);
 }

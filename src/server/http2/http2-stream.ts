@@ -171,7 +171,7 @@ export class Http2Stream {
     const window = Math.min(this.#sendWindow, this.#shared.sendWindow, frameBytesMost);
     const length = Math.min(bytes.length - sentBytes, window);
     if (length <= 0) return false;
-    const part = bytes.subarray(sentBytes, sentBytes + length);
+    const part = length === bytes.length ? bytes : bytes.subarray(sentBytes, sentBytes + length);
     this.#shared.outbox.frame(frameType.body, 0, this.id, part);
     this.#sendWindow -= length;
     this.#shared.sendWindow -= length;

@@ -4,13 +4,15 @@ import { flag, frameBytesMost, frameHeadBytes, frameType } from "./frames.ts";
 
 /** More than this waits where it is until the far end has taken some. */
 const fullBytes = 262_144;
-const firstBytes = 1_024;
+const guessedBytesMost = 65_536;
 const nothing = Buffer.alloc(0);
 
 export class Outbox {
   readonly #socket: Duplex;
   #frames: Buffer = nothing;
   #length = 0;
+  /** What the last turn said: the next is likely to need as much room. */
+  #lastLength = 0;
 
   constructor(socket: Duplex) {
     this.#socket = socket;
@@ -35,7 +37,7 @@ export class Outbox {
     let type: number = frameType.headers;
     let ownFlags = flags;
     for (let at = 0; ; at += frameBytesMost) {
-      const part = block.subarray(at, at + frameBytesMost);
+      const part = block.length > frameBytesMost ? block.subarray(at, at + frameBytesMost) : block;
       const isLast = at + part.length === block.length;
       this.frame(type, ownFlags | (isLast ? flag.endHeaders : 0), streamId, part);
       if (isLast) return;
@@ -49,6 +51,7 @@ export class Outbox {
     if (this.#length === 0) return;
     const frames = this.#frames.subarray(0, this.#length);
     this.#frames = nothing;
+    this.#lastLength = Math.min(this.#length, guessedBytesMost);
     this.#length = 0;
     if (this.#socket.writable) this.#socket.write(frames);
   };
@@ -58,7 +61,7 @@ export class Outbox {
     if (at === 0) setImmediate(this.flush);
     this.#length += bytes;
     if (this.#length > this.#frames.length) {
-      const roomier = Buffer.allocUnsafe(Math.max(this.#length, 2 * at, firstBytes));
+      const roomier = Buffer.allocUnsafe(Math.max(this.#length, 2 * at, this.#lastLength));
       this.#frames.copy(roomier, 0, 0, at);
       this.#frames = roomier;
     }

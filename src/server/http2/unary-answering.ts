@@ -68,9 +68,9 @@ export class UnaryAnswering {
       return;
     }
     const { peer, metadata, method } = this.#head;
-    const time = { deadline: this.#call.getDeadline(), signal: this.#end };
+    const deadline = this.#call.getDeadline();
     answerUnary(
-      { path: method.path, peer, metadata, request, ...time },
+      { path: method.path, peer, metadata, request, deadline, signal: this.#end },
       this.#serving.served,
       (outcome) => {
         this.#settle(outcome);

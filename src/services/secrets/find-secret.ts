@@ -36,7 +36,9 @@ export async function findSecret(
   action: OperationName,
   secretId: string,
 ): Promise<SecretRecord> {
-  const { secret } = await lookUpSecret(call, action, secretId);
+  requireAllowedSecretId(secretId);
+  await call.parts.group.readBarrier(call.caller);
+  const { secret } = lookUpBehindBarrier(call, action, secretId);
   if (secret === undefined) throw refuseCall("secret_not_found", {});
   return secret;
 }
@@ -89,9 +91,9 @@ export function lookUpBehindBarrier(
   secretId: string,
 ): LookedUpSecret {
   requireAllowedSecretId(secretId);
-  const { resource, ...found } = resourceNamed(call.parts, secretId);
+  const { resource, reference, secret } = resourceNamed(call.parts, secretId);
   requireAllowed(call, action, resource);
-  return found;
+  return { reference, secret };
 }
 
 /** What a decision is about when a caller names a secret so. */

@@ -31,14 +31,17 @@ export function readVersion(
   assert(stored !== undefined, "a version has a value");
   using plaintext = openStored(call, { secret, versionId, stored });
   call.parts.accessNotes.note(secret, versionId);
-  return {
-    arn: secret.arn,
-    name: secret.name,
-    versionId,
-    versionStages: labels.length === 0 ? undefined : labels,
-    createdDate: version.createdAt,
-    ...valueMembers(stored, plaintext),
-  };
+  const { arn, name } = secret;
+  const versionStages = labels.length === 0 ? undefined : labels;
+  const createdDate = version.createdAt;
+  // In the form it was given in. The answer's bytes are its own: the plaintext is wiped.
+  if (stored.kind === "binary") {
+    const secretBinary = new Uint8Array(plaintext.reveal());
+    return { arn, name, versionId, versionStages, createdDate, secretBinary };
+  }
+  const secretString = textOf(plaintext.reveal());
+  assert(secretString !== undefined, "a string was sealed as UTF-8");
+  return { arn, name, versionId, versionStages, createdDate, secretString };
 }
 
 interface StoredVersion {
@@ -62,15 +65,4 @@ export function openStored(
     if (!(cause instanceof OpenError)) throw cause;
     throw new RefusedError({ code: "decryption_failed", facts: {} }, { cause });
   }
-}
-
-/** In the form it was given in. The answer's bytes are its own: the plaintext is wiped. */
-function valueMembers(
-  { kind }: SealedValue,
-  plaintext: Plaintext,
-): { readonly secretString?: string; readonly secretBinary?: Uint8Array } {
-  if (kind === "binary") return { secretBinary: Uint8Array.from(plaintext.reveal()) };
-  const secretString = textOf(plaintext.reveal());
-  assert(secretString !== undefined, "a string was sealed as UTF-8");
-  return { secretString };
 }

@@ -18,11 +18,11 @@ export class RecordedTrail {
     this.events.push(event);
   }
 
-  async recordFirst(event: AuditEvent): Promise<void> {
-    this.events.push(event);
+  async recordFirst(...events: readonly AuditEvent[]): Promise<void> {
+    this.events.push(...events);
     if (this.isBreaking || !this.isWritable) throw refuseCall("audit_unavailable", {});
     await new Promise((resolve) => setImmediate(resolve));
-    this.synced += 1;
+    this.synced += events.length;
   }
 
   miss(): void {
