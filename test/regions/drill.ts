@@ -11,7 +11,7 @@ import {
   type Written,
 } from "../system/region-recorder.ts";
 import { until } from "../system/test-region.ts";
-import { home, other, type RegionPair } from "./region-pair.ts";
+import { home, other, type FarRegions } from "./far-regions.ts";
 
 const patienceMs = 180_000;
 
@@ -24,11 +24,11 @@ export interface DrillReport {
 }
 
 /** Throws when anything was lost, or listed and not lost, or the regions differ afterwards. */
-export async function drill(pair: RegionPair, number: number): Promise<DrillReport> {
-  const [first, second] = [pair.client(home), pair.client(other)];
+export async function drill(far: FarRegions, number: number): Promise<DrillReport> {
+  const [first, second] = [far.client(home), far.client(other)];
   const secretIds = Array.from({ length: 12 }, (_, place) => `drill-${number}/${place}`);
   for (const name of secretIds) {
-    const addReplicaRegions = [{ region: other }];
+    const addReplicaRegions = far.replicas.map((region) => ({ region }));
     await first.createSecret({ name, secretString: "first", addReplicaRegions });
   }
   await until("every secret is copied", () => isHeard(first), patienceMs);
@@ -36,52 +36,56 @@ export async function drill(pair: RegionPair, number: number): Promise<DrillRepo
   const acknowledged: Written[] = [];
   const writing = writeUntilLost(first, secretIds, acknowledged);
   await pause(300 + 1_500 * Math.random());
-  await pair.fleet.stop({ kind: "region", region: home }, "at_once");
+  await far.fleet.stop({ kind: "region", region: home }, "at_once");
   await writing;
-  const takeoverMs = await takeOver(pair, secretIds[0] ?? "");
+  const takeoverMs = await takeOver(far, secretIds[0] ?? "");
 
   const missing: Written[] = [];
   for (const written of acknowledged) {
     if (!(await holdsVersion(second, written))) missing.push(written);
   }
-  await pair.fleet.start({ kind: "region", region: home });
-  await pair.fleet.waitReady({ part: { kind: "region", region: home }, withinMs: patienceMs });
+  await far.fleet.start({ kind: "region", region: home });
+  await far.fleet.waitReady({ part: { kind: "region", region: home }, withinMs: patienceMs });
   await until("the old home has heard", () => isHeard(second), patienceMs);
   const kept = await orphanValues(first, `drill-${number}/`);
   const listed = acknowledged.filter(({ versionId, value }) => kept.get(versionId) === value);
   assert.deepEqual(listed, missing, "what is kept aside is what had not arrived");
 
-  await comeHome(pair, secretIds[0] ?? "");
+  await comeHome(far, secretIds[0] ?? "");
   return { acknowledged: acknowledged.length, missing: missing.length, takeoverMs };
 }
 
-async function takeOver(pair: RegionPair, secretId: string): Promise<number> {
+async function takeOver(far: FarRegions, secretId: string): Promise<number> {
   const began = performance.now();
-  const environment = pair.fleet.environment(other);
-  const command = runHoldfast(["region", "failover", "--to", other, "--yes"], { environment });
-  await untilWritten(pair, other, secretId);
+  const environment = far.fleet.environment(other);
+  const command = runHoldfast(["region", "failover", "--from", home, "--to", other, "--yes"], {
+    environment,
+  });
+  await untilWritten(far, other, secretId);
   const takeoverMs = performance.now() - began;
   const { exitCode, stderr } = await command;
   assert.equal(exitCode, 0, stderr);
   return takeoverMs;
 }
 
-async function comeHome(pair: RegionPair, secretId: string): Promise<void> {
-  const environment = pair.fleet.environment(other);
+async function comeHome(far: FarRegions, secretId: string): Promise<void> {
+  const environment = far.fleet.environment(other);
   const { exitCode, stderr } = await runHoldfast(["region", "failback", "--yes"], { environment });
   assert.equal(exitCode, 0, stderr);
-  await untilWritten(pair, home, secretId);
+  await untilWritten(far, home, secretId);
   for (const region of [home, other]) {
-    await until(`${region} was heard`, () => isHeard(pair.client(region)), patienceMs);
+    await until(`${region} was heard`, () => isHeard(far.client(region)), patienceMs);
   }
-  const compared = await pair.client(home).regions("CompareRegion", { region: other });
-  assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [] });
+  for (const region of far.replicas) {
+    const compared = await far.client(home).regions("CompareRegion", { region });
+    assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [] });
+  }
 }
 
-async function untilWritten(pair: RegionPair, region: string, secretId: string): Promise<void> {
+async function untilWritten(far: FarRegions, region: string, secretId: string): Promise<void> {
   const isWritten = async (): Promise<boolean> => {
     try {
-      await pair.client(region).putSecretValue({ secretId, secretString: `written in ${region}` });
+      await far.client(region).putSecretValue({ secretId, secretString: `written in ${region}` });
       return true;
     } catch (error) {
       assert.ok(error instanceof HoldfastError, String(error));

@@ -1,24 +1,28 @@
 // `npm run test:regions -- lag | drills | cut | plays`: what several regions promise, measured for
-// as long as you like. Ends with 1 when a promise was broken.
+// as long as you like. Times are printed; it ends with 1 when another promise was broken.
 import { parseArgs } from "node:util";
 import { FleetPlay, stepMsMost } from "../replication/fleet-play.ts";
 import { drill } from "./drill.ts";
 import { measureCut, measureLag } from "./measure-link.ts";
-import { RegionPair } from "./region-pair.ts";
+import { FarRegions } from "./far-regions.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    regions: { type: "string", default: "2" },
     nodes: { type: "string", default: "3" },
     seconds: { type: "string", default: "60" },
     "per-second": { type: "string", default: "50" },
     drills: { type: "string", default: "50" },
     secrets: { type: "string", default: "10000" },
     changes: { type: "string", default: "100000" },
+    minutes: { type: "string", default: "10" },
     seed: { type: "string", default: "1" },
     plays: { type: "string", default: "100" },
   },
 });
+
+const shape = { count: Number(values.regions), nodesPerRegion: Number(values.nodes) };
 
 function spread(times: readonly number[]): string {
   const sorted = [...times].sort((one, other) => one - other);
@@ -29,24 +33,30 @@ function spread(times: readonly number[]): string {
 
 const commands: Readonly<Record<string, () => Promise<void>>> = {
   lag: async () => {
-    await using pair = await RegionPair.open(Number(values.nodes));
+    await using far = await FarRegions.open(shape);
     const load = { seconds: Number(values.seconds), perSecond: Number(values["per-second"]) };
-    const { lagsMs, missing } = await measureLag(pair, load);
+    const { lagsMs, missing } = await measureLag(far, load);
     console.log(`${lagsMs.length} writes, heard after: ${spread(lagsMs)}; not told of: ${missing}`);
   },
   cut: async () => {
-    await using pair = await RegionPair.open(Number(values.nodes));
-    const plan = { secrets: Number(values.secrets), changes: Number(values.changes) };
-    const { owedMost, caughtUpMs } = await measureCut(pair, plan);
+    await using far = await FarRegions.open(shape);
+    const plan = {
+      secrets: Number(values.secrets),
+      changes: Number(values.changes),
+      minutes: Number(values.minutes),
+    };
+    const { owedMost, cutMs, caughtUpMs } = await measureCut(far, plan);
     console.log(`${plan.changes} changes to ${plan.secrets} secrets: owed at most ${owedMost}`);
-    console.log(`caught up ${Math.round(caughtUpMs)} ms after the link was there again`);
+    console.log(
+      `caught up ${Math.round(caughtUpMs)} ms after a cut of ${Math.round(cutMs / 1_000)} s`,
+    );
     if (owedMost > plan.secrets) process.exitCode = 1;
   },
   drills: async () => {
-    await using pair = await RegionPair.open(Number(values.nodes));
+    await using far = await FarRegions.open(shape);
     const takeovers: number[] = [];
     for (let number = 1; number <= Number(values.drills); number += 1) {
-      const { acknowledged, missing, takeoverMs } = await drill(pair, number);
+      const { acknowledged, missing, takeoverMs } = await drill(far, number);
       takeovers.push(takeoverMs);
       const listed = `${missing} of ${acknowledged} writes had not arrived, and were listed`;
       console.log(`drill ${number}: ${listed}; first write after ${Math.round(takeoverMs)} ms`);

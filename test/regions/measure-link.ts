@@ -2,11 +2,11 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { isHeard } from "../system/region-recorder.ts";
-import { home, other, type RegionPair } from "./region-pair.ts";
+import { home, type FarRegions } from "./far-regions.ts";
 
 /** Asked seldom: to count ten thousand secrets takes the time in which they would be told. */
-async function untilHeard(pair: RegionPair): Promise<void> {
-  while (!(await isHeard(pair.client(home)))) await pause(1_000);
+async function untilHeard(far: FarRegions): Promise<void> {
+  while (!(await isHeard(far.client(home)))) await pause(1_000);
 }
 
 /** So many calls at a time, to lay out what is measured. */
@@ -23,16 +23,16 @@ async function inLanes(count: number, act: (number: number) => Promise<unknown>)
   await Promise.all(Array.from({ length: lanes }, lane));
 }
 
-async function createSecrets(pair: RegionPair, prefix: string, count: number): Promise<void> {
-  const addReplicaRegions = [{ region: other }];
+async function createSecrets(far: FarRegions, prefix: string, count: number): Promise<void> {
+  const addReplicaRegions = far.replicas.map((region) => ({ region }));
   await inLanes(count, (number) =>
-    pair.client(home).createSecret({
+    far.client(home).createSecret({
       name: `${prefix}/${number}`,
       secretString: "first",
       addReplicaRegions,
     }),
   );
-  await untilHeard(pair);
+  await untilHeard(far);
 }
 
 export interface SteadyLoad {
@@ -40,24 +40,25 @@ export interface SteadyLoad {
   readonly perSecond: number;
 }
 
-/** For each write, the milliseconds from its answer until the other region could tell of it. */
+/** For each write, the milliseconds from its answer until every other region could tell of it. */
 export async function measureLag(
-  pair: RegionPair,
+  far: FarRegions,
   { seconds, perSecond }: SteadyLoad,
 ): Promise<{ readonly lagsMs: readonly number[]; readonly missing: number }> {
   const secrets = 200;
-  await createSecrets(pair, "lag", secrets);
+  await createSecrets(far, "lag", secrets);
   const answeredAt = new Map<string, number>();
-  const arrivedAt = new Map<string, number>();
   const over = new AbortController();
-  const watching = (async () => {
-    for await (const { event } of pair.client(other).watch({ signal: over.signal })) {
+  const watching = far.replicas.map(async (region) => {
+    const arrivedAt = new Map<string, number>();
+    for await (const { event } of far.client(region).watch({ signal: over.signal })) {
       const now = performance.now();
       for (const versionId of Object.keys(event?.versionIdsToStages ?? {})) {
         if (!arrivedAt.has(versionId)) arrivedAt.set(versionId, now);
       }
     }
-  })();
+    return arrivedAt;
+  });
   const writes: Promise<void>[] = [];
   const began = performance.now();
   for (let number = 0; number < seconds * perSecond; number += 1) {
@@ -67,43 +68,49 @@ export async function measureLag(
     const secretId = `lag/${number % secrets}`;
     const request = { secretId, clientRequestToken, secretString: `value ${number}` };
     const write = async (): Promise<void> => {
-      await pair.client(home).putSecretValue(request);
+      await far.client(home).putSecretValue(request);
       answeredAt.set(clientRequestToken, performance.now());
     };
     writes.push(write());
   }
   await Promise.all(writes);
-  await untilHeard(pair);
+  await untilHeard(far);
   await pause(1_000);
   over.abort();
-  await watching;
-  const arrived = [...answeredAt].filter(([versionId]) => arrivedAt.has(versionId));
-  const lagsMs = arrived.map(([id, answered]) => Math.max(0, (arrivedAt.get(id) ?? 0) - answered));
+  const arrivals = await Promise.all(watching);
+  const arrived = [...answeredAt].filter(([id]) => arrivals.every((each) => each.has(id)));
+  const lagsMs = arrived.map(([id, answered]) =>
+    Math.max(0, ...arrivals.map((each) => (each.get(id) ?? 0) - answered)),
+  );
   return { lagsMs, missing: answeredAt.size - arrived.length };
 }
 
 export interface LongCut {
   readonly secrets: number;
   readonly changes: number;
+  /** The cut lasts so long, and longer if the changes take longer. */
+  readonly minutes: number;
 }
 
 /** What was owed at most while nothing passed, and how long it took to catch up. */
 export async function measureCut(
-  pair: RegionPair,
-  { secrets, changes }: LongCut,
-): Promise<{ readonly owedMost: number; readonly caughtUpMs: number }> {
-  await createSecrets(pair, "cut", secrets);
-  pair.cut();
+  far: FarRegions,
+  { secrets, changes, minutes }: LongCut,
+): Promise<{ readonly owedMost: number; readonly cutMs: number; readonly caughtUpMs: number }> {
+  await createSecrets(far, "cut", secrets);
+  far.cut();
+  const cutAt = performance.now();
   let owedMost = 0;
   await inLanes(changes, async (number) => {
     const secretId = `cut/${number % secrets}`;
-    await pair.client(home).putSecretValue({ secretId, secretString: `change ${number}` });
+    await far.client(home).putSecretValue({ secretId, secretString: `change ${number}` });
     if (number % 500 !== 499) return;
-    const { regions } = await pair.client(home).regions("ListRegions", {});
-    owedMost = Math.max(owedMost, regions[0]?.owed ?? 0);
+    const { regions } = await far.client(home).regions("ListRegions", {});
+    owedMost = Math.max(owedMost, ...regions.map(({ owed = 0 }) => owed));
   });
-  pair.heal();
+  await pause(Math.max(0, cutAt + minutes * 60_000 - performance.now()));
+  far.heal();
   const began = performance.now();
-  await untilHeard(pair);
-  return { owedMost, caughtUpMs: performance.now() - began };
+  await untilHeard(far);
+  return { owedMost, cutMs: began - cutAt, caughtUpMs: performance.now() - began };
 }

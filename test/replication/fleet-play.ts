@@ -36,6 +36,8 @@ export class FleetPlay {
   /** Of secrets that were deleted on purpose nothing needs to be left. */
   readonly #deleted = new Set<string>();
   readonly #marks = new Map<string, DocumentMark>();
+  /** Whatever a secret has been in a region that decided about it. */
+  readonly #decided = new Set<string>();
   readonly #overheard: Travelling[] = [];
   readonly #split = new Set<string>();
   /** Of each region, what was kept of it last, and the key that some of its secrets have. */
@@ -69,6 +71,7 @@ export class FleetPlay {
     for (let step = 0; step < steps; step += 1) {
       await play.#step();
       play.#checkMarks();
+      play.#checkContents();
       play.#fleet.clock.advance(play.#chance.below(stepMsMost));
     }
     await play.#heal();
@@ -131,6 +134,7 @@ export class FleetPlay {
         : await orRefused(region.call("PutSecretValue", { secretId: name, ...request }));
     const secret = region.group.view.secret(name);
     if (written === undefined || secret === undefined) return;
+    assert.ok(before === undefined || !isReplica(before), `a copy of ${name} took a write`);
     const suffix = arnSuffix(secret.arn);
     this.#acknowledged.push({ name, suffix, versionId: token, value });
   }
@@ -233,6 +237,20 @@ export class FleetPlay {
         assert.ok(!isBack, `${key} went back`);
         this.#marks.set(key, secret.placement);
       }
+    }
+  }
+
+  /** At every moment a copy is what a home once had, with each version that has a label. */
+  #checkContents(): void {
+    const secrets = this.#fleet.regions.flatMap(({ group }) =>
+      names.flatMap((name) => group.view.secret(name) ?? []),
+    );
+    for (const secret of secrets) {
+      const { arn, tags, labels, versions } = secret;
+      const labelled = [...labels].map(([label, id]) => [label, id, versions.get(id)?.createdAt]);
+      const content = JSON.stringify([arnSuffix(arn), tags, labelled.sort()]);
+      if (isReplica(secret)) assert.ok(this.#decided.has(content), `no home had ${content}`);
+      else this.#decided.add(content);
     }
   }
 

@@ -1,4 +1,4 @@
-// Two regions of real processes, and between them a network as between continents.
+// Two or three regions of real processes, and between them a network as between continents.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,12 +13,15 @@ import { fairWeather, LinkProxy, type Weather } from "../nemesis/link-proxy.ts";
 import { clientOfRegion } from "../system/region-recorder.ts";
 
 export const [home, other] = ["us-east-1", "eu-west-1"] as const;
+const third = "ap-south-1";
 
 /** 80 ms there and back; of a thousand pieces one breaks its connection. */
 const ocean: Weather = { ...fairWeather, delayMs: 40, resetChance: 0.001 };
 
-export class RegionPair implements AsyncDisposable {
+export class FarRegions implements AsyncDisposable {
   readonly fleet: LocalFleet;
+  /** All regions but the home. */
+  readonly replicas: readonly string[];
   readonly #folder: string;
   readonly #proxies: readonly LinkProxy[];
   readonly #clients: Readonly<Record<string, HoldfastClient>>;
@@ -30,16 +33,25 @@ export class RegionPair implements AsyncDisposable {
     readonly clients: Readonly<Record<string, HoldfastClient>>;
   }) {
     this.fleet = parts.fleet;
+    this.replicas = Object.keys(parts.clients).filter((region) => region !== home);
     this.#folder = parts.folder;
     this.#proxies = parts.proxies;
     this.#clients = parts.clients;
   }
 
-  /** Resolves when both answer and know each other. */
-  static async open(nodesPerRegion: number): Promise<RegionPair> {
-    const folder = mkdtempSync(join(tmpdir(), "holdfast-pair-"));
+  /** Resolves when all answer and know each other. */
+  static async open({
+    count,
+    nodesPerRegion,
+  }: {
+    readonly count: number;
+    readonly nodesPerRegion: number;
+  }): Promise<FarRegions> {
+    if (count !== 2 && count !== 3) throw new Error("Expected two or three regions");
+    const regions = [home, other, third].slice(0, count);
+    const folder = mkdtempSync(join(tmpdir(), "holdfast-far-"));
     giveAmpleLimits(folder);
-    const founded = await foundFleet(folder, { regions: [home, other], nodesPerRegion });
+    const founded = await foundFleet(folder, { regions, nodesPerRegion });
     await giveRegionListeners(folder, founded);
     const proxies: LinkProxy[] = [];
     for (const { name, nodes } of founded.regions) {
@@ -57,11 +69,9 @@ export class RegionPair implements AsyncDisposable {
     const fleet = await LocalFleet.launch({ home: folder });
     await fleet.waitReady({ withinMs: 300_000 });
     await fleet.introduce(120_000);
-    const clients = {
-      [home]: await clientOfRegion(fleet, home),
-      [other]: await clientOfRegion(fleet, other),
-    };
-    return new RegionPair({ fleet, folder, proxies, clients });
+    const clients: Record<string, HoldfastClient> = {};
+    for (const region of regions) clients[region] = await clientOfRegion(fleet, region);
+    return new FarRegions({ fleet, folder, proxies, clients });
   }
 
   client(region: string): HoldfastClient {
