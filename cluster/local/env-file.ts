@@ -11,6 +11,7 @@ export interface RegionEnvironment {
   readonly HOLDFAST_ENDPOINT: string;
   readonly HOLDFAST_TOKEN: string;
   readonly HOLDFAST_CA_FILE: string;
+  readonly HOLDFAST_REGION: string;
   /** Files like this one, of the other regions: clients go there for secrets that live there. */
   readonly HOLDFAST_OTHER_REGIONS: string;
   readonly AWS_ENDPOINT_URL_SECRETS_MANAGER: string;
@@ -38,6 +39,7 @@ export function environmentOf(
     HOLDFAST_ENDPOINT: endpoints.HOLDFAST_ENDPOINT,
     HOLDFAST_TOKEN: credentials.token,
     HOLDFAST_CA_FILE: region.caFile,
+    HOLDFAST_REGION: region.name,
     HOLDFAST_OTHER_REGIONS: otherFiles.join(":"),
     AWS_ENDPOINT_URL_SECRETS_MANAGER: endpoints.AWS_ENDPOINT_URL_SECRETS_MANAGER,
     AWS_ENDPOINT_URL_STS: endpoints.AWS_ENDPOINT_URL_STS,

@@ -41,6 +41,7 @@ export const realWorld: World = {
 };
 
 export interface CallSettings {
+  readonly region?: string | undefined;
   readonly endpoints: readonly string[];
   readonly token: string;
   readonly ca: string | undefined;
@@ -112,6 +113,8 @@ const mostRounds = 2;
 const connectMs = 1_500;
 
 export class ClientCalls {
+  /** Of the region, where the settings tell it. */
+  readonly name: string | undefined;
   readonly #settings: CallSettings;
   readonly #world: World;
   readonly #routes: Routes<NodeConnection>;
@@ -120,6 +123,7 @@ export class ClientCalls {
   readonly #closing = new AbortController();
 
   constructor(settings: CallSettings, world: World) {
+    this.name = settings.region;
     this.#settings = settings;
     this.#world = world;
     this.#connections = settings.endpoints.map(

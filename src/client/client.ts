@@ -45,6 +45,8 @@ export type {
 
 /** How a region is reached. */
 export interface RegionAccess {
+  /** Its name, as in ARNs: needed to follow a secret by its ARN to another region. */
+  readonly region?: string;
   /** `host:port` of one or more of its nodes. */
   readonly endpoints: readonly string[];
   /** An access token, `hft_...`. */
@@ -97,8 +99,11 @@ export class HoldfastClient implements Disposable {
   /** Opens no connection yet. `world` is for tests. */
   constructor(options: ClientOptions, world: World = realWorld) {
     const { deadlineMs = defaultDeadlineMs, reads: routing = "stick", onAnswer } = options;
-    const callsTo = ({ endpoints, token, ca }: RegionAccess): ClientCalls =>
-      new ClientCalls({ endpoints, token, ca, deadlineMs, reads: routing, onAnswer }, world);
+    const callsTo = ({ region, endpoints, token, ca }: RegionAccess): ClientCalls =>
+      new ClientCalls(
+        { region, endpoints, token, ca, deadlineMs, reads: routing, onAnswer },
+        world,
+      );
     this.#world = world;
     this.#calls = callsTo(options);
     this.#others = (options.otherRegions ?? []).map(callsTo);

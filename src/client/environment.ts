@@ -1,6 +1,6 @@
 // The settings of a client as a shell has them: HOLDFAST_ENDPOINT (host:port, commas between
-// several), HOLDFAST_TOKEN and HOLDFAST_CA_FILE; and HOLDFAST_OTHER_REGIONS, which names files with
-// the same settings for other regions (colons between several).
+// several), HOLDFAST_TOKEN, HOLDFAST_CA_FILE and HOLDFAST_REGION; and HOLDFAST_OTHER_REGIONS, which
+// names files with the same settings for other regions (colons between several).
 import { readFileSync } from "node:fs";
 import type { ClientOptions, RegionAccess } from "./client.ts";
 import { parseEndpoints } from "./endpoints.ts";
@@ -30,11 +30,13 @@ function accessFrom(environment: Environment): RegionAccess {
   const endpoint = environment["HOLDFAST_ENDPOINT"] ?? "";
   const token = (environment["HOLDFAST_TOKEN"] ?? "").trim();
   const caFile = environment["HOLDFAST_CA_FILE"] ?? "";
+  const region = environment["HOLDFAST_REGION"] ?? "";
   if (endpoint === "") throw missing("HOLDFAST_ENDPOINT", "host:port of one or more nodes");
   if (token === "") throw missing("HOLDFAST_TOKEN", "an access token, which begins with hft_");
   return {
     endpoints: endpointsIn(endpoint),
     token,
+    ...(region !== "" && { region }),
     ...(caFile === "" ? {} : { ca: readSetting("HOLDFAST_CA_FILE", caFile) }),
   };
 }

@@ -7,15 +7,26 @@ import { refused } from "./scripted-region.ts";
 
 /** A region that answers, or refuses everything in one way. */
 class Region {
-  asked = 0;
+  name: string | undefined;
+  /** Where the secret that it has is copied to. */
+  copies = ["near"];
+  /** By which ids it was asked, for anything but a description. */
+  readonly ids: unknown[] = [];
   refusal: CallErrorCode | undefined;
 
   constructor(refusal?: CallErrorCode) {
     this.refusal = refusal;
   }
 
-  call(): Promise<object> {
-    this.asked += 1;
+  get asked(): number {
+    return this.ids.length;
+  }
+
+  call({ method, request }: LogicalCall): Promise<object> {
+    if (method === "DescribeSecret") {
+      return Promise.resolve({ replicationStatus: this.copies.map((region) => ({ region })) });
+    }
+    this.ids.push("secretId" in request && request.secretId);
     return this.refusal === undefined
       ? Promise.resolve({ from: this })
       : Promise.reject(refused(this.refusal));
@@ -94,9 +105,41 @@ describe("calls to the regions of a fleet", () => {
     const other = new Region();
     const calls = new RegionCalls(new Region("unreachable"), [other]);
 
-    for (const method of ["CreateSecret", "StopReplicationToReplica"]) {
+    for (const method of ["CreateSecret", "DeleteSecret", "StopReplicationToReplica"]) {
       await assert.rejects(calls.call(write(method)), isRefused("unreachable"));
     }
     assert.equal(other.asked, 0);
+  });
+
+  it("name a secret by the ARN that it has in the region that is asked", async () => {
+    const [near, far] = [new Region("unreachable"), new Region()];
+    [near.name, far.name] = ["near", "far"];
+    const arnIn = (region: string) => `arn:aws:secretsmanager:${region}:0:secret:db-AbCdEf`;
+    const calls = new RegionCalls(near, [far]);
+
+    await calls.call({ ...write(), request: { secretId: arnIn("near") } });
+    await calls.call({ ...read, request: { secretId: arnIn("far") } });
+
+    assert.deepEqual([near.ids, far.ids], [[arnIn("near")], [arnIn("far"), arnIn("far")]]);
+  });
+
+  it("change no other secret that only has the same name", async () => {
+    const [near, alone, other] = [new Region("unreachable"), new Region(), new Region()];
+    [near.name, alone.copies, other.copies] = ["near", [], ["elsewhere"]];
+
+    await assert.rejects(
+      new RegionCalls(near, [alone, other]).call(write()),
+      isRefused("unreachable"),
+    );
+    assert.deepEqual([alone.asked, other.asked], [0, 0]);
+  });
+
+  it("pass over a region that has lost its quorum or its keys", async () => {
+    for (const code of ["no_leader", "timed_out", "node_locked"] as const) {
+      const other = new Region();
+      const calls = new RegionCalls(new Region(code), [other]);
+
+      for (const call of [read, write()]) assert.deepEqual(await calls.call(call), { from: other });
+    }
   });
 });

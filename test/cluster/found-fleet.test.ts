@@ -168,6 +168,7 @@ describe("foundFleet", () => {
       "HOLDFAST_ENDPOINT",
       "HOLDFAST_TOKEN",
       "HOLDFAST_CA_FILE",
+      "HOLDFAST_REGION",
       "HOLDFAST_OTHER_REGIONS",
       "AWS_ENDPOINT_URL_SECRETS_MANAGER",
       "AWS_ENDPOINT_URL_STS",

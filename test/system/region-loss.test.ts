@@ -6,6 +6,7 @@ import { after, before, describe, it } from "mocha";
 import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { HoldfastClient, HoldfastError } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import {
   clientOfRegion,
@@ -34,6 +35,9 @@ describe("a region that is lost while it is written to", function () {
     assert.ok(client !== undefined);
     return client;
   };
+  /** With the settings of a shell, which name the other regions too. */
+  const clientFrom = (region: string): HoldfastClient =>
+    new HoldfastClient(optionsFromEnvironment(fleet.environment(region)));
   const holdfast = async (region: string, ...words: readonly string[]): Promise<unknown> => {
     const environment = fleet.environment(region);
     const run = await runHoldfast(["--output", "json", "region", ...words], { environment });
@@ -90,7 +94,23 @@ describe("a region that is lost while it is written to", function () {
     assert.equal(secretString, "first");
   });
 
+  it("tells who watches a copy of a change, which a client there has made in the home", async () => {
+    using client = clientFrom(survivor);
+    const { arn: secretId = "" } = await client.describeSecret({ secretId: "app/1" });
+    let written: { readonly versionId?: string | undefined } | undefined;
+
+    // A watch begins with a heartbeat.
+    for await (const { event } of client.watch({})) {
+      written ??= await client.putSecretValue({ secretId, secretString: "from afar" });
+      if (event?.versionIdsToStages[written.versionId ?? ""] !== undefined) break;
+    }
+
+    const { arn, secretString } = await client.getSecretValue({ secretId });
+    assert.deepEqual([arn, secretString], [secretId, "from afar"]);
+  });
+
   it("is taken over from with one command, by a region that had not heard all", async () => {
+    const { arn = "" } = await clientOf(lost).describeSecret({ secretId: "app/0" });
     const writing = writeUntilLost(clientOf(lost), secretIds, acknowledged);
     await until("much is written", () => acknowledged.length > 60);
     // The way between the regions breaks first: what comes now is in one of them only.
@@ -109,7 +129,8 @@ describe("a region that is lost while it is written to", function () {
 
     assert.equal(report.Secrets, secretIds.length);
     assert.equal(report.From, lost);
-    await clientOf(survivor).putSecretValue({ secretId: "app/0", secretString: "after" });
+    using ofLost = clientFrom(lost);
+    await ofLost.putSecretValue({ secretId: arn, secretString: "after" });
     await clientOf(survivor).access("CreatePrincipal", { principal: "user/bob" });
     await until("the third region follows the new home", () => isKnown("user/bob", bystander));
     await until("it has the new value", async () => {
