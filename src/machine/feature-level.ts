@@ -5,7 +5,7 @@ import type { CommandKind } from "./command.ts";
 import type { StateView } from "./state-view.ts";
 
 /** What this release knows. */
-export const ownFeatureLevel = 11;
+export const ownFeatureLevel = 12;
 
 /** What releases know that never said what they do. */
 export const firstFeatureLevel = 1;
@@ -33,6 +33,9 @@ export const bindingFeatureLevel = 11;
 
 /** The first level whose nodes open values that are padded finely. */
 export const paddingFeatureLevel = 11;
+
+/** The first level whose nodes keep when a copy in another region was last read. */
+export const copyReadsFeatureLevel = 12;
 
 const neededLevels: Readonly<Record<CommandKind, number>> = {
   initialize_keys: 1,

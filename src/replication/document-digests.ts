@@ -91,6 +91,8 @@ function emptyBucket(): ToldBucket {
 }
 
 export interface SecretWalk {
+  /** The order of the secret behind which it begins. */
+  readonly after?: number | undefined;
   /** Secrets of other names are not read. */
   readonly isNamed?: (name: string) => boolean;
   /** Once it is aborted, nobody waits for what is found. */
@@ -101,9 +103,9 @@ export interface SecretWalk {
 export async function* sharedSecrets(
   view: QueryView,
   isShared: (secret: SecretRecord) => boolean,
-  { isNamed = everyName, signal }: SecretWalk = {},
+  { isNamed = everyName, signal, after: start }: SecretWalk = {},
 ): AsyncGenerator<SecretRecord> {
-  let after: number | undefined;
+  let after = start;
   for (;;) {
     const names = await view.namesByOrder({ direction: "ascending", after, limit: stride });
     for (const { name } of names) {

@@ -14,6 +14,7 @@ const calls = {
   offer: [internal.RegionOffer, internal.RegionOfferAnswer],
   deliver: [internal.RegionParcel, internal.RegionParcelAnswer],
   compare: [internal.RegionDigests, internal.RegionDigestsAnswer],
+  reads: [internal.RegionReads, internal.RegionReadsAnswer],
 } as const;
 
 export type LinkCall = keyof typeof calls;
@@ -23,6 +24,7 @@ export interface LinkMessages {
   readonly offer: [Fields<"RegionOffer">, Fields<"RegionOfferAnswer">];
   readonly deliver: [Fields<"RegionParcel">, Fields<"RegionParcelAnswer">];
   readonly compare: [Fields<"RegionDigests">, Fields<"RegionDigestsAnswer">];
+  readonly reads: [Fields<"RegionReads">, Fields<"RegionReadsAnswer">];
 }
 
 export type LinkRequest<Call extends LinkCall> = LinkMessages[Call][0];

@@ -53,6 +53,8 @@ export interface RegionCopy {
   readonly failure: string | undefined;
   /** Since when it has been behind; absent when it is not. */
   readonly behindSince: EpochMs | undefined;
+  /** When it was last read there, in whole days since the Unix epoch, as of the last comparison. */
+  readonly accessedDay?: number;
 }
 
 /**

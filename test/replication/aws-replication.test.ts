@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
+import { decodeSecret, encodeSecret } from "../../src/storage/codecs/row-codec.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
@@ -288,5 +289,28 @@ describe("a secret with replicas", () => {
     await assert.rejects(home.push("eu-west-1"), RegionUnreachable);
 
     assert.ok(Math.max(...offers) < 1_500_000, `${Math.max(...offers)} bytes`);
+  });
+
+  it("tells on which day each copy was last read, once they have been compared", async () => {
+    const regions = ["eu-west-1", "ap-south-1"];
+    const addReplicaRegions = regions.map((region) => ({ region }));
+    await home.call("ReplicateSecretToRegions", { secretId, addReplicaRegions });
+    await fleet.settle();
+    await europe.value(secretId);
+    const { lastAccessedDate: day } = await europe.call("DescribeSecret", { secretId });
+
+    for (const region of regions) await home.call("CompareRegion", { region });
+
+    const { replicationStatus, lastAccessedDate } = await home.call("DescribeSecret", { secretId });
+    assert.ok(day !== undefined && lastAccessedDate === undefined);
+    assert.deepEqual(
+      replicationStatus?.map((copy) => [copy.status, copy.lastAccessedDate]),
+      [
+        ["InSync", day],
+        ["InSync", undefined],
+      ],
+    );
+    const secret = home.group.view.secret(secretId);
+    assert.deepEqual(secret && decodeSecret(encodeSecret(secret)).placement, secret?.placement);
   });
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { OpenError } from "../../src/crypto/open-error.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { keyIdOf } from "../../src/secrets/data-keys.ts";
 import { rewrapSome } from "../../src/services/keys/rewrap.ts";
@@ -76,6 +77,34 @@ describe("a copy of a secret that has a key of its own", () => {
     assert.deepEqual(sealersIn(europe), [`${key}#1`, `${key}#2`]);
     assert.equal(await europe.value(secretId), "hunter3");
     assert.equal(await europe.value(secretId, versionToken(1)), "hunter2");
+  });
+
+  it("needs its former key no more once another was named for it", async () => {
+    const [former, kmsKeyId] = [await keyIn(europe), await keyIn(europe)];
+    await withCopy(undefined, former);
+
+    const addReplicaRegions = [{ region: "eu-west-1", kmsKeyId }];
+    await home.call("ReplicateSecretToRegions", { secretId, addReplicaRegions });
+    await fleet.settle();
+    await europe.call("DisableKey", { keyId: former });
+
+    assert.deepEqual(sealersIn(europe), [`${kmsKeyId}#1`]);
+    assert.equal(await europe.value(secretId), "hunter2");
+  });
+
+  it("has keys that open nothing of what its home has stored", async () => {
+    await withCopy();
+    const opens = (holder: RegionInProcess, { group: { view } }: RegionInProcess) => {
+      const versionId = versionToken(1);
+      const [secret, sealed] = [view.secret(secretId), view.sealedValue(secretId, versionId)];
+      assert.ok(secret !== undefined && sealed !== undefined);
+      const place = { arn: secret.arn, versionId, kind: sealed.kind };
+      return () => requireKeyring(holder.parts.keys).openValue(place, sealed);
+    };
+
+    assert.doesNotThrow(opens(europe, europe));
+    assert.throws(opens(europe, home), OpenError);
+    assert.throws(opens(home, europe), OpenError);
   });
 
   it("goes on when the default keys of both regions were rotated", async () => {

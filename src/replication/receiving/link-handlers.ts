@@ -12,6 +12,7 @@ import type { LinkKeys, LinkPublicKeys } from "../../crypto/link-keys.ts";
 import type { KnownRegion, RegionCursor } from "../../generated/record-types.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
 import { isHolder } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Caller } from "../../services/caller.ts";
 import { changeRecords, readRecord, type PlannedRecords } from "../../services/change-records.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
@@ -29,6 +30,7 @@ import {
 } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
+import { toldReads } from "../copy-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
 import { forgottenFrom } from "../forgotten-times.ts";
 import { ownAddresses } from "../known-regions.ts";
@@ -118,7 +120,13 @@ export const linkHandlers: {
 
   compare: async (parts, digests, from) => {
     const { view } = await prepareLeaderCall(parts);
-    return differentBuckets(view, from.region, digests, parts.signal);
+    const different = await differentBuckets(view, from.region, digests, parts.signal);
+    return { ...different, tellsReads: true };
+  },
+
+  reads: async (parts, request, from) => {
+    await prepareLeaderCall(parts);
+    return toldReads(parts.services, from.region, request, parts.signal);
   },
 };
 
@@ -134,10 +142,15 @@ async function wantedOf(
     if (slices.isOver()) await slices.rest();
     const local = group.view.secret(textOr(offered.name));
     // Who is not known to have it shows by all of its values that it has.
-    const shared = local && isHolder(local, from) ? local : undefined;
+    const shared = local && isHolder(local, from) && keepsKey(local, offered) ? local : undefined;
     wanted.push({ versionIds: [...missingVersions(shared, offered)] });
   }
   return wanted;
+}
+
+/** A copy that gets another key asks for its values again, and seals them under that one. */
+function keepsKey({ kmsKeyId = "" }: SecretRecord, offered: Fields<"OfferedSecret">): boolean {
+  return (offered.kmsKeyId ?? kmsKeyId) === kmsKeyId;
 }
 
 /** Lets a region in that shows a ticket. Known already with the same keys, it is answered again. */

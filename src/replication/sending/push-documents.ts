@@ -93,7 +93,7 @@ async function offerSecrets(
   const ahead =
     after === undefined ? owed : await view.indexed({ ...range, after, limit: secretsMost + 1 });
   // As they are now: what changes while the other region answers is owed again.
-  const secrets = await offeredSecrets(parts.call, ahead.slice(0, secretsMost));
+  const secrets = await offeredSecrets(parts.call, to.region, ahead.slice(0, secretsMost));
   const offer = await parts.wire.ask(to, "offer", {
     secrets: secrets.map(({ offered }) => offered),
     addresses: [...(await ownAddresses(view))],
@@ -186,6 +186,7 @@ async function tellParcel(
 /** As many as fit into an offer; the others come with the next. */
 async function offeredSecrets(
   { parts: { group, clock }, caller }: PushParts["call"],
+  to: string,
   owed: readonly IndexedName[],
 ): Promise<readonly OfferedSecret[]> {
   const { view } = group;
@@ -197,7 +198,8 @@ async function offeredSecrets(
     if (slices.isOver()) await slices.rest();
     const secret = view.secret(place.name);
     if (secret === undefined) continue;
-    const offered = offerOf(secret);
+    const copy = secret.placement?.copies.find(({ region }) => region === to);
+    const offered = { kmsKeyId: copy?.kmsKeyId ?? "", ...offerOf(secret) };
     secrets.push({ place, secret, policy: view.resourcePolicy(place.name), offered });
     bytes += offerBytes(offered);
   }

@@ -17,6 +17,7 @@ import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom } from "../../storage/codecs/placement-row.ts";
+import { learnReads } from "../copy-reads.ts";
 import {
   bucketCount,
   bucketOf,
@@ -79,11 +80,14 @@ export async function repairCopies(
       owedAgain(secret, to.region),
     );
   }
+  if (there.tellsReads) await learnReads(parts.call, parts.wire, to);
   const repaired = different.length + takenBack;
   return { repaired, stranded, undecided: isDeciding ? [] : undecided };
 }
 
 interface CopiesThere {
+  /** Releases before do not. */
+  readonly tellsReads: boolean;
   /** The buckets that differ. */
   readonly compared: Set<number>;
   /** What is in them and the same here, by its order: there may be a million of them. */
@@ -102,6 +106,7 @@ async function copiesThere(
   { digests, only = [] }: { readonly digests: readonly Uint8Array[]; readonly only?: number[] },
 ): Promise<CopiesThere> {
   const there = {
+    tellsReads: false,
     compared: new Set<number>(),
     same: new Set<number>(),
     stranded: [],
@@ -116,6 +121,7 @@ async function copiesThere(
       there.compared.add(bucket ?? 0);
       await noteCopies(there, to, { view: call.parts.group.view, copies: secrets ?? [] });
     }
+    there.tellsReads = answer.tellsReads === true;
     left = answer.left ?? [];
     if (left.length === 0) break;
   }

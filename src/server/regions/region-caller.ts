@@ -110,7 +110,7 @@ export class RegionCaller implements RegionWire, Disposable {
         method: "POST",
         agent: this.#agentFor(region),
         headers: { "content-length": body.length },
-        signal: AbortSignal.timeout(call === "compare" ? comparisonMs : usualMs),
+        signal: AbortSignal.timeout(["compare", "reads"].includes(call) ? comparisonMs : usualMs),
       });
       sent.on("error", reject);
       sent.on("response", (response) => {

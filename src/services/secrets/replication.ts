@@ -23,6 +23,7 @@ import { requireOpening } from "../keys/key-of-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../operations/operations.ts";
 import { placeSecrets } from "./place-secrets.ts";
+import { shownDay } from "./shown-secret.ts";
 
 type ReplicaRegions = RequestOf<"ReplicateSecretToRegions">["addReplicaRegions"];
 type ReplicationStatus = NonNullable<ResponseOf<"DescribeSecret">["replicationStatus"]>;
@@ -172,6 +173,7 @@ function replicationStatus(secret: SecretRecord): ReplicationStatus {
     region: copy.region,
     kmsKeyId: copy.kmsKeyId ?? defaultKeyAlias,
     ...statusOf(copy, placement),
+    ...(copy.accessedDay !== undefined && { lastAccessedDate: shownDay(copy.accessedDay) }),
   }));
 }
 

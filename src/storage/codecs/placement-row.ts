@@ -59,11 +59,12 @@ function copyTo(copy: RegionCopy): Fields<"RegionCopyRow"> {
     answered: answered && markTo(answered),
     failure,
     behindSinceMs: behindSince,
+    accessedDay: copy.accessedDay,
   };
 }
 
 function copyFrom(row: Fields<"RegionCopyRow">): RegionCopy {
-  const { behindSinceMs } = row;
+  const { behindSinceMs, accessedDay } = row;
   return {
     region: idOf(row.region, "the region of a copy"),
     task: taskFrom(row.task),
@@ -75,6 +76,7 @@ function copyFrom(row: Fields<"RegionCopyRow">): RegionCopy {
       behindSinceMs === null || behindSinceMs === undefined
         ? undefined
         : epochMs(counterOf(behindSinceMs, "the age of a copy")),
+    ...(typeof accessedDay === "number" && { accessedDay }),
   };
 }
 
