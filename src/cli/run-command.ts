@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { HoldfastClient, HoldfastError, type ClientOptions } from "../client/client.ts";
 import { optionsFromEnvironment, readSetting } from "../client/environment.ts";
+import { AnsweredNo } from "./answered-no.ts";
 import { awsJson } from "./aws-json.ts";
 import { UsageError } from "./usage-error.ts";
 import { tableOf, type Columns } from "./tables.ts";
@@ -23,6 +24,8 @@ export type Output =
       readonly columns?: Columns;
       /** In place of a table. */
       readonly text?: string;
+      /** It is printed, and the exit code says that it is no success. */
+      readonly isFailure?: boolean;
     }
   /** Exactly these bytes, for a pipe. */
   | { readonly kind: "raw"; readonly bytes: Uint8Array | string };
@@ -129,11 +132,12 @@ function settings(options: GlobalOptions): Record<string, string | undefined> {
   };
 }
 
-function print(output: Output, options: GlobalOptions): Promise<void> {
+async function print(output: Output, options: GlobalOptions): Promise<void> {
   if (output.kind === "raw") return write(output.bytes);
-  const { name, message, columns, text } = output;
-  if (options.output === "table") return write(text ?? tableOf(name, message, columns));
-  return write(`${JSON.stringify(awsJson(name, message), undefined, 2)}\n`);
+  const { name, message, columns, text, isFailure } = output;
+  if (options.output === "table") await write(text ?? tableOf(name, message, columns));
+  else await write(`${JSON.stringify(awsJson(name, message), undefined, 2)}\n`);
+  if (isFailure === true) throw new AnsweredNo();
 }
 
 /** Who reads only the first lines closes the pipe: that is their good right. */

@@ -2,7 +2,7 @@
 // nothing, or without. Worked through in pieces, so that a call has an end; asked again it goes on.
 import { regionOf } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
-import type { QueryView } from "../machine/state-view.ts";
+import type { PlacementChange } from "../secrets/commands/place-secret.ts";
 import {
   homeRegionOf,
   isOwed,
@@ -16,10 +16,14 @@ import {
 import type { SecretRecord } from "../secrets/secret.ts";
 import type { OperationCall } from "../services/operation-call.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
+import { stateTime } from "../services/state-time.ts";
 import { sharedSecrets } from "./document-digests.ts";
+import { pausedRotation } from "./rotation-pause.ts";
 
 /** What one command changes. */
 const atOnce = 100;
+/** For how many a secret with a rotation counts: it may be written whole, with its policy. */
+const rotatedWeight = 5;
 /** How long one call goes on. */
 const workMs = 4_000;
 const namedMost = 100;
@@ -33,6 +37,8 @@ export interface HomesMoved {
 
 export interface MoveOptions {
   readonly prefix: string;
+  /** Of the one secret that is meant. */
+  readonly name: string | undefined;
   readonly mode: "carry_out" | "dry_run";
 }
 
@@ -74,17 +80,17 @@ export async function giveHomes(
     },
     plan: (secret) => {
       const to = destination(secret);
+      if (to === undefined || isReplica(secret)) return undefined;
       // Changed since it was looked at: the copy has to catch up again.
-      if (to === undefined || isReplica(secret) || !isInSyncAt(secret, to)) return undefined;
+      const isReady = isInSyncAt(secret, to) || wait(secret);
       const { placement, arn } = secret;
-      if (placement === undefined) return undefined;
+      if (!isReady || placement === undefined || regionOf(arn) === to) return undefined;
       const at = call.parts.clock.now();
       const copies = placement.copies.map((copy) =>
         copy.region === to ? owedCopy(copy, "lead", at) : copy,
       );
-      return regionOf(arn) === to
-        ? undefined
-        : withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
+      const given = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
+      return { kind: "placed", placement: given };
     },
   });
   const isHeard = waiting.length === 0 && (moved.secrets === 0 || options.mode === "dry_run");
@@ -110,9 +116,12 @@ export function takeHomes(
   return moveEach(call, options, {
     isMeant,
     plan: (secret) => {
-      const { placement } = secret;
-      if (placement === undefined || !isMeant(secret)) return undefined;
-      return takenOver(placement, { from, region, at: call.parts.clock.now() });
+      if (secret.placement === undefined || !isMeant(secret)) return undefined;
+      const placement = takenOver(secret.placement, { from, region, at: call.parts.clock.now() });
+      const rotation = pausedRotation(secret, stateTime(call.parts));
+      if (rotation === undefined) return { kind: "placed", placement };
+      const policy = call.parts.group.view.resourcePolicy(secret.name);
+      return { kind: "document", secret: { ...secret, placement, rotation }, values: [], policy };
     },
   });
 }
@@ -134,34 +143,32 @@ interface Move {
   readonly isMeant: (secret: SecretRecord) => boolean;
   /** Throws when it cannot be carried out. */
   readonly requireReady?: (secret: SecretRecord) => Promise<void>;
-  readonly plan: (secret: SecretRecord) => ReturnType<typeof withNewHome> | undefined;
+  readonly plan: (secret: SecretRecord) => PlacementChange | undefined;
 }
 
 async function moveEach(
   call: OperationCall,
-  { prefix, mode }: MoveOptions,
+  options: MoveOptions,
   { isMeant, requireReady, plan }: Move,
 ): Promise<Omit<HomesMoved, "waiting">> {
   const { clock, group } = call.parts;
   const end = Math.min(clock.monotonicMs() + workMs, call.caller.deadlineMs - 1_000);
   let secrets = 0;
   let batch: string[] = [];
+  let weight = 0;
   const carryOut = async (): Promise<void> => {
     const names = batch;
     batch = [];
-    if (mode === "dry_run") secrets += names.length;
-    else {
-      const placed = await placeSecrets(call, names, (secret) => {
-        const placement = plan(secret);
-        return placement && { kind: "placed", placement };
-      });
-      secrets += placed.length;
-    }
+    weight = 0;
+    const moved = options.mode === "dry_run" ? names : await placeSecrets(call, names, plan);
+    secrets += moved.length;
   };
-  for await (const secret of namedSecrets(group.view, prefix, isMeant)) {
+  const isNamed = (name: string): boolean => isInScope(options, name);
+  for await (const secret of sharedSecrets(group.view, isMeant, { isNamed })) {
     await requireReady?.(secret);
     batch.push(secret.name);
-    if (batch.length < atOnce) continue;
+    weight += secret.rotation === undefined ? 1 : rotatedWeight;
+    if (weight < atOnce) continue;
     await carryOut();
     if (clock.monotonicMs() > end) return { secrets, isComplete: false };
   }
@@ -169,12 +176,9 @@ async function moveEach(
   return { secrets, isComplete: true };
 }
 
-function namedSecrets(
-  view: QueryView,
-  prefix: string,
-  isMeant: (secret: SecretRecord) => boolean,
-): AsyncGenerator<SecretRecord> {
-  return sharedSecrets(view, (secret) => secret.name.startsWith(prefix) && isMeant(secret));
+/** Whether a move is about the secret of this name. */
+export function isInScope({ prefix, name: only }: MoveOptions, name: string): boolean {
+  return name.startsWith(prefix) && (only === undefined || name === only);
 }
 
 /**

@@ -7,12 +7,13 @@ import { homeRegionOf, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { readRecord } from "../services/change-records.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "../services/operation-call.ts";
+import type { RequestOf } from "../services/operations/operations.ts";
 import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { sharedSecrets } from "./document-digests.ts";
 import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
 import { knownRegions, ownAddresses, requireHeardOf, requireKnown } from "./known-regions.ts";
-import { giveHomes, takeHomes, type Gift } from "./move-homes.ts";
+import { giveHomes, isInScope, takeHomes, type Gift, type MoveOptions } from "./move-homes.ts";
 import { reached, type RegionWire } from "./region-wire.ts";
 import { lagOf } from "./sending/region-lag.ts";
 import type { RegionLinks } from "./sending/region-links.ts";
@@ -27,7 +28,7 @@ export function movingHandlers(parts: MovingParts): Handlers {
 }
 
 function switchOver({ wire }: MovingParts): Handler<"SwitchOver"> {
-  return async (call, { to, prefix = "", dryRun }) => {
+  return async (call, { to, ...scope }) => {
     await requireAllowedNow(call, "SwitchOver", undefined);
     requireKnown(call, to);
     const gift: Gift = {
@@ -36,11 +37,20 @@ function switchOver({ wire }: MovingParts): Handler<"SwitchOver"> {
       requireAnswer: answering(call, wire),
     };
     await gift.requireAnswer(to);
-    const mode = dryRun === true ? "dry_run" : "carry_out";
-    const { secrets, waiting, isComplete } = await giveHomes(call, gift, { prefix, mode });
-    if (dryRun !== true && prefix === "") await giveIdentityHome(call, to);
+    const options = optionsOf(scope);
+    const { secrets, waiting, isComplete } = await giveHomes(call, gift, options);
+    if (movesAll(options)) await giveIdentityHome(call, to);
     return { secrets, waiting, complete: isComplete };
   };
+}
+
+function optionsOf({ prefix = "", name, dryRun }: RequestOf<"FailBack">): MoveOptions {
+  return { prefix, name, mode: dryRun === true ? "dry_run" : "carry_out" };
+}
+
+/** Who decides about identities moves along then. */
+function movesAll({ prefix, name, mode }: MoveOptions): boolean {
+  return mode === "carry_out" && prefix === "" && name === undefined;
 }
 
 function hasCopyAt({ placement }: SecretRecord, region: string): boolean {
@@ -68,16 +78,16 @@ function answering(call: OperationCall, wire: RegionWire): Gift["requireAnswer"]
 }
 
 function failOver({ links }: MovingParts): Handler<"FailOver"> {
-  return async (call, { from: named, prefix = "", dryRun }) => {
+  return async (call, { from: named, ...scope }) => {
     await requireAllowedNow(call, "FailOver", undefined);
     const { group, identity } = call.parts;
     const from = named ?? (await onlyOther(call));
     await requireHomeOrHeardOf(call, from);
-    const mode = dryRun === true ? "dry_run" : "carry_out";
-    if (dryRun !== true && prefix === "") await takeIdentityHome(call, from);
-    const { secrets, isComplete } = await takeHomes(call, from, { prefix, mode });
+    const options = optionsOf(scope);
+    if (movesAll(options)) await takeIdentityHome(call, from);
+    const { secrets, isComplete } = await takeHomes(call, from, options);
     const { names, heardAt } = lastHeard(group.view, from, links.stateOf(from).heardAt);
-    const announced = names.filter((name) => name.startsWith(prefix));
+    const announced = names.filter((name) => isInScope(options, name));
     return { region: identity.region, from, secrets, complete: isComplete, heardAt, announced };
   };
 }
@@ -112,7 +122,7 @@ async function requireHomeOrHeardOf(call: OperationCall, region: string): Promis
 
 /** Back to where each came from when another region took it over. */
 function failBack({ wire }: MovingParts): Handler<"FailBack"> {
-  return async (call, { prefix = "", dryRun }) => {
+  return async (call, scope) => {
     await requireAllowedNow(call, "FailBack", undefined);
     const to = new Set<string>();
     const { region } = call.parts.identity;
@@ -127,9 +137,9 @@ function failBack({ wire }: MovingParts): Handler<"FailBack"> {
       isMeant: () => true,
       requireAnswer: answering(call, wire),
     };
-    const mode = dryRun === true ? "dry_run" : "carry_out";
-    const { secrets, waiting, isComplete } = await giveHomes(call, gift, { prefix, mode });
-    if (dryRun !== true && prefix === "") await giveIdentityHome(call, undefined);
+    const options = optionsOf(scope);
+    const { secrets, waiting, isComplete } = await giveHomes(call, gift, options);
+    if (movesAll(options)) await giveIdentityHome(call, undefined);
     return { to: [...to].sort(), secrets, waiting, complete: isComplete };
   };
 }

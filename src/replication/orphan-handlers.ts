@@ -74,7 +74,7 @@ function settingsOf(
 }
 
 /** The value becomes a version of the secret as it is now, in the secret's home. */
-const adoptOrphan: Handler<"AdoptOrphan"> = async (call, { id, label }) => {
+const adoptOrphan: Handler<"AdoptOrphan"> = async (call, { id, label, dryRun }) => {
   const { orphan, secret: resource } = await requireOrphan(call, "AdoptOrphan", id);
   requireAllowed(call, "PutSecretValue", resource);
   const secret = call.parts.group.view.secret(orphan.name);
@@ -85,6 +85,7 @@ const adoptOrphan: Handler<"AdoptOrphan"> = async (call, { id, label }) => {
   const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
   const versionId = isFree ? orphan.versionId : call.parts.entropy.uuid();
   using plaintext = openedOrphan(call, orphan);
+  if (dryRun === true) return { name, versionId };
   const value = { kind: kindOf(orphan), plaintext };
   await planUntilApplied(() => {
     const { kmsKeyId } = call.parts.group.view.secret(name) ?? secret;
@@ -102,13 +103,13 @@ const adoptOrphan: Handler<"AdoptOrphan"> = async (call, { id, label }) => {
 };
 
 /** The settings of a secret that is gone protect its values: whoever discards them lifts that. */
-const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id }) => {
+const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => {
   const { orphan, secret } = await requireOrphan(call, "DiscardOrphan", id);
   if (orphan.settings !== undefined) {
     requireAllowed(call, "DeleteResourcePolicy", secret);
     requireAllowed(call, "UntagResource", secret);
   }
-  await discard(call, id);
+  if (dryRun !== true) await discard(call, id);
   return {};
 };
 

@@ -61,11 +61,14 @@ function listRegions({ service, links }: RegionHandlerParts): Handler<"ListRegio
     const { view } = call.parts.group;
     const regions = (await knownRegions(view)).map(async (known) => {
       const { heardAt, trouble } = links.stateOf(known.region);
+      const lag = await lagOf(known.region, view);
+      const now = call.parts.clock.now();
       return {
         ...shownRegion(known),
         heardAt: heard(heardAt),
         trouble,
-        ...(await lagOf(known.region, view)),
+        ...lag,
+        behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
       };
     });
     const home = identityHome(view);
@@ -137,7 +140,7 @@ function joinRegion({ service, join, links }: RegionHandlerParts): Handler<"Join
 }
 
 /** What it owes to nobody, it need not keep: a secret that was to be deleted can be then. */
-const forgetRegion: Handler<"ForgetRegion"> = async (call, { region }) => {
+const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) => {
   await requireAllowedNow(call, "ForgetRegion", undefined);
   const { group } = call.parts;
   const hasCopy = ({ placement }: SecretRecord): boolean =>
@@ -154,11 +157,13 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region }) => {
     batch = [];
   };
   for await (const { name } of sharedSecrets(group.view, hasCopy)) {
-    batch.push(name);
+    if (dryRun === true) secrets += 1;
+    else batch.push(name);
     if (batch.length === 100) await forget();
   }
   await forget();
   if (secrets === 0) requireHeardOf(call, region);
+  if (dryRun === true) return { secrets };
   await changeRecords(call, (records) => {
     records.remove(recordTables.region, region);
     forgetIdentities(records, region);

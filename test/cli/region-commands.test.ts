@@ -27,6 +27,7 @@ describe("holdfast region", function () {
       secrets: dryRun === true ? 150 : 75,
       complete: dryRun === true || requests.filter(([name]) => name === "FailOver").length > 2,
     }),
+    SwitchOver: () => ({ secrets: 0, waiting: ["db"], complete: false }),
     FailBack: () => ({ to: ["us-east-1"], secrets: 1, complete: true }),
     CompareRegion: () => ({ repaired: 1, undecided: ["db"] }),
     JoinRegion: () => ({ region: "us-east-1" }),
@@ -125,5 +126,14 @@ describe("holdfast region", function () {
     assert.match(compared.stdout, /^Copies that differed: 1\nNobody can change it.*: db\n$/);
     assert.deepEqual(requests.at(-1), ["CompareRegion", { region: "us-east-1", decide: true }]);
     assert.equal(identities.stdout, "us-east-1 decides.\nAlike in: us-east-1, eu-west-1\n");
+  });
+
+  it("ends with a failure when a secret has not moved in the time that was given", async () => {
+    const words = ["switchover", "--to", "us-east-1", "--secret", "db", "--yes", "--wait", "0"];
+    const { exitCode, stdout } = await run(words);
+
+    assert.match(stdout, /Its copy has yet to hear: db\nNot all are done/);
+    assert.equal(exitCode, 1);
+    assert.deepEqual(requests, [["SwitchOver", { to: "us-east-1", prefix: "db", name: "db" }]]);
   });
 });

@@ -44,16 +44,23 @@ function addShow(orphans: Command): void {
     });
 }
 
+interface OrphanFlags {
+  readonly label?: string;
+  readonly dryRun?: true;
+}
+
 function addAdopt(orphans: Command): void {
   orphans
     .command("adopt")
     .description("make the value of one a new version of its secret; asked in the secret's home")
     .argument("<id>", "as `orphans list` has it, in quotes")
     .option("--label <label>", "the staging label it gets; AWSCURRENT unless given")
-    .action(async (id: string, { label }: { readonly label?: string }, command: Command) => {
+    .option("--dry-run", "tell what would be done, and do nothing")
+    .action(async (id: string, { label, dryRun }: OrphanFlags, command: Command) => {
       await runCommand(command, async (client) => {
-        const message = await client.regions("AdoptOrphan", { id, label });
-        const text = `${message.name ?? ""} has it as version ${message.versionId ?? ""}.\n`;
+        const message = await client.regions("AdoptOrphan", { id, label, dryRun });
+        const has = dryRun === true ? "would have" : "has";
+        const text = `${message.name ?? ""} ${has} it as version ${message.versionId ?? ""}.\n`;
         return { kind: "message", name: "AdoptOrphanResponse", message, text };
       });
     });
@@ -64,10 +71,12 @@ function addDiscard(orphans: Command): void {
     .command("discard")
     .description("remove one for good")
     .argument("<id>", "as `orphans list` has it, in quotes")
-    .action(async (id: string, _options: object, command: Command) => {
+    .option("--dry-run", "tell what would be done, and do nothing")
+    .action(async (id: string, { dryRun }: OrphanFlags, command: Command) => {
       await runCommand(command, async (client) => {
-        const message = await client.regions("DiscardOrphan", { id });
-        return { kind: "message", name: "DiscardOrphanResponse", message, text: "It is gone.\n" };
+        const message = await client.regions("DiscardOrphan", { id, dryRun });
+        const text = dryRun === true ? "It would be removed for good.\n" : "It is gone.\n";
+        return { kind: "message", name: "DiscardOrphanResponse", message, text };
       });
     });
 }

@@ -2,9 +2,10 @@
 // about which secrets, and what was left over when one took over from another.
 import { createInterface } from "node:readline/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import type {
+  FailBackRequest,
   FailBackResponse,
   FailOverResponse,
   SwitchOverResponse,
@@ -44,7 +45,7 @@ function addStatus(region: Command): void {
         message: await client.regions("ListRegions", {}),
         columns: {
           list: "Regions",
-          members: ["Region", "HeardAt", "Owed", "BehindSince", "Trouble"],
+          members: ["Region", "HeardAt", "Owed", "Changes", "BehindSeconds", "Trouble"],
         },
       }));
     });
@@ -84,6 +85,7 @@ function addJoin(region: Command): void {
 
 interface MoveFlags {
   readonly prefix?: string;
+  readonly secret?: string;
   readonly dryRun?: true;
   readonly yes?: true;
   readonly wait: number;
@@ -92,9 +94,15 @@ interface MoveFlags {
 function withScope(command: Command): Command {
   return command
     .option("--prefix <text>", "only secrets whose names begin with it")
+    .addOption(new Option("--secret <name>", "only the secret of this name").conflicts("prefix"))
     .option("--dry-run", "tell what would be done, and do nothing")
     .option("--yes", "do not ask for the region to be typed again")
     .option("--wait <seconds>", "how long it may take; 300 unless given", wholeNumber, 300);
+}
+
+/** A name is sent as a prefix too: a release that knows only those must not move everything. */
+function scopeOf({ prefix, secret, dryRun }: MoveFlags): FailBackRequest {
+  return { prefix: secret ?? prefix, name: secret, dryRun };
 }
 
 function addSwitchover(region: Command): void {
@@ -110,7 +118,7 @@ function addSwitchover(region: Command): void {
           const answer = await untilComplete(flags, (scope) =>
             client.regions("SwitchOver", { to, ...scope }),
           );
-          return told("SwitchOverResponse", answer, movedText(flags, answer, to));
+          return toldMove("SwitchOverResponse", flags, answer, movedText(flags, answer, to));
         },
         patient,
       );
@@ -142,16 +150,21 @@ async function failOver(
   client: HoldfastClient,
   flags: MoveFlags & { readonly to: string; readonly from?: string },
 ): Promise<Output | undefined> {
-  const { to, from, prefix } = flags;
+  const { to, from } = flags;
   const { region: asked = "" } = await client.regions("ListRegions", {});
   if (asked !== to) return undefined;
-  const preview = await client.regions("FailOver", { from, prefix, dryRun: true });
+  const preview = await client.regions("FailOver", { from, ...scopeOf(flags), dryRun: true });
   process.stderr.write(riskText(preview));
   await requireTyped(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
   const answer = await untilComplete(flags, (scope) =>
     client.regions("FailOver", { from, ...scope }),
   );
-  return told("FailOverResponse", answer, `${movedText(flags, answer, to)}${lossText(answer)}`);
+  return toldMove(
+    "FailOverResponse",
+    flags,
+    answer,
+    `${movedText(flags, answer, to)}${lossText(answer)}`,
+  );
 }
 
 function addFailback(region: Command): void {
@@ -161,11 +174,16 @@ function addFailback(region: Command): void {
       await runCommand(
         command,
         async (client) => {
-          const { to } = await client.regions("FailBack", { prefix: flags.prefix, dryRun: true });
+          const { to } = await client.regions("FailBack", { ...scopeOf(flags), dryRun: true });
           const back = to.join(", ");
           if (to.length > 0) await requireTyped(flags, back, `Secrets would go back to ${back}.`);
           const answer = await untilComplete(flags, (scope) => client.regions("FailBack", scope));
-          return told("FailBackResponse", { ...answer, to }, movedText(flags, answer, back));
+          return toldMove(
+            "FailBackResponse",
+            flags,
+            { ...answer, to },
+            movedText(flags, answer, back),
+          );
         },
         patient,
       );
@@ -206,14 +224,17 @@ function addForget(region: Command): void {
     .command("forget")
     .description("forget a region that will not come back, and every copy that it had")
     .argument("<region>", "the region")
+    .option("--dry-run", "tell what would be done, and do nothing")
     .option("--yes", "do not ask for the region to be typed again")
-    .action(async (name: string, flags: { readonly yes?: true }, command: Command) => {
+    .action(async (name: string, flags: Pick<MoveFlags, "yes" | "dryRun">, command: Command) => {
       await runCommand(
         command,
         async (client) => {
           await requireTyped(flags, name, `${name} would be forgotten, with every copy there.`);
-          const message = await client.regions("ForgetRegion", { region: name });
-          const text = `${name} is forgotten. Secrets that had a copy there: ${message.secrets ?? 0}\n`;
+          const { dryRun } = flags;
+          const message = await client.regions("ForgetRegion", { region: name, dryRun });
+          const [is, had] = dryRun === true ? ["would be", "have"] : ["is", "had"];
+          const text = `${name} ${is} forgotten. Secrets that ${had} a copy there: ${message.secrets ?? 0}\n`;
           return told("ForgetRegionResponse", message, text);
         },
         patient,
@@ -225,16 +246,14 @@ type Moved = SwitchOverResponse | FailOverResponse | FailBackResponse;
 
 /** Goes on where the last call stopped. What waits for its copy is given time to catch up. */
 async function untilComplete<Answer extends Moved>(
-  { prefix, dryRun, wait }: MoveFlags,
-  ask: (scope: {
-    readonly prefix?: string | undefined;
-    readonly dryRun?: true | undefined;
-  }) => Promise<Answer>,
+  flags: MoveFlags,
+  ask: (scope: FailBackRequest) => Promise<Answer>,
 ): Promise<Answer> {
+  const { dryRun, wait } = flags;
   const end = performance.now() + wait * 1_000;
   let secrets = 0;
   for (;;) {
-    const answer = await ask({ prefix, dryRun });
+    const answer = await ask(scopeOf(flags));
     secrets += answer.secrets ?? 0;
     if (answer.complete === true || dryRun === true || performance.now() > end) {
       return { ...answer, secrets };
@@ -291,4 +310,10 @@ async function requireTyped(
 
 function told(name: string, message: object, text: string): Output {
   return { kind: "message", name, message, text };
+}
+
+/** A script must not go on to stop a region that is still the home of something. */
+function toldMove(name: string, { dryRun }: MoveFlags, message: Moved, text: string): Output {
+  const isFailure = dryRun !== true && message.complete !== true;
+  return { kind: "message", name, message, text, isFailure };
 }

@@ -6,6 +6,8 @@ import { owedTerm } from "../../secrets/queries/index-entries.ts";
 export interface RegionLag {
   /** Secrets that it is to hear of; nobody counts beyond ten thousand. */
   readonly owed: number;
+  /** What was done to them since it heard last; one for each that is new to it or not looked at. */
+  readonly changes: number;
   /** Since when it has been behind; absent when it is not. */
   readonly behindSince: EpochMs | undefined;
 }
@@ -20,10 +22,15 @@ export async function lagOf(
 ): Promise<RegionLag> {
   const range = { index: "owed", prefix: owedTerm(region), direction: "ascending" } as const;
   const owed = await view.indexed({ ...range, after: undefined, limit: countedMost });
-  const since = owed.slice(0, lookedAt).flatMap(({ name }) => {
-    const copy = view.secret(name)?.placement?.copies.find((each) => each.region === region);
-    return copy?.behindSince ?? [];
+  const behind = owed.slice(0, lookedAt).flatMap(({ name }) => {
+    const { copies = [], generation = 0 } = view.secret(name)?.placement ?? {};
+    const copy = copies.find((each) => each.region === region);
+    if (copy === undefined) return [];
+    const unheard = generation - (copy.answered?.generation ?? generation);
+    return { since: copy.behindSince, further: Math.max(0, unheard - 1) };
   });
+  const since = behind.flatMap((each) => each.since ?? []);
+  const changes = behind.reduce((sum, { further }) => sum + further, owed.length);
   const behindSince = since.length === 0 ? undefined : epochMs(Math.min(...since));
-  return { owed: owed.length, behindSince };
+  return { owed: owed.length, changes, behindSince };
 }

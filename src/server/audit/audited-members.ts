@@ -126,17 +126,17 @@ export const auditedMembers: {
   InviteRegion: ["lifetimeSeconds"],
   // The ticket lets somebody in.
   JoinRegion: [],
-  ForgetRegion: ["region"],
+  ForgetRegion: ["region", "dryRun"],
   CompareRegion: ["region", "decide"],
   ShareIdentities: ["region"],
   FollowIdentities: ["region"],
-  SwitchOver: ["to", "prefix", "dryRun"],
-  FailOver: ["from", "prefix", "dryRun"],
-  FailBack: ["prefix", "dryRun"],
+  SwitchOver: ["to", "prefix", "dryRun", "name"],
+  FailOver: ["from", "prefix", "dryRun", "name"],
+  FailBack: ["prefix", "dryRun", "name"],
   ListOrphans: ["prefix"],
   GetOrphan: ["id"],
-  AdoptOrphan: ["id", "label"],
-  DiscardOrphan: ["id"],
+  AdoptOrphan: ["id", "label", "dryRun"],
+  DiscardOrphan: ["id", "dryRun"],
 };
 
 /** A request may be too long to be taken, and is recorded none the less: the beginning of it. */

@@ -18,7 +18,11 @@ const prefix = text({ max: 512 });
 const names = listOf(text());
 
 /** What every takeover is told, and what it comes to. */
-const scope = { prefix: optional(prefix), dryRun: optional(boolean) } as const;
+const scope = {
+  prefix: optional(prefix),
+  dryRun: optional(boolean),
+  name: optional(text({ min: 1, max: 512 })),
+} as const;
 
 const listRegions = operation(
   "lead",
@@ -37,6 +41,8 @@ const listRegions = operation(
           trouble: optional(text()),
           owed: optional(integer()),
           behindSince: optional(timestamp),
+          changes: optional(integer()),
+          behindSeconds: optional(integer()),
         }),
       ),
     ),
@@ -61,7 +67,7 @@ const joinRegion = operation(
 
 const forgetRegion = operation(
   "write",
-  { region: required(region) },
+  { region: required(region), dryRun: optional(boolean) },
   { secrets: optional(integer()) },
 );
 
@@ -144,11 +150,15 @@ const getOrphan = operation(
 
 const adoptOrphan = operation(
   "write",
-  { id: required(orphanId), label: optional(text({ min: 1, max: 256 })) },
+  {
+    id: required(orphanId),
+    label: optional(text({ min: 1, max: 256 })),
+    dryRun: optional(boolean),
+  },
   { name: optional(text()), versionId: optional(text()) },
 );
 
-const discardOrphan = operation("write", { id: required(orphanId) }, {});
+const discardOrphan = operation("write", { id: required(orphanId), dryRun: optional(boolean) }, {});
 
 export const regionOperations = {
   ListRegions: listRegions,
