@@ -1,7 +1,15 @@
 // A PostgreSQL of one's own, with TLS and every statement in its log.
 import { spawnSync } from "node:child_process";
-import { chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import type { Context } from "mocha";
 import {
   accountFor,
@@ -17,6 +25,8 @@ export interface PostgresServer extends RunningServer {
   /** What a secret says of it, beside the user. */
   readonly place: { engine: string; host: string; port: number; sslrootcert: string };
   readonly superuser: { username: string; password: string };
+  /** Kills the postmaster and all its children, and resolves when a new one has recovered. */
+  crash(): Promise<void>;
 }
 
 const debianFolder = "/usr/lib/postgresql";
@@ -63,15 +73,22 @@ export async function postgresServer(test: Context): Promise<PostgresServer> {
     ssl_cert_file: place("server.crt"),
     ssl_key_file: place("server.key"),
   };
-  const server = await startServer(
-    program,
-    ["-D", place("data")].concat(
-      Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`]),
-    ),
-    { ready: /ready to accept connections/, account, end: "SIGQUIT" },
-  );
+  const start = () =>
+    startServer(
+      program,
+      ["-D", place("data")].concat(
+        Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`]),
+      ),
+      { ready: /ready to accept connections/, account, end: "SIGQUIT" },
+    );
+  let server = await start();
   return {
-    ...server,
+    said: () => server.said(),
+    crash: async () => {
+      await killWithChildren(Number.parseInt(readFileSync(place("data/postmaster.pid"), "utf8")));
+      await server[Symbol.asyncDispose]();
+      server = await start();
+    },
     place: { engine: "postgres", host: "127.0.0.1", port, sslrootcert: cert },
     superuser: { username: "postgres", password: "root" },
     [Symbol.asyncDispose]: async () => {
@@ -79,4 +96,25 @@ export async function postgresServer(test: Context): Promise<PostgresServer> {
       await folder[Symbol.asyncDispose]();
     },
   };
+}
+
+/** Each child is a process group of its own, and no new server starts while one of them lives. */
+async function killWithChildren(postmaster: number): Promise<void> {
+  // Stopped, it neither makes children nor clears away those that end.
+  process.kill(postmaster, "SIGSTOP");
+  const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
+  const all = [...pids.filter((pid) => parentOf(pid) === postmaster), postmaster];
+  for (const pid of all) process.kill(pid, "SIGKILL");
+  while (all.some((pid) => parentOf(pid) !== undefined)) await pause(10);
+}
+
+/** Nothing for a process that has ended (Linux: proc_pid_stat(5)). */
+function parentOf(pid: number): number | undefined {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    const [state, parent] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    return state === "Z" ? undefined : Number(parent);
+  } catch {
+    return undefined;
+  }
 }

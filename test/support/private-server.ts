@@ -75,9 +75,11 @@ export async function startServer(
   process.once("exit", killed);
   let said = "";
   await new Promise<void>((resolve, reject) => {
+    let isReady = false;
     const hear = (bytes: Buffer): void => {
       said += bytes.toString();
-      if (ready.test(said)) resolve();
+      isReady ||= ready.test(said);
+      if (isReady) resolve();
     };
     child.stdout.on("data", hear);
     child.stderr.on("data", hear);

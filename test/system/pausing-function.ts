@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { HoldfastError, type HoldfastClient } from "../../src/client/client.ts";
-import { builtInFunction } from "../../src/rotation/functions/built-in-functions.ts";
+import type { RotationFunction } from "../../src/rotation/functions/rotation-function.ts";
 import type { SecretsPort } from "../../src/rotation/functions/secrets-port.ts";
 import type { RotationStep } from "../../src/secrets/rotation.ts";
 import type { Point } from "../rotation/scripted-rotation.ts";
@@ -23,7 +23,6 @@ export type Fate = "dies" | "goes on";
 
 interface Pause {
   readonly point: Point;
-  readonly reached: () => void;
   readonly fate: Promise<Fate>;
 }
 
@@ -31,39 +30,38 @@ class DiedError extends Error {}
 
 export class PausingFunctions implements AsyncDisposable {
   readonly #client: HoldfastClient;
-  readonly #server: Server;
+  readonly #function: RotationFunction;
+  readonly #servers: Server[] = [];
   /** By the ARN of the secret. */
   readonly #pauses = new Map<string, Pause>();
   #decide: (fate: Fate) => void = () => undefined;
 
-  private constructor(client: HoldfastClient) {
+  constructor(client: HoldfastClient, run: RotationFunction) {
     this.#client = client;
-    this.#server = createServer((request, response) => void this.#serve(request, response));
+    this.#function = run;
   }
 
-  static async open(client: HoldfastClient): Promise<PausingFunctions> {
-    const functions = new PausingFunctions(client);
-    await once(functions.#server.listen(0, "127.0.0.1"), "listening");
-    return functions;
-  }
-
-  /** Registers the one that is called so, for one secret, and gives its ARN. */
-  async register(builtIn: string, user: string): Promise<string> {
-    const { port } = this.#server.address() as AddressInfo;
-    const url = `http://127.0.0.1:${port}/2015-03-31/functions/${builtIn}/invocations`;
-    const name = `${builtIn}-${user}`;
+  /** Gives its ARN. Each is at an address of its own: a leader gives no host all its turns. */
+  async register(name: string): Promise<string> {
+    const server = createServer((request, response) => void this.#serve(request, response));
+    this.#servers.push(server);
+    const host = `127.0.0.${this.#servers.length}`;
+    await once(server.listen(0, host), "listening");
+    const { port } = server.address() as AddressInfo;
+    const url = `http://${host}:${port}/2015-03-31/functions/function/invocations`;
     const { arn } = await this.#client.registerRotationFunction({ name, url });
     assert.ok(arn !== undefined);
     return arn;
   }
 
-  /** Each secret's next rotation stands still at its point; resolves when all of them do. */
-  async standAt(points: ReadonlyMap<string, Point>): Promise<void> {
+  /** Each secret's next rotation stands still at its point. */
+  standAt(points: ReadonlyMap<string, Point>): void {
     const fate = new Promise<Fate>((resolve) => (this.#decide = resolve));
-    const reaching = Array.from(points, ([arn, point]) => {
-      return new Promise<void>((reached) => this.#pauses.set(arn, { point, reached, fate }));
-    });
-    await Promise.all(reaching);
+    for (const [arn, point] of points) this.#pauses.set(arn, { point, fate });
+  }
+
+  get areAllStanding(): boolean {
+    return this.#pauses.size === 0;
   }
 
   /** Of all that stand still. */
@@ -72,16 +70,16 @@ export class PausingFunctions implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#server.closeAllConnections();
-    this.#server.close();
-    await once(this.#server, "close");
+    for (const server of this.#servers) {
+      server.closeAllConnections();
+      await once(server.close(), "close");
+    }
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const event = JSON.parse(await text(request)) as StepEvent;
-    const builtIn = request.url?.split("/").at(-2) ?? "";
     try {
-      await this.#run(builtIn, event);
+      await this.#run(event);
       response.end("null");
     } catch (error) {
       if (error instanceof DiedError) {
@@ -94,12 +92,10 @@ export class PausingFunctions implements AsyncDisposable {
     }
   }
 
-  async #run(builtIn: string, event: StepEvent): Promise<void> {
-    const found = builtInFunction(builtIn);
-    assert.ok(found !== undefined, `there is ${builtIn}`);
+  async #run(event: StepEvent): Promise<void> {
     const step = event.Step.replace("Secret", "") as RotationStep;
     await this.#pass(event.SecretId, `before ${step}`);
-    await found[event.Step]({
+    await this.#function[event.Step]({
       secretArn: event.SecretId,
       clientRequestToken: event.ClientRequestToken,
       signal: new AbortController().signal,
@@ -112,7 +108,6 @@ export class PausingFunctions implements AsyncDisposable {
     const pause = this.#pauses.get(arn);
     if (pause?.point !== point) return;
     this.#pauses.delete(arn);
-    pause.reached();
     if ((await pause.fate) === "dies") throw new DiedError();
   }
 }

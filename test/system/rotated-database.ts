@@ -22,7 +22,7 @@ export interface RotatedDatabase extends AsyncDisposable {
   readonly superuser: Credential;
   addUser(credential: Credential): Promise<void>;
   logIn(credential: Credential): Promise<Login>;
-  /** Kills it; it recovers, and serves again soon. */
+  /** Kills all its processes at once, and resolves when it serves again. */
   crash(): Promise<void>;
 }
 
@@ -48,13 +48,7 @@ export async function postgresDatabase(test: Context): Promise<RotatedDatabase> 
     },
     // Class 28: invalid authorization.
     logIn: (credential) => loginBy(connect(credential), (code) => code.startsWith("28")),
-    /** Whoever serves one connection is killed: PostgreSQL then ends all others, and recovers. */
-    async crash() {
-      const client = await connect(server.superuser);
-      const { rows } = await client.query<{ pid: number }>("SELECT pg_backend_pid() AS pid");
-      process.kill(rows[0]?.pid ?? 0, "SIGKILL");
-      await client.end().catch(() => undefined);
-    },
+    crash: () => server.crash(),
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }

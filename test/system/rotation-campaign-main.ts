@@ -3,7 +3,7 @@
 //
 //   --rotations 200          of each strategy, half on each database, while clients log in;
 //                            --strategy single-user or alternating-users for one of them
-//   --kill-rounds 25         strikes at every point of a rotation instead
+//   --kill-rounds 25         instead, so many strikes for each point, victim, database and strategy
 //   --aws-functions FOLDER   AWS's own functions instead: FOLDER/NAME/lambda_function.py
 //   --simulated 10000        in this process instead, from --seed 1
 import type { Context } from "mocha";
@@ -13,7 +13,7 @@ import { rotateByAwsFunctions } from "./aws-functions.ts";
 import { mariadbDatabase, postgresDatabase, type RotatedDatabase } from "./rotated-database.ts";
 import { rotationsMost, strategies, type Strategy } from "./rotated-secrets.ts";
 import { rotateUnderLoad, type CampaignReport } from "./rotation-campaign.ts";
-import { killRoundsMost, strikeEverywhere } from "./rotation-kills.ts";
+import { killRoundsMost, strikeEverywhere, type Strike } from "./rotation-kills.ts";
 import { TestRegion } from "./test-region.ts";
 
 const { values } = parseArgs({
@@ -35,21 +35,21 @@ const noTest = {
   skip: () => process.exit(1),
 } as unknown as Context;
 
-if (values.simulated === undefined) await runReal();
-else await runSimulated(Number(values.simulated), Number(values.seed));
+const wantedStrategies = strategies.filter((each) => (values.strategy ?? each) === each);
+
+if (values.simulated !== undefined)
+  await runSimulated(Number(values.simulated), Number(values.seed));
+else if (values["kill-rounds"] !== undefined) await runKills(Number(values["kill-rounds"]));
+else await runReal();
 
 async function runReal(): Promise<void> {
   await using postgres = await postgresDatabase(noTest);
   await using mariadb = await mariadbDatabase(noTest);
   await using region = await TestRegion.open();
   const databases = [postgres, mariadb];
-  const { "aws-functions": folder, "kill-rounds": killRounds } = values;
+  const { "aws-functions": folder } = values;
   if (folder !== undefined) await runAwsFunctions(region, databases, folder);
-  else if (killRounds !== undefined) await runKills(region, databases, Number(killRounds));
-  else {
-    const wanted = strategies.filter((each) => (values.strategy ?? each) === each);
-    for (const strategy of wanted) await runCampaign(region, databases, strategy);
-  }
+  else for (const strategy of wantedStrategies) await runCampaign(region, databases, strategy);
 }
 
 async function runSimulated(rotations: number, seed: number): Promise<void> {
@@ -71,25 +71,57 @@ async function runAwsFunctions(
   }
 }
 
-async function runKills(
-  region: TestRegion,
-  databases: readonly RotatedDatabase[],
-  wanted: number,
-): Promise<void> {
-  let [struck, failed] = [0, 0];
-  for (let done = 0; done < wanted; done += killRoundsMost) {
-    const plan = { rounds: Math.min(killRoundsMost, wanted - done), user: `struck${done}x` };
-    for await (const strike of strikeEverywhere(region, databases, plan)) {
-      const { victim, problems, recoveryMs } = strike;
-      struck += strike.struck;
-      failed += problems.length;
+/** Side by side, each pair with a region and a server of its own: most of a strike is waiting. */
+async function runKills(rounds: number): Promise<void> {
+  const pairs = [postgresDatabase, mariadbDatabase].flatMap((open) =>
+    wantedStrategies.map(async (strategy) => {
+      await using database = await open(noTest);
+      return await strikePair(database, strategy, rounds);
+    }),
+  );
+  for (const pair of await Promise.allSettled(pairs)) {
+    console.log(pair.status === "fulfilled" ? pair.value : pair.reason);
+    if (pair.status === "rejected") process.exitCode = 1;
+  }
+}
+
+/** Tells of each kill as it comes, and gives the summary. */
+async function strikePair(
+  database: RotatedDatabase,
+  strategy: Strategy,
+  rounds: number,
+): Promise<string> {
+  await using region = await TestRegion.open();
+  const title = `${database.title}, ${strategy}`;
+  const strikes: Strike[] = [];
+  for (let done = 0; done < rounds; done += killRoundsMost) {
+    const plan = {
+      strategy,
+      rounds: Math.min(killRoundsMost, rounds - done),
+      user: `struck${done}x`,
+    };
+    for await (const strike of strikeEverywhere(region, database, plan)) {
+      strikes.push(strike);
+      const { victim, struck, problems, recoveryMs } = strike;
       const told = problems.length === 0 ? "" : `; failed: ${problems.join(" ")}`;
       console.log(
-        `${victim} ended under ${strike.struck} rotations: over in ${Math.round(recoveryMs)} ms${told}`,
+        `${title}: ${victim} ended under ${struck.length} rotations: over in ${Math.round(recoveryMs)} ms${told}`,
       );
     }
   }
-  console.log(`${struck} struck, ${struck - failed} completed, ${failed} failed and said why`);
+  return `${title}: ${summaryOf(strikes)}`;
+}
+
+function summaryOf(strikes: readonly Strike[]): string {
+  const hits = strikes.flatMap(({ victim, struck }) => struck.map((point) => `${victim} ${point}`));
+  const counts = Array.from(new Set(hits), (kind) => hits.filter((hit) => hit === kind).length);
+  const failed = strikes.flatMap(({ problems }) => problems).length;
+  return [
+    `${hits.length} rotations struck by ${strikes.length} kills`,
+    `at least ${Math.min(...counts)} for each of ${counts.length} pairs of victim and point`,
+    `${hits.length - failed} completed, ${failed} failed and said why; the current value logged in after each`,
+    `ms until over: ${spreadOf(strikes.map(({ recoveryMs }) => recoveryMs))}`,
+  ].join("\n  ");
 }
 
 async function runCampaign(

@@ -1,7 +1,12 @@
-// Rotations that are struck at every point of their way: eight at a time, each at another point, so
-// that one death of the leader, of the databases or of both hits all eight points at once.
+// Rotations that are struck at every point of their way. As many as a leader runs at a time stand
+// still, each at another point, and one death of the leader, of the database or of both hits them all.
 import assert from "node:assert/strict";
-import { HoldfastError, type HoldfastClient } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/client.ts";
+import { alternatingUsers } from "../../src/rotation/functions/alternating-users.ts";
+import { enginesByName } from "../../src/rotation/functions/engines/engines-by-name.ts";
+import type { RotationFunction } from "../../src/rotation/functions/rotation-function.ts";
+import { singleUser } from "../../src/rotation/functions/single-user.ts";
+import { turnsMost } from "../../src/rotation/turns.ts";
 import { points, type Point } from "../rotation/scripted-rotation.ts";
 import { PausingFunctions } from "./pausing-function.ts";
 import type { RotatedDatabase } from "./rotated-database.ts";
@@ -11,88 +16,90 @@ import {
   killLeader,
   rotatedSecret,
   rotationsMost,
-  strategies,
   type RotatedSecret,
+  type Strategy,
 } from "./rotated-secrets.ts";
 import { until, type TestRegion } from "./test-region.ts";
 
-const victims = ["the leader", "the databases", "both"] as const;
+const victims = ["the leader", "the database", "both"] as const;
 type Victim = (typeof victims)[number];
 
-/** What came of eight rotations, each struck at another point. */
+/** What came of the rotations that one kill has struck. */
 export interface Strike {
   readonly victim: Victim;
-  readonly struck: number;
+  /** Where each of them stood. */
+  readonly struck: readonly Point[];
   /** Why those ended that did not complete. */
   readonly problems: readonly string[];
   /** Until all of them were over. */
   readonly recoveryMs: number;
 }
 
+/** A leader keeps its last turn from functions that are elsewhere. */
+const atOnce = turnsMost - 1;
+
 /** A round strikes each victim once at each point. */
-export const killRoundsMost = Math.floor(rotationsMost / victims.length);
+export const killRoundsMost = Math.floor(
+  (Math.floor(rotationsMost / victims.length) * atOnce) / points.length,
+);
+
+interface KillPlan {
+  readonly strategy: Strategy;
+  /** Up to `killRoundsMost`. */
+  readonly rounds: number;
+  /** What the names of its users begin with, and no others. */
+  readonly user: string;
+}
 
 interface StruckSecret extends RotatedSecret {
   readonly database: RotatedDatabase;
   readonly what: string;
 }
 
-/** Throws when, after a strike, a database does not take the current value. */
+/** Throws when, after a strike, the database does not take the current value. */
 export async function* strikeEverywhere(
   region: TestRegion,
-  databases: readonly RotatedDatabase[],
-  { rounds, user }: { readonly rounds: number; readonly user: string },
+  database: RotatedDatabase,
+  { strategy, rounds, user }: KillPlan,
 ): AsyncGenerator<Strike> {
   using client = clientOf(region);
-  await using functions = await PausingFunctions.open(client);
-  const secrets = await struckSecrets(functions, client, { databases, user });
-  for (let round = 0; round < rounds; round += 1) {
-    for (const victim of victims) {
-      const standing = functions.standAt(pointsOf(secrets, round));
-      await Promise.all(secrets.map((secret) => begin(secret)));
-      await standing;
-      const begunAt = performance.now();
-      await strike(victim, region, databases);
-      // Functions outlive a leader, unless they ran in it.
-      functions.decide(victim === "the databases" || round % 2 === 1 ? "goes on" : "dies");
-      const outcomes = await Promise.all(secrets.map((secret) => outcomeOf(secret, victim)));
-      const problems = outcomes.filter((problem) => problem !== undefined);
-      yield { victim, struck: secrets.length, problems, recoveryMs: performance.now() - begunAt };
-    }
-  }
-}
-
-/** As many as there are points, shared out among databases and strategies. */
-async function struckSecrets(
-  functions: PausingFunctions,
-  client: HoldfastClient,
-  { databases, user }: { readonly databases: readonly RotatedDatabase[]; readonly user: string },
-): Promise<readonly StruckSecret[]> {
-  const kinds = databases.flatMap((database) =>
-    strategies.map((strategy) => ({ database, what: `${database.functions}-${strategy}` })),
-  );
+  const run = functionOf(database, strategy);
+  await using functions = new PausingFunctions(client, run);
   const secrets: StruckSecret[] = [];
-  for (const { database, what } of kinds) {
-    for (let count = 0; count < points.length / kinds.length; count += 1) {
-      const own = `${user}${secrets.length}`;
-      // Of one function, not all could stand still at a time.
-      const rotationLambdaArn = await functions.register(what, own);
-      const wanted = { user: own, rotationLambdaArn };
-      secrets.push({ ...(await rotatedSecret(client, database, wanted)), database, what });
+  while (secrets.length < atOnce) {
+    const own = `${user}${secrets.length}`;
+    const wanted = { user: own, rotationLambdaArn: await functions.register(own) };
+    secrets.push({ ...(await rotatedSecret(client, database, wanted)), database, what: run.name });
+  }
+  const waiting = Array.from({ length: rounds }, () => points).flat();
+  for (let turn = 0; waiting.length > 0; turn += 1) {
+    const struck = waiting.splice(0, atOnce);
+    const standing = secrets.slice(0, struck.length);
+    for (const victim of victims) {
+      functions.standAt(new Map(struck.map((point, place) => [standing[place]?.arn ?? "", point])));
+      await Promise.all(standing.map((secret) => begin(secret)));
+      await until("each rotation stands at its point", () => functions.areAllStanding, 120_000);
+      const begunAt = performance.now();
+      if (victim !== "the database") await killLeader(region);
+      const recovered = victim === "the leader" ? undefined : database.crash();
+      // Every third time the rotations go on while the database is still gone.
+      if (turn % 3 !== 0) await recovered;
+      // Functions outlive a leader, unless they ran in it.
+      functions.decide(victim === "the database" || turn % 2 === 1 ? "goes on" : "dies");
+      await recovered;
+      const outcomes = await Promise.all(standing.map((secret) => outcomeOf(secret, victim)));
+      const problems = outcomes.filter((problem) => problem !== undefined);
+      yield { victim, struck, problems, recoveryMs: performance.now() - begunAt };
     }
   }
-  return secrets;
 }
 
-/** Each secret comes to every point in turn. */
-function pointsOf(secrets: readonly StruckSecret[], round: number): ReadonlyMap<string, Point> {
-  return new Map(
-    secrets.map(({ arn }, place) => {
-      const point = points[(place + round) % points.length];
-      assert.ok(point !== undefined);
-      return [arn, point];
-    }),
-  );
+/** The built-in one with its driver in this process: to start one for each would take longest. */
+function functionOf({ functions }: RotatedDatabase, strategy: Strategy): RotationFunction {
+  const engine = enginesByName.get(functions);
+  assert.ok(engine !== undefined);
+  const make = strategy === "single-user" ? singleUser : alternatingUsers;
+  return make(`${functions}-${strategy}`, engine);
 }
 
 /** One that has failed is taken up again, as with AWS: with a refusal that says so. */
@@ -103,17 +110,6 @@ async function begin({ client, arn }: RotatedSecret): Promise<void> {
     const isTakenUp = error instanceof HoldfastError && error.code === "rotation_unfinished";
     if (!isTakenUp) throw error;
   }
-}
-
-async function strike(
-  victim: Victim,
-  region: TestRegion,
-  databases: readonly RotatedDatabase[],
-): Promise<void> {
-  const crashes = () => databases.map((database) => database.crash());
-  if (victim === "the leader") await killLeader(region);
-  if (victim === "the databases") await Promise.all(crashes());
-  if (victim === "both") await Promise.all([killLeader(region), ...crashes()]);
 }
 
 /** Waits for its end: nothing where it completed, else the reason that stands in the region. */
