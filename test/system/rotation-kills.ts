@@ -87,7 +87,9 @@ export async function* strikeEverywhere(
       // Functions outlive a leader, unless they ran in it.
       functions.decide(victim === "the database" || turn % 2 === 1 ? "goes on" : "dies");
       await recovered;
-      const outcomes = await Promise.all(standing.map((secret) => outcomeOf(secret, victim)));
+      // One after the other: to ask about all at once takes the processor from the region.
+      const outcomes = [];
+      for (const secret of standing) outcomes.push(await outcomeOf(secret, victim));
       const problems = outcomes.filter((problem) => problem !== undefined);
       yield { victim, struck, problems, recoveryMs: performance.now() - begunAt };
     }
