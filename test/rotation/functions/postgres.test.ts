@@ -383,22 +383,28 @@ describe("a Redshift user, played by PostgreSQL", () => {
     assert(!server.said().includes(password));
   });
 
-  it("takes turns with a second one that is granted the same", async () => {
+  it("takes turns with a second one that is granted the same, whatever the search path", async () => {
     const first = { username: "r2", password: "first" };
     const secret = await userSecret("alternating-users", first, "redshift");
     const identity = "identity_type text, identity_name text, privilege_type text";
     await as(
       server.superuser,
       'CREATE SCHEMA "The Shop"; CREATE TABLE "The Shop".orders (id int)',
-      `CREATE TABLE svv_database_privileges (${identity}, database_name text)`,
-      `CREATE TABLE svv_schema_privileges (${identity}, namespace_name text)`,
-      `CREATE TABLE svv_relation_privileges (${identity}, namespace_name text, relation_name text)`,
-      "CREATE TABLE svv_user_grants (user_name text, role_name text)",
+      "SET allow_system_table_mods = on",
+      `CREATE TABLE pg_catalog.svv_database_privileges (${identity}, database_name text)`,
+      `CREATE TABLE pg_catalog.svv_schema_privileges (${identity}, namespace_name text)`,
+      `CREATE TABLE pg_catalog.svv_relation_privileges (${identity}, namespace_name text, relation_name text)`,
+      "CREATE TABLE pg_catalog.svv_user_grants (user_name text, role_name text)",
       "INSERT INTO svv_schema_privileges VALUES ('user', 'r2', 'USAGE', 'The Shop')",
       "INSERT INTO svv_relation_privileges VALUES ('user', 'r2', 'SELECT', 'The Shop', 'orders')",
+      // What the owner of a database can do.
+      "CREATE SCHEMA trap; CREATE VIEW trap.pg_user AS SELECT 'r2_clone' AS usename",
+      "ALTER DATABASE postgres SET search_path = trap, pg_catalog",
     );
 
-    await secret.rotate();
+    await secret
+      .rotate()
+      .finally(() => as(server.superuser, "ALTER DATABASE postgres RESET search_path"));
 
     const second = secret.valueAt("AWSCURRENT");
     assert.equal(second.username, "r2_clone");

@@ -22,7 +22,7 @@ function sessionOf(client: PostgresClient): Session {
   };
   return {
     async prove() {
-      await client.run("SELECT NOW()");
+      await client.run("SELECT pg_catalog.now()");
     },
     setPassword: ({ username, password }) => setPassword(username, password),
     setTwin: (change) => client.together("COMMIT", () => setTwin(client, change)),
@@ -59,6 +59,8 @@ const roles =
 async function setTwin(client: PostgresClient, change: TwinChange): Promise<void> {
   const { username, password, twin, rights } = change;
   const { run, name } = client;
+  // What the owner of the database has made would else run as the superuser (CVE-2018-1058).
+  await run("SET LOCAL search_path = pg_catalog");
   const [isThere] = await run("SELECT 1 FROM pg_user WHERE usename = $1", [username]);
   const verb = isThere === undefined ? "CREATE" : "ALTER";
   await run(`${verb} USER ${name(username)} PASSWORD ${hashed(username, password)}`);
