@@ -13,6 +13,8 @@ export interface DatabaseEngine extends LoginRules {
    * accepted is set once more.
    */
   readonly changesInParts?: boolean;
+  /** A superuser tries the password of another user on a throw-away login. */
+  readonly triesOnThrowAway?: boolean;
 
   /**
    * Logs in. Throws `refused` when the target does not accept this user with this password, and

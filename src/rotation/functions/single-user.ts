@@ -15,6 +15,7 @@ import {
 } from "./rotation-function.ts";
 import { openSuperuser } from "./superuser.ts";
 import { teachTarget } from "./teach-target.ts";
+import { withoutThrowAway } from "./throw-away-login.ts";
 
 export function singleUser(name: string, engine: DatabaseEngine): RotationFunction {
   const read = (text: string): Login => loginFrom(parseMembers(text), engine);
@@ -48,17 +49,32 @@ export function singleUser(name: string, engine: DatabaseEngine): RotationFuncti
         ...lookAtLogin(engine, () => read(current), call.signal),
         {
           what: "The user may change its password, or the superuser in masterarn may.",
-          look: async () => {
-            const { username, password } = read(current);
-            await using own = await engine.open(read(current), call.signal);
-            const whose = { own, members: parseMembers(current) };
-            return await byUserOrSuperuser(call, engine, whose, (session) =>
-              session.tryPassword({ username, password, former: password }),
-            );
-          },
+          look: () => tryChange(call, engine, parseMembers(current)),
         },
       ]),
   });
+}
+
+/** Answers what could not be tried. */
+async function tryChange(
+  call: CheckCall,
+  engine: DatabaseEngine,
+  members: SecretMembers,
+): Promise<readonly string[]> {
+  const login = loginFrom(members, engine);
+  const { username, password } = login;
+  if (engine.triesOnThrowAway !== true || textAt(members, "masterarn") === undefined) {
+    await using own = await engine.open(login, call.signal);
+    return await byUserOrSuperuser(call, engine, { own, members }, (session) =>
+      session.tryPassword({ username, password, former: password }),
+    );
+  }
+  const opened = await openSuperuser(call, engine, members).catch(withoutThrowAway);
+  if (!("tryPassword" in opened)) return opened;
+  await using superuser = opened;
+  // Such as a rotation makes, so that the target's rules for passwords are tried too.
+  const fresh = () => call.secrets.getRandomPassword(engine.passwords);
+  return await superuser.tryPassword({ username, password: await fresh(), former: await fresh() });
 }
 
 interface FormerLogin {

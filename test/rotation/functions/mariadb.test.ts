@@ -135,11 +135,35 @@ describe("a MariaDB target", () => {
     assert.deepEqual(
       findings.map((each) => each.map(({ verdict }) => verdict)),
       [
-        ["works", "works", "untried"],
+        ["works", "works", "works"],
         ["works", "works", "works"],
       ],
     );
     assert.deepEqual(await accounts(), before);
+  });
+
+  it("has a throw-away user change its password in a check, if somebody may make one", async () => {
+    const first = { username: "check3", password: "first" };
+    const secret = await userSecret("single-user", first);
+    const before = server.said().length;
+
+    await secret.check();
+    assert.match(server.said().slice(before), /Connect\sholdfast_.*SET PASSWORD FOR CURRENT_USER/s);
+
+    await as(server.superuser, "CREATE USER weak IDENTIFIED BY 'first'");
+    // The rotation needs no superuser, so one that is of no use fails no check.
+    for (const password of ["first", "wrong"]) {
+      secret.secrets.others.set(
+        "superuser",
+        JSON.stringify({ ...server.place, username: "weak", password }),
+      );
+      const findings = await secret.check();
+      assert.deepEqual(
+        findings.map(({ verdict }) => verdict),
+        ["works", "works", "untried", "untried"],
+      );
+      assert.match(findings.at(-1)?.sentence ?? "", /no throw-away login.*denied/);
+    }
   });
 
   it("that is read-only for a while is left alone, and the same value is tried again", async () => {
@@ -182,6 +206,7 @@ describe("a MariaDB target", () => {
   it("that judges passwords is asked about such as a rotation makes, also by a check", async () => {
     const first = { username: "strict", password: "First-1." };
     const secret = await userSecret("alternating-users", first);
+    const single = await userSecret("single-user", { ...first, username: "strict1" });
     const rule = "SET GLOBAL simple_password_check";
     await as(
       server.superuser,
@@ -189,6 +214,7 @@ describe("a MariaDB target", () => {
       `${rule}_minimal_length = 33`,
     );
 
+    assert.match((await single.check()).at(-1)?.sentence ?? "", /not satisfy the current policy/);
     assert.match((await secret.check()).at(-1)?.sentence ?? "", /not satisfy the current policy/);
 
     await as(server.superuser, `${rule}_letters_same_case = 2`);

@@ -95,9 +95,10 @@ describe("a user of a real MongoDB", () => {
 
   it("is checked without a trace", async () => {
     const secret = await userSecret("alternating-users", "checked");
+    const single = await userSecret("single-user", "checked1");
     const before = await usersAsTheyAre();
 
-    const findings = await secret.check();
+    const findings = [...(await secret.check()), ...(await single.check())];
 
     assert.deepEqual(new Set(findings.map(({ verdict }) => verdict)), new Set(["works"]));
     assert.deepEqual(await usersAsTheyAre(), before);

@@ -1,4 +1,4 @@
-// There is no MySQL to be had for the tests: here is what it would be told. MariaDB has real ones.
+// The tests run no MySQL: here is what it would be told. MariaDB has real ones.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { setOwnPassword, setTwin } from "../../../src/rotation/functions/engines/mysql-accounts.ts";

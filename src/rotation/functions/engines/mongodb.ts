@@ -8,6 +8,7 @@ import { notUndoable } from "../preflight.ts";
 import { RotationError, type RotationFailure } from "../rotation-function.ts";
 import { failureFrom } from "../target-failure.ts";
 import { connectLimitMs, connectTo } from "../target-stream.ts";
+import { tryOnThrowAway } from "../throw-away-login.ts";
 
 export const mongodb: DatabaseEngine = {
   title: "MongoDB",
@@ -16,7 +17,8 @@ export const mongodb: DatabaseEngine = {
   longestNameBytes: 128,
   cloneSuffix: "_clone",
   passwords: { passwordLength: 32, excludeCharacters: "/@\"'\\" },
-  open: async (login, signal) => sessionOf(await openMongodb(login, signal)),
+  triesOnThrowAway: true,
+  open,
 };
 
 interface MongodbClient extends AsyncDisposable {
@@ -71,8 +73,10 @@ async function openMongodb(login: Login, signal: AbortSignal): Promise<MongodbCl
   };
 }
 
-function sessionOf(client: MongodbClient): Session {
-  return {
+async function open(login: Login, signal: AbortSignal): Promise<Session> {
+  const client = await openMongodb(login, signal);
+  const userDatabase = login.dbname ?? "admin";
+  const session: Session = {
     async prove() {
       await client.run({ ping: 1 });
     },
@@ -80,7 +84,20 @@ function sessionOf(client: MongodbClient): Session {
       await client.run({ updateUser: username, pwd: password }, password);
     },
     setTwin: (change) => setTwin(client, change),
-    tryPassword: async () => [notUndoable],
+    async tryPassword(change) {
+      if (change.username === login.username) return [notUndoable];
+      return await tryOnThrowAway(
+        {
+          superuser: session,
+          logIn: (username, password) =>
+            open({ ...login, username, password, userDatabase }, signal),
+          drop: async (username) => {
+            if (await userOf(client, username)) await client.run({ dropUser: username });
+          },
+        },
+        change,
+      );
+    },
     async tryTwin({ twin, password }) {
       const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
       await setTwin(client, { username, password, twin, rights: "own" });
@@ -89,6 +106,7 @@ function sessionOf(client: MongodbClient): Session {
     },
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };
+  return session;
 }
 
 async function setTwin(client: MongodbClient, change: TwinChange): Promise<void> {

@@ -3,6 +3,7 @@ import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../database-engine.ts";
 import type { Login } from "../login.ts";
 import { notUndoable } from "../preflight.ts";
+import { tryOnThrowAway } from "../throw-away-login.ts";
 import { drop, setOwnPassword, setPasswordOf, setTwin } from "./mysql-accounts.ts";
 import { openMysql, type MysqlClient } from "./mysql-client.ts";
 
@@ -12,8 +13,8 @@ const family = {
   passwords: { passwordLength: 32, excludeCharacters: "/@\"'\\" },
   // One account for each place that the user may come from.
   changesInParts: true,
-  open: async (login: Login, signal: AbortSignal) =>
-    sessionOf(await openMysql(login, signal), login.username),
+  triesOnThrowAway: true,
+  open,
 };
 
 export const mysql: DatabaseEngine = {
@@ -30,20 +31,32 @@ export const mariadb: DatabaseEngine = {
   ...family,
 };
 
-function sessionOf(client: MysqlClient, loggedIn: string): Session {
-  return {
+async function open(login: Login, signal: AbortSignal): Promise<Session> {
+  const client = await openMysql(login, signal);
+  const session: Session = {
     async prove() {
       await client.run("SELECT NOW()");
     },
     setPassword: ({ username, password }) =>
-      username === loggedIn
+      username === login.username
         ? setOwnPassword(client, password)
         : setPasswordOf(client, username, password),
     setTwin: (change) => setTwin(client, change),
-    tryPassword: async () => [notUndoable],
+    async tryPassword(change) {
+      if (change.username === login.username) return [notUndoable];
+      return await tryOnThrowAway(
+        {
+          superuser: session,
+          logIn: (username, password) => open({ ...login, username, password }, signal),
+          drop: (username) => drop(client, username),
+        },
+        change,
+      );
+    },
     tryTwin: (change) => tryTwin(client, change),
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };
+  return session;
 }
 
 /** With a user that is gone right afterwards, and has a password that nobody knows until then. */
