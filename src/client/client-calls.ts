@@ -198,7 +198,7 @@ export class ClientCalls {
   }
 
   /** Chooses among the nodes and goes on by itself, until its signal aborts or this is closed. */
-  watch(options: WatchOptions): AsyncGenerator<WatchResponse> {
+  async *watch(options: WatchOptions): AsyncGenerator<WatchResponse> {
     const nodes = this.#connections.map((node): WatchedNode => ({
       endpoint: node.endpoint,
       isReady: (timeoutMs) => node.isReady(timeoutMs),
@@ -206,7 +206,14 @@ export class ClientCalls {
       watch: (request, signal) => this.#watch(node, request, signal),
     }));
     const ends = [this.#closing.signal, options.signal].filter((end) => end !== undefined);
-    return watchSecrets(nodes, { ...options, signal: AbortSignal.any(ends) }, this.#world);
+    // Node 20 collects an `AbortSignal.timeout` as garbage unless somebody listens to it itself.
+    const hold = (): void => undefined;
+    options.signal?.addEventListener("abort", hold);
+    try {
+      yield* watchSecrets(nodes, { ...options, signal: AbortSignal.any(ends) }, this.#world);
+    } finally {
+      options.signal?.removeEventListener("abort", hold);
+    }
   }
 
   close(): void {

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { describe, it } from "mocha";
 import { refuseCall, type RefusalCode, type RefusalFacts } from "../../src/base/errors.ts";
 import { realWorld, type World } from "../../src/client/client-calls.ts";
@@ -265,6 +267,23 @@ describe("HoldfastClient.watch", () => {
     const end = another.next();
     waiting.abort();
     assert.equal((await end).done, true);
+  });
+
+  it("ends at a timeout that nobody else holds, also when garbage was collected", async () => {
+    await using region = await serve(async function* (caller) {
+      yield event("p1");
+      await gone(caller);
+    });
+    using client = clientOf([region]);
+    setFlagsFromString("--expose-gc");
+    const collect = runInNewContext("gc") as () => void;
+    const begin = () => client.watch({ signal: AbortSignal.timeout(500) });
+    const watching = begin();
+    await watching.next();
+
+    collect();
+
+    assert.equal((await watching.next()).done, true);
   });
 
   it("ends when its client is closed", async () => {
