@@ -37,9 +37,9 @@ const noTest = {
 
 const wantedStrategies = strategies.filter((each) => (values.strategy ?? each) === each);
 
-if (values.simulated !== undefined)
+if (values.simulated !== undefined) {
   await runSimulated(Number(values.simulated), Number(values.seed));
-else if (values["kill-rounds"] !== undefined) await runKills(Number(values["kill-rounds"]));
+} else if (values["kill-rounds"] !== undefined) await runKills(Number(values["kill-rounds"]));
 else await runReal();
 
 async function runReal(): Promise<void> {

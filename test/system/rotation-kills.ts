@@ -1,5 +1,5 @@
 // Rotations that are struck at every point of their way. As many as a leader runs at a time stand
-// still, each at another point, and one death of the leader, of the database or of both hits them all.
+// still, each at another point, and one death of the leader, of the database or of both hits all.
 import assert from "node:assert/strict";
 import { HoldfastError } from "../../src/client/client.ts";
 import { alternatingUsers } from "../../src/rotation/functions/alternating-users.ts";
