@@ -7,6 +7,8 @@ missing=()
 [ -x /usr/bin/openssl ] || missing+=(openssl)
 # The nemesis preloads a library of its own into the nodes.
 [ -x /usr/bin/gcc ] || missing+=(gcc libc6-dev)
+# It also has the kernel cut them off from each other.
+command -v ip >/dev/null || missing+=(iproute2)
 # Databases whose passwords are rotated: each test starts its own.
 compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgresql)
 [ -x /usr/sbin/mariadbd ] || missing+=(mariadb-server)

@@ -167,6 +167,8 @@ export class Faults {
 
   /** Bytes to `node` from `other` go there; bytes from `node` to `other` go back. */
   #cut(node: NemesisNode, other: NemesisNode, ways: readonly Way[]): void {
+    if (ways.includes("there")) this.#region.namespaces?.cut(other.id, node.id);
+    if (ways.includes("back")) this.#region.namespaces?.cut(node.id, other.id);
     // A connection carries both ways, whoever made it.
     const inward = new Set<Way>(ways);
     const outward = new Set<Way>(ways.map((way) => (way === "there" ? "back" : "there")));
@@ -176,6 +178,11 @@ export class Faults {
 
   /** What was held comes through late, or is lost with its connection. */
   #heal(): void {
+    if (this.#region.namespaces !== undefined) {
+      this.#note("heal, packets pass");
+      this.#region.namespaces.heal();
+      return;
+    }
     const isLost = this.#random.isTrue(0.5);
     this.#note(isLost ? "heal, connections lost" : "heal, late");
     for (const link of this.#region.links.values()) {

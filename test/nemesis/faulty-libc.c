@@ -4,7 +4,9 @@
  *   fdatasync, fsync   may be slow, may fail, and are written down, so that a power cut can be
  *                      played afterwards: what was not synced is not there any more
  *   write              the same, where the file was opened to be synced by each write (O_DSYNC)
- *   connect            goes to another port of this machine: through a proxy that can be cut
+ *   connect            goes to another port of this machine: through a proxy that can be cut;
+ *                      or to another address: that of a node's network namespace
+ *   bind               in such a namespace, listens on all its addresses instead of 127.0.0.1
  *
  * HOLDFAST_FAULT_CONTROL  a file of four 32-bit numbers, read anew at each sync:
  *                           0  syncs that still succeed before one fails; negative: none fails
@@ -13,7 +15,8 @@
  *                           3  not used
  * HOLDFAST_FAULT_SYNCED   a file to which each sync that succeeded is added, as a line:
  *                           <inode> <size> <path> <content in hex, of files up to 64 bytes>
- * HOLDFAST_FAULT_ROUTES   <port>=<port>,... for connections to 127.0.0.1
+ * HOLDFAST_FAULT_ROUTES   <port>=<port>[@<address>],... for connections to 127.0.0.1
+ * HOLDFAST_FAULT_NETNS    set for a node that has a network namespace of its own
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -35,6 +38,7 @@ static int synced_file = -1;
 static int (*real_fdatasync)(int);
 static int (*real_fsync)(int);
 static ssize_t (*real_write)(int, const void *, size_t);
+static int (*real_bind)(int, const struct sockaddr *, socklen_t);
 static int (*real_connect)(int, const struct sockaddr *, socklen_t);
 
 /* Others write before this library has begun. */
@@ -48,6 +52,7 @@ static ssize_t plain_write(int file, const void *bytes, size_t count) {
 __attribute__((constructor)) static void begin(void) {
   real_fdatasync = (int (*)(int))dlsym(RTLD_NEXT, "fdatasync");
   real_fsync = (int (*)(int))dlsym(RTLD_NEXT, "fsync");
+  real_bind = (int (*)(int, const struct sockaddr *, socklen_t))dlsym(RTLD_NEXT, "bind");
   real_connect = (int (*)(int, const struct sockaddr *, socklen_t))dlsym(RTLD_NEXT, "connect");
   const char *path = getenv("HOLDFAST_FAULT_CONTROL");
   if (path != NULL) {
@@ -138,6 +143,15 @@ ssize_t write(int file, const void *bytes, size_t count) {
   return written;
 }
 
+int bind(int file, const struct sockaddr *address, socklen_t length) {
+  if (getenv("HOLDFAST_FAULT_NETNS") == NULL || address->sa_family != AF_INET) {
+    return real_bind(file, address, length);
+  }
+  struct sockaddr_in changed = *(const struct sockaddr_in *)address;
+  changed.sin_addr.s_addr = htonl(INADDR_ANY);
+  return real_bind(file, (struct sockaddr *)&changed, length);
+}
+
 int connect(int file, const struct sockaddr *address, socklen_t length) {
   const char *routes = getenv("HOLDFAST_FAULT_ROUTES");
   if (routes == NULL || address->sa_family != AF_INET) return real_connect(file, address, length);
@@ -150,6 +164,8 @@ int connect(int file, const struct sockaddr *address, socklen_t length) {
   for (const char *at = routes; at != NULL && *at != 0;) {
     if (strncmp(at, wanted, strlen(wanted)) == 0) {
       changed.sin_port = htons((uint16_t)atoi(at + strlen(wanted)));
+      char host[16];
+      if (sscanf(at, "%*d=%*d@%15[0-9.]", host) == 1) inet_pton(AF_INET, host, &changed.sin_addr);
       break;
     }
     at = strchr(at, ',');

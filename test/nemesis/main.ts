@@ -8,8 +8,9 @@ import { parseArgs } from "node:util";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { hurtSingleNodes } from "./crashes/crashes.ts";
 import { emptyTally } from "./faults.ts";
+import { isEnclosed, runEnclosed, whyNoNamespaces } from "./namespaces.ts";
 import { NemesisRegion } from "./nemesis-region.ts";
-import { faultKinds, type FaultKind } from "./plan.ts";
+import { faultKinds, isWeather, type FaultKind } from "./plan.ts";
 import { Random } from "./random.ts";
 import { runHistory, type HistoryReport } from "./run-history.ts";
 import { buildShim } from "./shim.ts";
@@ -30,6 +31,7 @@ const { values } = parseArgs({
     kills: { type: "string", default: "0" },
     "power-cuts": { type: "string", default: "0" },
     flips: { type: "string", default: "0" },
+    namespaces: { type: "boolean", default: false },
     keep: { type: "boolean", default: false },
   },
 });
@@ -50,6 +52,11 @@ if (crashes.kills + crashes.powerCuts + crashes.flips > 0) {
   const { passed, failed } = await hurtSingleNodes(crashes, { seed: firstSeed, shim });
   console.log(`${passed} passed, ${failed} failed`);
   process.exit(failed > 0 ? 1 : 0);
+}
+if (values.namespaces && !isEnclosed) {
+  const lack = shim.kind === "built" ? whyNoNamespaces() : shim.reason;
+  if (lack !== undefined) console.log(`No cuts by the kernel, for ${lack}`);
+  process.exit(shim.kind === "built" && lack === undefined ? runEnclosed(shim.path) : 1);
 }
 if (shim.kind === "impossible") {
   console.log(`SKIPPED: everything but kills and pauses, for ${shim.reason}`);
@@ -101,6 +108,10 @@ function canMount(): boolean {
 function wantedKinds(): readonly FaultKind[] {
   const named = values.kinds?.split(",") ?? faultKinds;
   const known = faultKinds.filter((kind) => named.includes(kind));
+  if (isEnclosed && known.some(isWeather)) {
+    console.log("SKIPPED: lossy and slow networks, for there are no proxies between namespaces");
+    return known.filter((kind) => !isWeather(kind));
+  }
   const isSimple = (kind: FaultKind): boolean => /^(?:kill|pause)_/.test(kind);
   return shim.kind === "built" ? known : known.filter(isSimple);
 }

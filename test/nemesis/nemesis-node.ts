@@ -12,6 +12,8 @@ export interface NemesisNodeParts {
   /** host:port for clients. */
   readonly grpc: string;
   readonly peerPort: number;
+  /** It runs in the network namespace that has its id for a name. */
+  readonly hasNamespace: boolean;
   readonly program: string;
   readonly configFile: string;
   readonly logFile: string;
@@ -66,7 +68,12 @@ export class NemesisNode {
     if (this.#child !== undefined) return;
     const { program, configFile, logFile, environment } = this.parts;
     const log = openSync(logFile, "a", 0o600);
-    const child = spawn(process.execPath, [...nodeOptions, program, "--config", configFile], {
+    const node = [process.execPath, ...nodeOptions, program, "--config", configFile] as const;
+    // `ip` becomes the node: signals reach it all the same.
+    const [command, ...words] = this.parts.hasNamespace
+      ? (["ip", "netns", "exec", this.id, ...node] as const)
+      : node;
+    const child = spawn(command, words, {
       stdio: ["ignore", log, log],
       env: environment,
     });

@@ -12,6 +12,7 @@ import { inviteNode } from "../../cluster/local/region-calls.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import type { ConfigurationFile } from "../../src/server/config.ts";
 import { LinkProxy, type Chance } from "./link-proxy.ts";
+import { isEnclosed, Namespaces } from "./namespaces.ts";
 import { NemesisNode } from "./nemesis-node.ts";
 import { NodeCaller, type Access, type NodeStatus } from "./node-caller.ts";
 import type { Shim } from "./shim.ts";
@@ -35,6 +36,8 @@ export class NemesisRegion implements AsyncDisposable {
   readonly disks = new Map<NemesisNode, SmallDisk>();
   /** By the node that calls and the node that is called. */
   readonly links = new Map<string, LinkProxy>();
+  /** In place of the links, where the kernel makes the cuts. */
+  namespaces: Namespaces | undefined;
   readonly #choices: RegionChoices;
   readonly #callers = new Map<NemesisNode, NodeCaller>();
   #access: Access | undefined;
@@ -108,6 +111,7 @@ export class NemesisRegion implements AsyncDisposable {
     await Promise.all(this.nodes.map((node) => node.kill()));
     for (const proxy of this.links.values()) await proxy[Symbol.asyncDispose]();
     for (const disk of this.disks.values()) disk[Symbol.dispose]();
+    this.namespaces?.[Symbol.dispose]();
     rmSync(this.home, { recursive: true, force: true });
   }
 
@@ -119,13 +123,35 @@ export class NemesisRegion implements AsyncDisposable {
     const token = readEnvFile(places.envFile)["HOLDFAST_TOKEN"] ?? "";
     this.#access = { token, ca: readFileSync(places.clientCa.cert, "utf8") };
     const ports = new Map(members.map(({ id, peer }) => [id, Number(peer.split(":")[1])]));
+    if (isEnclosed) this.namespaces = new Namespaces(members);
     for (const { id, grpc } of members) {
-      const routes = await this.#routesOf(id, ports);
+      const routes = this.namespaces?.routes ?? (await this.#routesOf(id, ports));
       const node = this.#prepare({ id, grpc, peerPort: ports.get(id) ?? 0, routes });
       this.nodes.push(node);
       this.#callers.set(node, new NodeCaller(node, this.#access));
     }
     await this.#bringUp();
+    if (this.namespaces !== undefined) await this.#proveCut(this.namespaces);
+  }
+
+  /** A history under cuts that cut nothing would be right, and show nothing. */
+  async #proveCut(namespaces: Namespaces): Promise<void> {
+    const alone = (await this.leader()) ?? this.nodes[0];
+    if (alone === undefined) throw new Error("a region has a node");
+    for (const { id } of this.nodes.filter((node) => node !== alone)) {
+      namespaces.cut(alone.id, id);
+      namespaces.cut(id, alone.id);
+    }
+    await until("another node leads, and the one that is cut off knows of none", async () => {
+      const leader = (await this.leader()) ?? alone;
+      const status = await this.statusOf(alone);
+      return leader !== alone && status !== undefined && status.leader === undefined;
+    });
+    console.log(
+      `  The kernel's cut holds: another node leads, and ${alone.id} does not hear of it`,
+    );
+    namespaces.heal();
+    await this.untilConverged(foundedWithinMs);
   }
 
   /** The first node founds the region, and the others join it with a ticket each. */
@@ -177,10 +203,12 @@ export class NemesisRegion implements AsyncDisposable {
     const controlFile = join(folder, "faults");
     const syncedFile = join(folder, "synced");
     const { shim } = this.#choices;
+    const hasNamespace = this.namespaces !== undefined;
     const node = new NemesisNode({
       id,
       grpc,
       peerPort,
+      hasNamespace,
       program: join(packageFolder(), "dist/src/server/main.js"),
       configFile,
       logFile,
@@ -190,6 +218,7 @@ export class NemesisRegion implements AsyncDisposable {
       environment: {
         PATH: process.env["PATH"] ?? "",
         UV_THREADPOOL_SIZE: "16",
+        ...(hasNamespace ? { HOLDFAST_FAULT_NETNS: id } : {}),
         ...(shim.kind === "built"
           ? {
               LD_PRELOAD: shim.path,

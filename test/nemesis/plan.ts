@@ -25,6 +25,11 @@ export const faultKinds = [
 
 export type FaultKind = (typeof faultKinds)[number];
 
+/** Only the proxies bring these about. */
+export function isWeather(kind: FaultKind): boolean {
+  return kind === "lossy_network" || kind === "slow_network";
+}
+
 export interface PlannedFault {
   readonly kind: FaultKind;
   /** From the beginning of the faults. */

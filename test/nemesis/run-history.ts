@@ -6,7 +6,7 @@ import { Faults, type Tally } from "./faults.ts";
 import { Recorder } from "./history.ts";
 import type { NemesisRegion } from "./nemesis-region.ts";
 import { NodeCaller } from "./node-caller.ts";
-import { planHistory, type FaultKind, type Plan } from "./plan.ts";
+import { isWeather, planHistory, type FaultKind, type Plan } from "./plan.ts";
 import { Random } from "./random.ts";
 import { judge, type Verdict } from "./verdict.ts";
 import { Workload } from "./workload.ts";
@@ -42,7 +42,12 @@ export async function runHistory(
   { main, seed, faultsMs, file, tally }: HistoryChoices,
 ): Promise<HistoryReport> {
   const random = new Random(seed);
-  const plan = planHistory(main, random, faultsMs);
+  const drawn = planHistory(main, random, faultsMs);
+  const hasProxies = region.links.size > 0;
+  const plan = {
+    ...drawn,
+    faults: drawn.faults.filter(({ kind }) => hasProxies || !isWeather(kind)),
+  };
   const header = { format: 1, seed, plan, commit: commit(), versions: process.versions } as const;
   using recorder = new Recorder(file, { ...header, versions: { node: process.version } });
   const callers = region.nodes.map((node) => new NodeCaller(node, region.access));
