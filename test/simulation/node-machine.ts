@@ -5,7 +5,12 @@ import { epochMs, logIndex, type LogIndex, type NodeId, type Term } from "../../
 import { RaftDriver } from "../../src/consensus/driver.ts";
 import { forwardToLeader, type ForwardLink } from "../../src/consensus/peers/forward.ts";
 import type { HandOverReply } from "../../src/consensus/peers/peer-service.ts";
-import { leadershipOf, leadOf, Proposals } from "../../src/consensus/proposals.ts";
+import {
+  leadershipOf,
+  leadOf,
+  Proposals,
+  type ProposalLimits,
+} from "../../src/consensus/proposals.ts";
 import type {
   AppliedOutcome,
   BarrierOptions,
@@ -43,7 +48,7 @@ export interface Running {
 }
 
 // As in raft-node.ts.
-const proposalLimits = { count: 1024, sizeBytes: 16 * 1024 * 1024 };
+export const proposalLimits: ProposalLimits = { count: 1024, sizeBytes: 16 * 1024 * 1024 };
 const readsOfALife = 2 ** 32;
 const readLives = 2 ** 21 - 1;
 const readLostTicks = 3;

@@ -17,7 +17,7 @@ import type { RecoveredContents } from "../../src/storage/recovery.ts";
 import type { StateDigest } from "../../src/storage/state/state-digest.ts";
 import type { Reference } from "./node-reference.ts";
 import { Beliefs } from "./node-beliefs.ts";
-import type { SimNode } from "./node-machine.ts";
+import { proposalLimits, type SimNode } from "./node-machine.ts";
 import { must, type World } from "./node-world.ts";
 
 interface Seen {
@@ -86,18 +86,11 @@ export class Observer {
     if (running === undefined) return;
     const { state } = running.driver;
     const seen = this.#seenOf(node);
-    const { log } = running.store;
-    if (log.lastChain !== seen.chain) {
-      const lastTerm = termAt(state.log, log.lastIndex);
-      if (isSaved(node, lastTerm)) {
-        this.#checkChain(node, lastTerm, log.lastIndex, log.lastChain);
-        seen.chain = log.lastChain;
-      }
-    }
+    if (state !== seen.state) checkIndexes(node, state, seen.state);
+    this.#checkLastEntry(node, state, running.store.log, seen);
     if (state === seen.state) return;
     const before = seen.state;
     seen.state = state;
-    checkIndexes(node, state, before);
     this.beliefs.turned(node, state);
     if (state.commitIndex > seen.commitIndex) this.#commit(node, state, seen);
     if (state.role.kind === "leader") this.#checkLeader(node, state, state.role);
@@ -171,6 +164,14 @@ export class Observer {
     const known = this.#digests[index];
     if (known === undefined) this.#digests[index] = digest;
     else must(known === digest, `13: ${node.id} has another state at ${String(index)}`);
+  }
+
+  #checkLastEntry(node: SimNode, state: RaftState, log: LogStore, seen: Seen): void {
+    if (log.lastChain === seen.chain) return;
+    const lastTerm = termAt(state.log, log.lastIndex);
+    if (!isSaved(node, lastTerm)) return;
+    this.#checkChain(node, lastTerm, log.lastIndex, log.lastChain);
+    seen.chain = log.lastChain;
   }
 
   #checkChain(node: SimNode, term: number, index: number, chain: Uint8Array): void {
@@ -249,6 +250,9 @@ export class Observer {
       must(known === node.id, `1: term ${String(state.term)} has two leaders`);
     }
     must(isVoter(state.configuration, node.id), `10: ${node.id} leads and does not count`);
+    // Nobody proposes a leader's first entry, nor the one that leaves a joint configuration.
+    const uncommitted = state.log.lastIndex - Math.max(state.commitIndex, role.firstOwnIndex);
+    must(uncommitted <= proposalLimits.count + 1, "12: uncommitted entries within the limit");
     const { progress } = this.#seenOf(node);
     for (const [peer, now] of role.progress) {
       const before = progress.get(peer);

@@ -1,5 +1,5 @@
 // What the log comes to when it is applied once, in order, to a state in memory: what every answer
-// is measured by. Here are the invariants on secrets (17 to 19), and the history of each.
+// is measured by. Here are the invariants on secrets (17 to 20), and the history of each.
 import { isDeepStrictEqual } from "node:util";
 import { hasSameBytes } from "../../src/base/bytes.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
@@ -89,7 +89,13 @@ export class Reference {
 
   #absorb(index: number, changes: readonly RowChange[]): void {
     for (const change of changes) this.#check(change);
+    const removed = changes.flatMap((change) =>
+      change.row === "secret" && change.record === undefined
+        ? (this.#state.secret(change.name) ?? [])
+        : [],
+    );
     this.#state.absorb(changes);
+    for (const secret of removed) this.#checkGone(secret);
     for (const change of changes) this.#remember(index, change);
   }
 
@@ -124,6 +130,7 @@ export class Reference {
     if (change.row === "secret" && change.record !== undefined) {
       const before = this.#state.secret(change.name);
       checkSecret(change.record, before);
+      checkDeleted(change.record, before);
       const known = before?.arn === change.record.arn ? before.versions : undefined;
       for (const [id, version] of change.record.versions) {
         // The very same version as before was looked at when it came.
@@ -131,6 +138,13 @@ export class Reference {
         const { fingerprint } = version;
         this.#checkVersion(change.record, before, { id, fingerprint });
       }
+    }
+  }
+
+  /** 20: nothing can be read of a secret that was removed. */
+  #checkGone({ name, versions }: SecretRecord): void {
+    for (const id of versions.keys()) {
+      must(this.#state.sealedValue(name, id) === undefined, `20: a value outlives ${name}`);
     }
   }
 
@@ -197,6 +211,16 @@ function checkSecret(record: SecretRecord, before: SecretRecord | undefined): vo
   if (before?.arn === record.arn && previous !== undefined && previous !== current) {
     must(labels.get(previousLabel) === previous, `17: ${name} does not follow its current version`);
   }
+}
+
+/** 20: a secret that waits for its deletion takes no write. */
+function checkDeleted(record: SecretRecord, before: SecretRecord | undefined): void {
+  if (before?.deletion === undefined || before.order !== record.order) return;
+  const isSame =
+    record.description === before.description &&
+    isSameText(record.labels, before.labels) &&
+    hasSameVersions(record, before);
+  must(isSame, `20: ${record.name} is written to after its deletion`);
 }
 
 function note<What>(all: Map<string, Moment<What>[]>, key: string, moment: Moment<What>): void {
