@@ -5,6 +5,7 @@ import { secretFinder } from "../../secrets/queries/list-secrets.ts";
 import { lookupsFor } from "../../secrets/queries/search-lookups.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { FirstFew } from "./first-few.ts";
+import { walkBeginnings } from "./search-beginnings.ts";
 import { candidatesFor, termsFor, type Candidates, type GatherLimits } from "./search-plan.ts";
 import { walkTerms } from "./search-terms.ts";
 import {
@@ -28,12 +29,15 @@ export interface SearchLimits {
   readonly gathered: GatherLimits;
   /** How many secrets one page passes before it gives back what it has: filters may find few. */
   readonly passed: number;
+  /** How many more it leaves out by their names alone, in the order of creation. */
+  readonly skimmed: number;
 }
 
 /** A record costs about 20 microseconds, an entry of the index about 5. */
 export const usualSearchLimits: SearchLimits = {
   gathered: { first: 100, most: 1_500, inAll: 3_000 },
   passed: 1_000,
+  skimmed: 25_000,
 };
 
 /**
@@ -73,7 +77,7 @@ async function searchByIndex(
   const { limit } = range;
   const candidates = await candidatesFor(state.view, search.filters, limits.gathered);
   if (candidates === undefined) {
-    const names = await walkOf(state, search, range);
+    const names = await walkOf(state, search, range, limits);
     return pageAlong(state, search, { names, limit, passed: limits.passed });
   }
   const { sortBy } = search;
@@ -87,23 +91,26 @@ async function searchByIndex(
 
 /** The order that was asked for, as far as filters do not leave parts of it out. */
 async function walkOf(
-  { view }: SearchedState,
+  state: SearchedState,
   { sortBy, direction, filters }: SortedSearch,
   { after }: PageRange,
+  limits: SearchLimits,
 ): Promise<AsyncGenerator<PlacedName>> {
+  const { view } = state;
   const start = { direction, after };
-  if (sortBy === "created-date") {
-    const terms = await termsFor(view, filters, { direction, order: after?.order });
-    return terms === undefined ? walkCreation(view, start) : walkTerms(view, terms, start);
-  }
-  if (sortBy !== "name") return walkSorted(view, sortBy, start);
-  const prefixes = filters
+  const [prefixes] = filters
     .filter(({ key }) => key === "name")
     .flatMap((filter) => {
       const lookups = lookupsFor(filter);
       return lookups === undefined ? [] : [lookups.flat().map(({ prefix }) => prefix)];
     });
-  return walkNames(view, prefixes[0] ?? [""], start);
+  if (sortBy === "name") return walkNames(view, prefixes ?? [""], start);
+  if (sortBy !== "created-date") return walkSorted(view, sortBy, start);
+  const terms = await termsFor(view, filters, { direction, order: after?.order });
+  if (terms !== undefined) return walkTerms(view, terms, start);
+  return prefixes === undefined
+    ? walkCreation(view, start)
+    : walkBeginnings(state, prefixes, start, limits);
 }
 
 /** Candidates whose places are known without a look at them: in order, from there on. */

@@ -68,6 +68,7 @@ const limits: fc.Arbitrary<SearchLimits> = fc.record({
     most: fc.constantFrom(-1, 0, 4, 12, 1_000),
     inAll: fc.constantFrom(0, 5, 20, 1_000),
   }),
+  skimmed: fc.constantFrom(0, 2, 1_000),
   passed: fc.constantFrom(1, 3, 10, 1_000),
 });
 

@@ -231,6 +231,46 @@ describe("the cost of a page of searchSecrets", () => {
     assert.deepEqual([page.secrets.length, page.next], [count / 10, undefined]);
   });
 
+  it("by created-date is not the store's for a beginning that is far off, and too common to gather", async () => {
+    const filters = [{ key: "name", values: ["rare/"] }] as const;
+    const wanted = { ...everything("created-date"), filters };
+
+    const { found, records, entries } = await costOf(state, wanted, undefined, tooManyToGather);
+    const bounded = await costOf(state, wanted, undefined, { ...tooManyToGather, skimmed: 10 });
+
+    assert.deepEqual([found, records], [20, 21]);
+    assert.ok(entries <= 250, `${entries} entries`);
+    assert.deepEqual([bounded.found, bounded.next?.order], [0, 1_010]);
+  });
+
+  for (const direction of ["ascending", "descending"] as const) {
+    it(`by created-date loses no name of scattered beginnings, wherever its bounds fall (${direction})`, async () => {
+      const filters = [
+        { key: "name", values: ["many/014", "many/012", "many/005", "rare/1"] },
+      ] as const;
+      const wanted = { ...everything("created-date"), filters, direction };
+      const { view } = new CountedState(150);
+      const expected = namesOf(await search(view, wanted));
+      const searched = { view, slices: new WorkSlices(new SetClock(), Infinity) };
+
+      for (const bounds of [{}, { passed: 3 }, { skimmed: 41, passed: 20 }, { skimmed: 42 }]) {
+        const found: string[] = [];
+        let after: SecretPosition | undefined;
+        do {
+          const page = await searchSecrets(
+            searched,
+            wanted,
+            { after, limit: 15 },
+            { ...tooManyToGather, ...bounds },
+          );
+          found.push(...namesOf(page));
+          after = page.next;
+        } while (after !== undefined);
+        assert.deepEqual([found.length, found], [41, expected]);
+      }
+    });
+  }
+
   it("by name is the page's own under a beginning that thousands of names have", async () => {
     const filters = [{ key: "name", values: ["many/"] }] as const;
     const wanted = { ...everything("name"), filters, direction: "descending" } as const;
