@@ -4,7 +4,6 @@
 import type { Clock } from "../../base/clock.ts";
 import { RefusedError } from "../../base/errors.ts";
 import type { RaftGroup, WaitOptions } from "../../consensus/raft-group.ts";
-import { noteAccessesMax } from "../../secrets/commands/note-accesses.ts";
 
 export interface AccessReportParts<Batch> {
   readonly notes: {
@@ -26,6 +25,8 @@ export interface AccessReportParts<Batch> {
 
 /** Between two reports, and as much more as is drawn: nodes do not all come at once. */
 const restMs = { least: 3_000, spread: 4_000 } as const;
+/** An entry is applied in one go, on every node: as many as one may hold take up to 100 ms. */
+const notesAtOnce = 100;
 /** For one batch. */
 const patienceMs = 2_000;
 /** For all that is left when the node stops, which waits for it. */
@@ -67,7 +68,7 @@ export class AccessReport<Batch> {
     const { notes, tell, group, onFatal } = this.#parts;
     try {
       for (;;) {
-        const batch = notes.batch(noteAccessesMax);
+        const batch = notes.batch(notesAtOnce);
         const wait = options();
         if (batch === undefined || wait === undefined) return;
         await tell(batch, wait);

@@ -231,7 +231,7 @@ describe("AccessReport", () => {
     assert.ok(secret);
     const before = node.group.proposed.length;
     const longest = "n".repeat(508);
-    for (let number = 1_000; number < 2_200; number += 1) {
+    for (let number = 1_000; number < 1_240; number += 1) {
       const name = `${longest}${number}`;
       const arn = secret.arn.replace("db-", `${name}-`) as typeof secret.arn;
       accessNotes.note({ ...secret, name, arn }, token(number));
@@ -245,7 +245,7 @@ describe("AccessReport", () => {
     const proposed = node.group.proposed.slice(before);
     assert.deepEqual(
       proposed.map((command) => command.kind === "note_accesses" && command.reads.length),
-      [500, 500, 200],
+      [100, 100, 40],
     );
   });
 });
