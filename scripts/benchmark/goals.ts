@@ -22,11 +22,13 @@ export const goals = {
   readCost: { what: "reads for the processor time of an echo", ...more, asked: 0.6, aim: 2.5 },
   echoCost: { what: "echoes of the lean server : of grpc-js", ...more, asked: 6, aim: 8 },
   writes: { what: "writes : etcd", ...more, asked: 0.8, aim: 1.5 },
+  slowWrites: { what: "p99 of those writes : etcd", ...less, asked: 1, aim: 0.5 },
   writeLatency: { what: "latency of one write : etcd", ...less, asked: 1.5, aim: 0.75 },
   readLatency: { what: "latency of one read : etcd", ...less, asked: 0.7, aim: 0.4 },
   pacedReads: { what: "p99 of reads at half of etcd's rate : etcd", ...less, asked: 1, aim: 0.5 },
   pacedWrites: { what: "p99 of writes at half of etcd's rate : etcd", ...less, asked: 1, aim: 0.5 },
   killed: { what: "silence after the leader is killed : etcd", ...less, asked: 1, aim: 0.2 },
+  killedWorst: { what: "the longest such silence : etcd", ...less, asked: 1, aim: 0.2 },
   paused: { what: "silence after the leader stands still : etcd", ...less, asked: 0.7, aim: 0.4 },
   stopped: {
     what: "silence when the leader is shut down",

@@ -32,9 +32,9 @@ export function reachedIn({ frontEnd, runs, silences, catchUps }: Measured): Rea
   const reads = { operation: "get", nodes: "leader", concurrency: 64 } as const;
   const writes = { ...reads, operation: "put" } as const;
   const [grpcJs, lean] = [echoName("grpc-js", frontEnd), echoName("lean", frontEnd)];
-  const silence = (way: keyof typeof silences): number | undefined => {
+  const silence = (way: keyof typeof silences, figure = median): number | undefined => {
     const { holdfast, etcd } = silences[way] ?? {};
-    return holdfast && etcd && median(holdfast) / median(etcd);
+    return holdfast && etcd && figure(holdfast) / figure(etcd);
   };
   const caughtUp = (name: string): number | undefined => catchUps?.followers[name]?.tookMs;
   const [rate, signedRate] = [find(runName(reads)), runs.find(({ run }) => run.isSigned)].map(
@@ -47,11 +47,13 @@ export function reachedIn({ frontEnd, runs, silences, catchUps }: Measured): Rea
     readCost: against(reads, costRatio, grpcJs),
     echoCost: against(reads, (result, other) => costRatio(result, other, lean), grpcJs),
     writes: against(writes, rateRatio),
+    slowWrites: against(writes, slowestRatio),
     writeLatency: against({ ...writes, concurrency: 1 }, latencyRatio),
     readLatency: against({ ...reads, concurrency: 1 }, latencyRatio),
     pacedReads: paced("get"),
     pacedWrites: paced("put"),
     killed: silence("killed"),
+    killedWorst: silence("killed", (gaps) => Math.max(...gaps)),
     paused: silence("paused"),
     stopped: silences.stopped?.["holdfast"] && median(silences.stopped["holdfast"]),
     catchUp: quotient(caughtUp("holdfast"), caughtUp("etcd")),
