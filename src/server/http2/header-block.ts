@@ -8,8 +8,9 @@ const nothing = Buffer.alloc(0);
 export function headerBlock(fields: readonly Field[], before: Buffer = nothing): Buffer {
   // A byte says what comes, and then each text has its length before it.
   let text = "";
-  for (const [name, value] of fields)
+  for (const [name, value] of fields) {
     text += `\0${lengthOf(name)}${name}${lengthOf(value)}${value}`;
+  }
   const block = Buffer.allocUnsafe(before.length + text.length);
   block.set(before);
   block.write(text, before.length, "latin1");
