@@ -64,7 +64,7 @@ export class LinkProxy implements AsyncDisposable {
 
   /** Ends every connection, as a firewall that forgot them would. */
   reset(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy();
+    for (const socket of this.#sockets) breakOff(socket);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -83,7 +83,7 @@ export class LinkProxy implements AsyncDisposable {
         isCut: () => this.#weather.cut.has(way),
         chance: this.#chance,
         reset: () => {
-          for (const socket of both) socket.resetAndDestroy();
+          for (const socket of both) breakOff(socket);
         },
       });
       this.#pipes.add(pipe);
@@ -103,6 +103,12 @@ export class LinkProxy implements AsyncDisposable {
     give(caller, target, "there");
     give(target, caller, "back");
   }
+}
+
+/** A socket that is being shut down cannot be reset: its handle would keep the process for ever. */
+function breakOff(socket: Socket): void {
+  if (socket.writableEnded) socket.destroy();
+  else socket.resetAndDestroy();
 }
 
 interface PipeParts {
