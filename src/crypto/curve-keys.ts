@@ -30,16 +30,18 @@ export function derivedSeed(seed: SecretKey, purpose: Purpose): Uint8Array {
 export function privateKey(curve: Curve, seed: Uint8Array): KeyObject {
   const prefix = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, curves[curve], 4, 0x22, 4, 0x20];
   const der = concat([Uint8Array.from(prefix), seed]);
-  const key = createPrivateKey({ key: Buffer.from(der), format: "der", type: "pkcs8" });
+  // A view: a copy would lie in the pool that all short buffers share, and stay there.
+  const key = createPrivateKey({ key: Buffer.from(der.buffer), format: "der", type: "pkcs8" });
   der.fill(0);
   seed.fill(0);
   return key;
 }
 
 export function publicKey(curve: Curve, bytes: Uint8Array): KeyObject {
-  const prefix = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, curves[curve], 3, 0x21, 0];
-  const der = Buffer.from(concat([Uint8Array.from(prefix), bytes]));
-  return createPublicKey({ key: der, format: "der", type: "spki" });
+  // RFC 8037. OpenSSL takes ten times as long to read the same from DER, and each parcel has three.
+  const crv = curve === "x25519" ? "X25519" : "Ed25519";
+  const x = Buffer.from(bytes).toString("base64url");
+  return createPublicKey({ key: { kty: "OKP", crv, x }, format: "jwk" });
 }
 
 export function publicBytes(pair: KeyObject): Uint8Array {
