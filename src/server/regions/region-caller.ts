@@ -112,8 +112,16 @@ export class RegionCaller implements RegionWire, Disposable {
         headers: { "content-length": body.length },
         signal: AbortSignal.timeout(["compare", "reads"].includes(call) ? comparisonMs : usualMs),
       });
-      sent.on("error", reject);
+      let hasAnswer = false;
+      sent.on("error", (error: NodeJS.ErrnoException) => {
+        // A connection that was kept has broken, which says nothing about the node. Every call may
+        // come twice: a parcel that was taken is refused as out of order.
+        const isStale = sent.reusedSocket && !hasAnswer && error.code === "ECONNRESET";
+        if (isStale) resolve(this.#send(region, address, { call, body }));
+        else reject(error);
+      });
       sent.on("response", (response) => {
+        hasAnswer = true;
         const chunks: Buffer[] = [];
         let length = 0;
         response.on("data", (chunk: Buffer) => {

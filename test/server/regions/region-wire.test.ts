@@ -16,6 +16,7 @@ import { isCertificateOf } from "../../../src/replication/receiving/region-certi
 import { RegionUnreachable } from "../../../src/replication/region-wire.ts";
 import { listenForRegions } from "../../../src/server/regions/listen-regions.ts";
 import { RegionCaller, type RegionAddress } from "../../../src/server/regions/region-caller.ts";
+import { fairWeather, LinkProxy } from "../../nemesis/link-proxy.ts";
 import { FleetInProcess } from "../../replication/fleet-in-process.ts";
 import { assertRefused } from "../../services/service-node.ts";
 import { peerAuthority, type PeerCertificate } from "../../support/peer-certificates.ts";
@@ -73,6 +74,20 @@ describe("the wire between regions", () => {
     const certificate = received.at(-1)?.certificate;
     assert.ok(certificate !== undefined);
     assert.ok(isCertificateOf(certificate, { ...america, authority: ours.ca }, now));
+  });
+
+  it("asks the same node again when a connection that was kept breaks, and not for ever", async () => {
+    answer = () => Promise.resolve(encodeLinkAnswer("offer", { sequence: 7 }));
+    let breaks = 0;
+    await using proxy = await LinkProxy.listen(listener.port, () => (breaks-- > 0 ? 0 : 1));
+    proxy.weather = { ...fairWeather, resetChance: 0.5 };
+    const far = { ...known, addresses: [`127.0.0.1:${proxy.port}`] };
+    await caller.ask(far, "offer", {});
+
+    breaks = 1;
+    assert.equal((await caller.ask(far, "offer", {})).sequence, 7);
+    breaks = Infinity;
+    await assert.rejects(caller.ask(far, "offer", {}), RegionUnreachable);
   });
 
   it("knows a caller by the authority that was pinned, one name, and the time", async () => {
