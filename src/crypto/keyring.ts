@@ -17,7 +17,7 @@ import { OpenError } from "./open-error.ts";
 import { purposes, type Purpose } from "./purpose.ts";
 import { BlobOpener, keyRefOf, open, seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
-import { pad, unpad, type Padding } from "./value-padding.ts";
+import { pad, valueIn, type Padding } from "./value-padding.ts";
 
 /** The version a value belongs to. Bound into it: it opens nowhere else. */
 export interface ValueHome {
@@ -59,6 +59,8 @@ export interface SealedVersion {
   readonly sealedValue: Uint8Array;
   readonly sealedDataKey: Uint8Array;
 }
+
+type SealedBlobs = Pick<SealedVersion, "sealedValue" | "sealedDataKey">;
 
 /** What the keyring is made of once it is open. It takes the keys over. */
 export interface OpenKeys {
@@ -171,18 +173,14 @@ export class Keyring implements Disposable {
    * seals the data key, where it is none that the region began with: whether that may be used is
    * for whoever hands it in to ask, each time.
    */
-  openValue(
-    home: ValueHome,
-    sealed: Pick<SealedVersion, "sealedValue" | "sealedDataKey">,
-    under?: SealedMaterial,
-  ): Plaintext {
-    const padded = this.#openerOf(home, sealed, under).open(sealed.sealedValue);
-    try {
-      return Plaintext.take(unpad(padded));
-    } catch (error) {
-      padded.fill(0);
-      throw error;
-    }
+  openValue(home: ValueHome, sealed: SealedBlobs, under?: SealedMaterial): Plaintext {
+    return valueIn(this.#openerOf(home, sealed, under).open(sealed.sealedValue));
+  }
+
+  /** The same, for whoever goes through many values: it pushes out nothing that readers need. */
+  openValueOnce(home: ValueHome, sealed: SealedBlobs, under?: SealedMaterial): Plaintext {
+    using opener = this.#prove(home, sealed, under);
+    return valueIn(opener.open(sealed.sealedValue));
   }
 
   /** A keyed digest: the same for the same value of the same version, useless without the key. */
@@ -289,7 +287,7 @@ export class Keyring implements Disposable {
 
   #openerOf(
     home: ValueHome,
-    { sealedValue, sealedDataKey }: Pick<SealedVersion, "sealedValue" | "sealedDataKey">,
+    { sealedValue, sealedDataKey }: SealedBlobs,
     under: SealedMaterial | undefined,
   ): BlobOpener {
     const { kind, versionId, arn } = home;
@@ -305,13 +303,17 @@ export class Keyring implements Disposable {
       if (!this.isFirst(known.keyRef)) requireMaterial(known.keyRef, under);
       return known.opener;
     }
-    using dataKey = this.#openDataKey(home, sealedDataKey, under);
-    const context = this.#valueContext(home, keyRefOf(sealedValue));
-    const opener = BlobOpener.prove(dataKey, context, sealedValue);
+    const opener = this.#prove(home, { sealedValue, sealedDataKey }, under);
     const keyRef = keyRefOf(sealedDataKey);
     const ownCopy = new Uint8Array(sealedDataKey);
     this.#opened.set(versionId, { arn, kind, keyRef, sealedDataKey: ownCopy, opener });
     return opener;
+  }
+
+  #prove(home: ValueHome, sealed: SealedBlobs, under: SealedMaterial | undefined): BlobOpener {
+    using dataKey = this.#openDataKey(home, sealed.sealedDataKey, under);
+    const context = this.#valueContext(home, keyRefOf(sealed.sealedValue));
+    return BlobOpener.prove(dataKey, context, sealed.sealedValue);
   }
 
   #sealDataKey(home: DataKeyHome, dataKey: SecretKey, material: MaterialChoice): Uint8Array {

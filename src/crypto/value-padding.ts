@@ -1,5 +1,6 @@
 // Hides how long a secret value is: a length, the value, then zeros up to the next step.
 import { assert } from "../base/assert.ts";
+import { Plaintext } from "../base/plaintext.ts";
 import { u32be } from "./context.ts";
 import { OpenError } from "./open-error.ts";
 
@@ -40,6 +41,16 @@ export function unpad(padded: Uint8Array): Uint8Array {
     if (padded[at] !== 0) throw new OpenError("malformed");
   }
   return padded.subarray(lengthBytes, lengthBytes + length);
+}
+
+/** The same, of bytes that it takes over: they are wiped if they hold no value. */
+export function valueIn(padded: Uint8Array): Plaintext {
+  try {
+    return Plaintext.take(unpad(padded));
+  } catch (error) {
+    padded.fill(0);
+    throw error;
+  }
 }
 
 /** Padded finely, more than a few hundred bytes become a quarter more at most. */

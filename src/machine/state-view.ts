@@ -11,7 +11,8 @@ import type { FoundRecord, RecordPlace, RecordRange, StoredRecord } from "./reco
 
 export interface StateView {
   secret(name: string): SecretRecord | undefined;
-  sealedValue(name: string, versionId: VersionId): SealedValue | undefined;
+  /** `once`: nobody will ask again soon, so it need not be remembered. */
+  sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined;
   /** The resource policy of a secret, as it was given; its record says whether there is one. */
   resourcePolicy(name: string): string | undefined;
   keyring(): KeyringRecord | undefined;

@@ -199,8 +199,7 @@ function sealedAgain(
       const versionId = field.versionId ?? "";
       const kind = kindFrom(field.kind);
       using plaintext = Plaintext.take(field.value ?? new Uint8Array());
-      const value = { kind, plaintext, [Symbol.dispose]: () => undefined };
-      return [versionId, sealVersion(keyring, { ...home, versionId }, value)];
+      return [versionId, sealVersion(keyring, { versionId, ...home }, { kind, plaintext })];
     }),
   );
 }

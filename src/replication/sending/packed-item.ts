@@ -164,7 +164,7 @@ function packedValue(
   const now = view.secret(name)?.versions.get(versionId);
   // Pruned or made anew since it was offered: the secret is offered again.
   if (version === undefined || !isSameVersion(now, version)) return "changed";
-  const sealed = view.sealedValue(name, versionId);
+  const sealed = view.sealedValue(name, versionId, "once");
   if (sealed === undefined) return "valueless";
   const value = openedValue(parts, { arn, versionId }, sealed);
   if (value === undefined) return "unreadable";
@@ -175,13 +175,13 @@ function packedValue(
 /** A copy that the caller wipes; nothing when it does not open, or its key may not be used. */
 function openedValue(
   { services, keyring }: PackingParts,
-  home: Pick<ValueHome, "arn" | "versionId">,
+  { arn, versionId }: Pick<ValueHome, "arn" | "versionId">,
   sealed: SealedValue,
 ): Uint8Array | undefined {
   try {
     const keyRef = keyRefOf(sealed.sealedDataKey);
     const under = materialThatOpens(keySearch(services), keyring, keyRef);
-    using value = keyring.openValue({ ...home, kind: sealed.kind }, sealed, under);
+    using value = keyring.openValueOnce({ arn, versionId, kind: sealed.kind }, sealed, under);
     return Uint8Array.from(value.reveal());
   } catch (error) {
     if (error instanceof OpenError || error instanceof RefusedError) return undefined;

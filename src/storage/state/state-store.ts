@@ -44,6 +44,7 @@ import {
   rowKeyText,
   stateKey,
   statePrefix,
+  valueRowKey,
   valueRowName,
 } from "../keys.ts";
 import { noteRemains, purgedValues, remainsOf, type Remains } from "../remains.ts";
@@ -141,7 +142,11 @@ export class StateStore implements QueryView {
     return this.#read(rowKeyText("secret", name), decodeSecret);
   }
 
-  sealedValue(name: string, versionId: VersionId): SealedValue | undefined {
+  sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined {
+    if (use === "once") {
+      const payload = this.#rows.get(valueRowKey(name, versionId));
+      return payload && this.#rows.checked(() => decodeValue(payload));
+    }
     return this.#read(rowKeyText("value", valueRowName(name, versionId)), decodeValue);
   }
 
