@@ -55,8 +55,10 @@ export class LoginLoad {
     const begunAt = performance.now();
     this.#credential = await currentOf(secret);
     const underWay = new Set<Promise<void>>();
-    while (!this.#isOver) {
-      const next = pause(loginEveryMs);
+    for (let dueAt = performance.now(); !this.#isOver;) {
+      // By the clock: a timer that is late does not put off all that follow.
+      dueAt += loginEveryMs;
+      const next = pause(Math.max(0, dueAt - performance.now()));
       if (underWay.size < underWayMost) {
         const login = this.#logIn(secret, database).finally(() => underWay.delete(login));
         underWay.add(login);
