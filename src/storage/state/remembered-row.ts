@@ -6,7 +6,7 @@ import { isValueRowKey } from "../keys.ts";
 import { rowNumber, type StateDigest } from "./state-digest.ts";
 
 /** As measured: texts and maps take so much more than their bytes. A sealed value does not. */
-const decodedGrowth = 5;
+const decodedGrowth = 7;
 
 /** What is known of a row that was encoded just now. */
 interface WrittenRow {
