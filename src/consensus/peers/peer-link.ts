@@ -51,7 +51,6 @@ const channelOptions: ChannelOptions = {
   "grpc.keepalive_permit_without_calls": 1,
   "grpc.use_local_subchannel_pool": 1,
   "grpc.enable_retries": 0,
-  "grpc.enable_channelz": 0,
   "grpc.enable_http_proxy": 0,
   // TLS allows no address as a server's name, and no name means anything here.
   "grpc.ssl_target_name_override": "holdfast-peer",

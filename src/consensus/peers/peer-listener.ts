@@ -94,7 +94,7 @@ export async function listenForPeers(
     "grpc.max_receive_message_length": peerMessageBytesMax,
     "grpc.max_send_message_length": peerMessageBytesMax,
     "grpc-node.max_session_memory": 64,
-    "grpc.enable_channelz": 0,
+    // Channelz stays on: without it `forceShutdown` of grpc-js ends no connection.
     "grpc.keepalive_time_ms": 1_000,
     "grpc.keepalive_timeout_ms": 1_000,
     interceptors: [tellingOfLength(parts)],
