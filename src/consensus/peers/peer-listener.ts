@@ -74,9 +74,13 @@ export interface PeerListenerParts {
   readonly onInternalError: (error: unknown) => void;
 }
 
-/** gRPC keeps that limit by itself: what it answers then passes nobody but its own call. */
-function tellingOfLength({ onTooLong }: Pick<PeerListenerParts, "onTooLong">): ServerInterceptor {
+/** gRPC keeps the limit of length by itself: what it answers passes nobody but its own call. */
+function watchingCalls(
+  { onTooLong }: Pick<PeerListenerParts, "onTooLong">,
+  onCall: () => void,
+): ServerInterceptor {
   return (_method, call) => {
+    onCall();
     const send = call.sendStatus.bind(call);
     call.sendStatus = (answered) => {
       if (answered.details.startsWith("Received message larger")) onTooLong?.();
@@ -90,6 +94,11 @@ function tellingOfLength({ onTooLong }: Pick<PeerListenerParts, "onTooLong">): S
 export async function listenForPeers(
   parts: PeerListenerParts,
 ): Promise<{ readonly close: () => void }> {
+  let isClosed = false;
+  const close = (): void => {
+    isClosed = true;
+    server.forceShutdown();
+  };
   const server = new Server({
     "grpc.max_receive_message_length": peerMessageBytesMax,
     "grpc.max_send_message_length": peerMessageBytesMax,
@@ -97,7 +106,13 @@ export async function listenForPeers(
     // Channelz stays on: without it `forceShutdown` of grpc-js ends no connection.
     "grpc.keepalive_time_ms": 1_000,
     "grpc.keepalive_timeout_ms": 1_000,
-    interceptors: [tellingOfLength(parts)],
+    interceptors: [
+      watchingCalls(parts, () => {
+        // grpc-js does not end a connection that is still shaking hands: its peer would go on talking
+        // to a node that has gone, and never call the next one at this address.
+        if (isClosed) setImmediate(close);
+      }),
+    ],
   });
   const speakers = new PeerSpeakers();
   const handlers: PeerHandlers = {
@@ -134,11 +149,7 @@ export async function listenForPeers(
       else reject(error);
     });
   });
-  return {
-    close: () => {
-      server.forceShutdown();
-    },
-  };
+  return { close };
 }
 
 /** Answers one call, or turns it away with a reason. */
