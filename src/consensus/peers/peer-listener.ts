@@ -108,8 +108,8 @@ export async function listenForPeers(
     "grpc.keepalive_timeout_ms": 1_000,
     interceptors: [
       watchingCalls(parts, () => {
-        // grpc-js does not end a connection that is still shaking hands: its peer would go on talking
-        // to a node that has gone, and never call the next one at this address.
+        // grpc-js does not end a connection that is still shaking hands: its peer would go on
+        // talking to a node that has gone, and never call the next one at this address.
         if (isClosed) setImmediate(close);
       }),
     ],
