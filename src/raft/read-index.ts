@@ -4,6 +4,10 @@
 // The proof is a number, not a name. A leader counts its rounds up; every heartbeat and append
 // carries the newest, every answer echoes it, and a read is released by a quorum of answers to its
 // round or a later one. A late answer to an earlier round can never vouch for a newer read.
+//
+// A follower that asks in the leader's term says by that what its answer to a round would: that it
+// knew of no later term after its read began. Where the two are a quorum, as among three voters, no
+// round is needed.
 import type { LogIndex, NodeId } from "../base/ids.ts";
 import type { Effect, StepResult } from "./effect.ts";
 import { sendHeartbeats } from "./heartbeat.ts";
@@ -31,7 +35,14 @@ export function onReadIndexRequest(
   request: ReadIndexRequest,
 ): StepResult {
   const read = { readId: request.readId, origin: from };
-  return state.role.kind === "leader" ? onRead(state, read) : refuse(state, read);
+  if (state.role.kind !== "leader") return refuse(state, read);
+  const index = committedByLeader(state);
+  if (index === undefined || !isQuorumWith(state, from)) return onRead(state, read);
+  return { state, effects: [answerTo(state, { index, ...read })] };
+}
+
+function isQuorumWith({ configuration, self }: RaftState, asker: NodeId): boolean {
+  return reachedByQuorum(configuration, (node) => Number(node === self || node === asker)) === 1;
 }
 
 export function onReadIndexResponse(state: RaftState, response: ReadIndexResponse): StepResult {
@@ -100,7 +111,7 @@ function askLeader(state: RaftState, leader: NodeId, { readId }: AskedRead): Ste
   return { state, effects: [{ kind: "send", to: leader, message }] };
 }
 
-function answerTo(state: RaftState, read: ProvingRead): Effect {
+function answerTo(state: RaftState, read: Omit<ProvingRead, "round">): Effect {
   if (read.origin === state.self) {
     return { kind: "read_ready", readId: read.readId, index: read.index };
   }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { logIndex, term, type NodeId } from "../../src/base/ids.ts";
+import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
 import type { Input, Message } from "../../src/raft/input.ts";
 import type { RaftState } from "../../src/raft/state.ts";
 import { step } from "../../src/raft/step.ts";
@@ -219,7 +220,7 @@ describe("step: read, when leadership is lost", () => {
     });
 
     it(`is refused ${how} to the follower that asked for it`, () => {
-      const asked = step(settledLeader(), request(n3, 8)).state;
+      const asked = step(settledLeader({ voters: [n1, n2, n3, n4, n5] }), request(n3, 8)).state;
 
       const { state, effects } = stepThrough(asked, ...inputs);
 
@@ -255,17 +256,43 @@ describe("step: read through the leader", () => {
     ]);
   });
 
-  it("takes the same proof as the leader's own", () => {
-    const asked = step(settledLeader(), request(n3, 8));
-    const proven = step(asked.state, from(n2, heartbeatResponse(2, 1)));
+  it("is answered at once where the leader and who asks are a quorum", () => {
+    const { effects } = step(settledLeader(), request(n3, 8));
 
-    assert.deepEqual(
-      said(asked.effects).map(({ message }) => message.kind),
-      ["heartbeat", "heartbeat"],
-    );
-    assert.deepEqual(said(proven.effects), [{ to: n3, message: answer(2, 8, 2) }]);
-    assert.deepEqual(only(proven.effects, "read_ready"), []);
+    assert.deepEqual(said(effects), [{ to: n3, message: answer(2, 8, 2) }]);
   });
+
+  it("vouches for no read but its own", () => {
+    const { effects } = stepThrough(settledLeader(), read(1), request(n3, 8));
+
+    assert.deepEqual(only(effects, "read_ready"), []);
+  });
+
+  it("waits until the leader has committed an entry of its own", () => {
+    assert.deepEqual(step(leader(), request(n3, 8)).effects, []);
+  });
+
+  const tooFew: Readonly<Record<string, Configuration>> = {
+    "one of five voters": votersOnly([n1, n2, n3, n4, n5]),
+    "a learner": { ...votersOnly([n1, n2, n4]), learners: new Set([n3]) },
+    "a voter in one half of a joint configuration": {
+      ...votersOnly([n1, n2, n3]),
+      outgoingVoters: new Set([n1, n2, n4]),
+    },
+  };
+  for (const [who, configuration] of Object.entries(tooFew)) {
+    it(`takes the same proof as the leader's own when ${who} asks`, () => {
+      const settled = { ...settledLeader({ voters: [n1, n2, n3, n4, n5] }), configuration };
+      const asked = step(settled, request(n3, 8));
+      const answers = [n2, n4].map((voter) => from(voter, heartbeatResponse(2, 1)));
+      const proven = stepThrough(asked.state, ...answers);
+
+      const kinds = new Set(said(asked.effects).map(({ message }) => message.kind));
+      assert.deepEqual([...kinds], ["heartbeat"]);
+      assert.deepEqual(said(proven.effects), [{ to: n3, message: answer(2, 8, 2) }]);
+      assert.deepEqual(only(proven.effects, "read_ready"), []);
+    });
+  }
 
   it("is refused by a node that does not lead", () => {
     const { effects } = step(follower(n2), request(n3, 8, 1));
