@@ -8,11 +8,11 @@ import { decodeHead } from "./codecs/head-row.ts";
 import { MalformedBytesError } from "./codecs/internal-codec.ts";
 import { headKey } from "./keys.ts";
 import { readManifest, type Manifest } from "./leveldb/manifest.ts";
-import { newestInTable, readTable, type TableRow } from "./leveldb/table-files.ts";
+import { checkTables, newestInTable, type TableRow } from "./leveldb/table-files.ts";
 import { lastWritten, readLogs, type WrittenAhead } from "./leveldb/write-ahead-log.ts";
 
 /**
- * Throws a `CorruptionError` that names the first file that is not as LevelDB wrote it, or the log
+ * Throws a `CorruptionError` that names a file that is not as LevelDB wrote it, or the log
  * whose end is gone: `floorBatch` batches must be there. Changes nothing on the disk.
  */
 export async function checkFiles(databasePath: string, floorBatch: number): Promise<void> {
@@ -23,7 +23,7 @@ export async function checkFiles(databasePath: string, floorBatch: number): Prom
     throw damagedFile(databasePath, "the database's manifest is missing");
   }
   const ahead = await readLogs(databasePath, manifest.logNumber);
-  const batch = lastBatch(ahead, await checkTables(databasePath, manifest));
+  const batch = lastBatch(ahead, await headInTables(databasePath, manifest));
   if (batch >= floorBatch) return;
   const { path, torn } = ahead;
   const where = torn === undefined ? (path ?? databasePath) : `${path}, byte ${torn.offset}`;
@@ -32,17 +32,17 @@ export async function checkFiles(databasePath: string, floorBatch: number): Prom
 }
 
 /** Every live table, for itself; the newest head row of them all. */
-async function checkTables(
+async function headInTables(
   databasePath: string,
   { tables }: Manifest,
 ): Promise<TableRow | undefined> {
   let newest: TableRow | undefined;
-  for (const table of tables) {
-    const head = newestInTable(await readTable(databasePath, table), headKey);
+  await checkTables(databasePath, tables, (bytes) => {
+    const head = newestInTable(bytes, headKey);
     if (head !== undefined && (newest === undefined || head.sequence > newest.sequence)) {
       newest = head;
     }
-  }
+  });
   return newest;
 }
 

@@ -3,7 +3,7 @@
 const polynomial = 0x82f63b78;
 
 /** Eight tables of 256: the n-th tells what a byte does when n more bytes follow it. */
-const tables = new Uint32Array(8 * 256);
+const tables = new Int32Array(8 * 256);
 for (let byte = 0; byte < 256; byte += 1) {
   let remainder = byte;
   for (let bit = 0; bit < 8; bit += 1) {
@@ -23,11 +23,11 @@ function entry(row: number, index: number): number {
 /** Eight bytes a turn: every byte of a node's data comes through here when it starts. */
 function crc32c(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let crc = 0xffffffff;
+  let crc = ~0;
   let place = 0;
   for (; place + 8 <= bytes.length; place += 8) {
-    const low = view.getUint32(place, true) ^ crc;
-    const high = view.getUint32(place + 4, true);
+    const low = view.getInt32(place, true) ^ crc;
+    const high = view.getInt32(place + 4, true);
     crc =
       entry(7, low) ^
       entry(6, low >>> 8) ^
@@ -41,7 +41,7 @@ function crc32c(bytes: Uint8Array): number {
   for (; place < bytes.length; place += 1) {
     crc = (crc >>> 8) ^ entry(0, crc ^ (bytes[place] ?? 0));
   }
-  return (crc ^ 0xffffffff) >>> 0;
+  return ~crc;
 }
 
 /** As LevelDB stores it: turned and shifted, for checksums of what holds checksums. */

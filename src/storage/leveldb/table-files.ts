@@ -1,7 +1,7 @@
 // LevelDB's tables, checked before LevelDB reads them. Each block has a checksum that it does not
 // look at: from a damaged one it returns wrong rows, misses rows, or aborts the process, and a node
 // that is aborted at every start can tell nobody why.
-import { readFile } from "node:fs/promises";
+import { open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { concat } from "../../base/bytes.ts";
 import { ByteReader, UnexpectedEndError } from "./byte-reader.ts";
@@ -18,20 +18,63 @@ interface BlockHandle {
   readonly length: number;
 }
 
-/** A table's bytes, or a `CorruptionError` when they are not there as LevelDB wrote them. */
-export async function readTable(databasePath: string, table: LiveTable): Promise<Uint8Array> {
-  const path = join(databasePath, table.fileName);
-  const bytes = await bytesOf(path);
-  if (bytes === undefined) throw damagedFile(path, "a table is missing");
-  const fault = faultOf(bytes, table);
-  if (fault !== undefined) throw damagedFile(path, fault);
-  return bytes;
+/** So many are read at once: the disk works while another is checked. */
+const readers = 4;
+
+/**
+ * Checks all tables, in any order, and shows each to `onChecked`; the bytes are good until that
+ * returns. Throws a `CorruptionError` for one that is not there as LevelDB wrote it.
+ */
+export async function checkTables(
+  databasePath: string,
+  tables: readonly LiveTable[],
+  onChecked: (bytes: Uint8Array) => void,
+): Promise<void> {
+  const left = tables.toReversed();
+  const readOn = async (): Promise<void> => {
+    const reader = new FileReader();
+    for (let table = left.pop(); table !== undefined; table = left.pop()) {
+      const path = join(databasePath, table.fileName);
+      const bytes = await unlessMissing(reader.read(path));
+      if (bytes === undefined) throw damagedFile(path, "a table is missing");
+      const fault = faultOf(bytes, table);
+      if (fault !== undefined) throw damagedFile(path, fault);
+      onChecked(bytes);
+    }
+  };
+  try {
+    await Promise.all(Array.from({ length: readers }, readOn));
+  } finally {
+    left.length = 0;
+  }
+}
+
+/** Reads each file over the one before: to collect gigabytes takes longer than to check them. */
+class FileReader {
+  #room = new Uint8Array();
+
+  async read(path: string): Promise<Uint8Array> {
+    await using file = await open(path, "r");
+    const { size } = await file.stat();
+    if (size > this.#room.length) this.#room = new Uint8Array(size);
+    let length = 0;
+    while (length < size) {
+      const { bytesRead } = await file.read(this.#room, length, size - length);
+      if (bytesRead === 0) break;
+      length += bytesRead;
+    }
+    return this.#room.subarray(0, length);
+  }
 }
 
 /** Nothing, where there is no such file. */
-export async function bytesOf(path: string): Promise<Uint8Array | undefined> {
+export function bytesOf(path: string): Promise<Uint8Array | undefined> {
+  return unlessMissing(readFile(path));
+}
+
+async function unlessMissing(reading: Promise<Uint8Array>): Promise<Uint8Array | undefined> {
   try {
-    return await readFile(path);
+    return await reading;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
@@ -63,7 +106,8 @@ export function newestInTable(bytes: Uint8Array, key: Uint8Array): TableRow | un
       if (order < 0) continue;
       if (order > 0) return undefined;
       const suffix = new DataView(internalKey.buffer).getBigUint64(rowKey.length, true);
-      return Number(suffix & 0xffn) === putKind ? { sequence: suffix >> 8n, value } : undefined;
+      if (Number(suffix & 0xffn) !== putKind) return undefined;
+      return { sequence: suffix >> 8n, value: Uint8Array.from(value) };
     }
   }
   return undefined;
@@ -127,19 +171,21 @@ function handleFrom(reader: ByteReader): BlockHandle {
   return { offset: reader.varint(), length: reader.varint() };
 }
 
-/** The handles that an index block holds as its values. */
-function handlesIn(block: Uint8Array): readonly BlockHandle[] {
-  return [...rowsIn(block)].map(([, value]) => handleFrom(new ByteReader(value)));
+/** The handles that an index block holds as its values. Its keys are of no use here. */
+function* handlesIn(block: Uint8Array): Generator<BlockHandle> {
+  const reader = rowReader(block);
+  while (!reader.isAtEnd) {
+    reader.varint();
+    const ownLength = reader.varint();
+    reader.varint();
+    reader.slice(ownLength);
+    yield handleFrom(reader);
+  }
 }
 
 /** A block's keys and values. Each key is written as what differs from the one before. */
 function* rowsIn(block: Uint8Array): Generator<readonly [key: Uint8Array, value: Uint8Array]> {
-  if (block.length < 4) throw new UnexpectedEndError("Cannot read a block: it is too short");
-  const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
-  const restarts = view.getUint32(block.length - 4, true);
-  const end = block.length - 4 * (restarts + 1);
-  if (end < 0) throw new UnexpectedEndError("Cannot read a block: its restarts do not fit");
-  const reader = new ByteReader(block.subarray(0, end));
+  const reader = rowReader(block);
   let key: Uint8Array = new Uint8Array();
   while (!reader.isAtEnd) {
     const shared = reader.varint();
@@ -148,4 +194,14 @@ function* rowsIn(block: Uint8Array): Generator<readonly [key: Uint8Array, value:
     key = concat([key.subarray(0, shared), reader.slice(ownLength)]);
     yield [key, reader.slice(valueLength)];
   }
+}
+
+/** Reads a block up to the list of restarts at its end. */
+function rowReader(block: Uint8Array): ByteReader {
+  if (block.length < 4) throw new UnexpectedEndError("Cannot read a block: it is too short");
+  const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
+  const restarts = view.getUint32(block.length - 4, true);
+  const end = block.length - 4 * (restarts + 1);
+  if (end < 0) throw new UnexpectedEndError("Cannot read a block: its restarts do not fit");
+  return new ByteReader(block.subarray(0, end));
 }
