@@ -5,12 +5,11 @@
 // what waits stays in memory, up to a bound, and is written once the disk takes it again; what is
 // beyond the bound is counted, and the count is recorded.
 import { assert } from "../base/assert.ts";
-import { utf8 } from "../base/bytes.ts";
 import type { Clock } from "../base/clock.ts";
 import { refuseCall } from "../base/errors.ts";
 import type { AuditEvent, AuditFields } from "./audit-event.ts";
 import type { AuditSink } from "./audit-sink.ts";
-import { eventText, linkAfter, type ChainHead } from "./chain.ts";
+import { ChainedLines, eventText, type ChainHead } from "./chain.ts";
 import type { RecalledHead } from "./recalled-heads.ts";
 import { serviceEvent, type ServiceEventParts } from "./service-event.ts";
 import { surplusFiles } from "./surplus-files.ts";
@@ -50,6 +49,7 @@ const lazyMs = 50;
 /** A disk that takes longer for one group is as good as broken. */
 const stuckMs = 4_000;
 const retryMs = 1_000;
+const usualLineBytes = 1_400;
 
 export class AuditTrail {
   readonly #parts: AuditTrailParts;
@@ -217,8 +217,10 @@ export class AuditTrail {
   async #writeAll(): Promise<DiskState> {
     this.#stopTimer?.();
     this.#stopTimer = undefined;
-    // The requests of this turn share one sync.
-    await new Promise((resolve) => setImmediate(resolve));
+    // Requests that were let go together share one sync. The disk works while others are read.
+    await new Promise((resolve) => {
+      process.nextTick(resolve);
+    });
     try {
       await this.#watched(() => this.#writer.open());
       while (!this.#waiting.isEmpty) await this.#writeGroup();
@@ -232,13 +234,9 @@ export class AuditTrail {
 
   async #writeGroup(): Promise<void> {
     const group = this.#waiting.all();
-    let head = this.#head;
-    const lines = group.map(({ text, textAfter }) => {
-      const linked = linkAfter(head, textAfter?.(head) ?? text);
-      head = linked.head;
-      return linked.line;
-    });
-    const bytes = utf8(lines.join(""));
+    const lines = new ChainedLines(this.#head, usualLineBytes * group.length);
+    for (const { text, textAfter } of group) lines.add(textAfter?.(lines.head) ?? text);
+    const { head, bytes } = lines;
     await this.#watched(() => this.#writer.append(bytes));
     this.#head = head;
     if (group.at(-1)?.textAfter !== undefined) this.#signedSeq = head.seq;

@@ -27,25 +27,70 @@ export function emptyChain(chainId: string): ChainHead {
   return { chainId, seq: 0, hash: noHash };
 }
 
-/** An event as it goes into a line; its place in the chain is not known yet. */
+/** An event as it waits for its place in the chain. */
 export function eventText(event: AuditEvent): string {
-  const members = JSON.stringify(event).slice(1, -1);
-  return `{"eventVersion":"1",${members},"managementEvent":true,"eventCategory":"Management"}`;
+  return JSON.stringify(event);
 }
 
-export interface Linked {
-  /** With its end of line. */
-  readonly line: string;
-  readonly head: ChainHead;
-}
+const hashLabel = "holdfast/audit/v1";
+/** What stands before and behind the members of every event. */
+const opening = Buffer.from('{"eventVersion":"1",');
+const closing = ',"managementEvent":true,"eventCategory":"Management"';
+const lineAt = hashLabel.length + noHash.length;
+/** More than a line and its hash need besides the event and the id of the chain. */
+const aroundBytes = 512;
 
-/** The record that follows `before`. `text` as `eventText` makes it. */
-export function linkAfter(before: ChainHead, text: string): Linked {
-  const { chainId, hash: prev } = before;
-  const seq = before.seq + 1;
-  const open = `${text.slice(0, -1)},"chainId":"${chainId}","seq":${seq},"prev":"${prev}"`;
-  const hash = hashOf(prev, `${open}}`);
-  return { line: `${open},"hash":"${hash}"}\n`, head: { chainId, seq, hash } };
+/** Where one line after the other is put together and hashed; a longer one has its own. */
+const usualRoom = Buffer.alloc(16 * 1024);
+
+/**
+ * Lines that follow a record and each other. They are made as bytes: every request has one, and
+ * text would be copied anew for the hash, the line and the file.
+ */
+export class ChainedLines {
+  #head: ChainHead;
+  #bytes: Buffer;
+  #length = 0;
+
+  /** `expectedBytes`: a guess, which spares copies. */
+  constructor(before: ChainHead, expectedBytes = 0) {
+    this.#head = before;
+    this.#bytes = Buffer.allocUnsafe(expectedBytes);
+  }
+
+  get head(): ChainHead {
+    return this.#head;
+  }
+
+  /** Each line with its end. */
+  get bytes(): Uint8Array {
+    return this.#bytes.subarray(0, this.#length);
+  }
+
+  /** `text` as `eventText` makes it. */
+  add(text: string): void {
+    const { chainId, hash: prev } = this.#head;
+    const seq = this.#head.seq + 1;
+    const mostBytes = 3 * (text.length + chainId.length) + aroundBytes;
+    const room = mostBytes <= usualRoom.length ? usualRoom : Buffer.alloc(mostBytes);
+    room.write(hashLabel + prev, "latin1");
+    // Each part is written over the brace of its neighbour.
+    let end = lineAt + opening.length - 1;
+    end += room.write(text, end) - 1;
+    room.set(opening, lineAt);
+    end += room.write(`${closing},"chainId":"${chainId}","seq":${seq},"prev":"${prev}"}`, end) - 1;
+    const hash = digest("sha256", room.subarray(0, end + 1), "hex");
+    end += room.write(`,"hash":"${hash}"}\n`, end, "latin1");
+    this.#append(room.subarray(lineAt, end));
+    this.#head = { chainId, seq, hash };
+  }
+
+  #append(line: Uint8Array): void {
+    const length = this.#length + line.length;
+    if (length > this.#bytes.length) this.#bytes = Buffer.concat([this.bytes], 2 * length);
+    this.#bytes.set(line, this.#length);
+    this.#length = length;
+  }
 }
 
 // Inside a text of JSON every quotation mark has a backslash before it: nobody can write this end
@@ -71,5 +116,5 @@ export function follows(record: ChainedRecord, before: ChainHead): boolean {
 }
 
 function hashOf(prev: string, entry: string): string {
-  return digest("sha256", `holdfast/audit/v1${prev}${entry}`, "hex");
+  return digest("sha256", hashLabel + prev + entry, "hex");
 }

@@ -20,7 +20,6 @@ describe("serviceEvent", () => {
     const event = serviceEvent(parts, "RotationFailed", { SecretId: arn }, members);
 
     assert.deepEqual(JSON.parse(eventText(event)), {
-      eventVersion: "1",
       eventTime: "2026-01-01T00:00:00.000Z",
       eventSource: "secretsmanager.amazonaws.com",
       eventName: "RotationFailed",
@@ -41,8 +40,6 @@ describe("serviceEvent", () => {
       requestID: `Rotation-${arn}-1`,
       eventID: "an id",
       readOnly: false,
-      managementEvent: true,
-      eventCategory: "Management",
     });
   });
 

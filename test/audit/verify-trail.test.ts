@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
-import { emptyChain, linkAfter, readLink } from "../../src/audit/chain.ts";
+import { emptyChain, readLink } from "../../src/audit/chain.ts";
+import { linkAfter } from "./link-after.ts";
 import type { CommittedHead } from "../../src/audit/verify-trail.ts";
 import { textOf, utf8 } from "../../src/base/bytes.ts";
 import { anEvent, MemoryFolder, openTrail, signer, verify } from "./example-trail.ts";
