@@ -119,7 +119,7 @@ export class Http2Connection {
     this.#socket.destroy();
   }
 
-  /** Says at once what would be said at the end of the turn. */
+  /** Says at once what waits to be said. */
   flush(): void {
     this.#outbox.flush();
   }

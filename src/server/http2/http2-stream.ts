@@ -142,6 +142,8 @@ export class Http2Stream {
     this.#pieces.length = 0;
     this.#waitingSinceMs = undefined;
     this.listener?.onOver();
+    // A stream may be held for long after its end, and would hold its whole call.
+    this.listener = undefined;
   }
 
   #hold(bytes: number): void {

@@ -1,4 +1,5 @@
-// What a connection says: all frames of one turn of the event loop in one write.
+// What a connection says: all frames that one event brings about in one write. It leaves before the
+// next event is looked at, so the far end works meanwhile.
 import type { Duplex } from "node:stream";
 import { flag, frameBytesMost, frameHeadBytes, frameType } from "./frames.ts";
 
@@ -11,7 +12,7 @@ export class Outbox {
   readonly #socket: Duplex;
   #frames: Buffer = nothing;
   #length = 0;
-  /** What the last turn said: the next is likely to need as much room. */
+  /** What the last write held: the next is likely to need as much room. */
   #lastLength = 0;
 
   constructor(socket: Duplex) {
@@ -46,7 +47,7 @@ export class Outbox {
     }
   }
 
-  /** Does not wait for the end of the turn. */
+  /** Does not wait for more. */
   readonly flush = (): void => {
     if (this.#length === 0) return;
     const frames = this.#frames.subarray(0, this.#length);
@@ -58,7 +59,7 @@ export class Outbox {
 
   #reserve(bytes: number): number {
     const at = this.#length;
-    if (at === 0) setImmediate(this.flush);
+    if (at === 0) process.nextTick(this.flush);
     this.#length += bytes;
     if (this.#length > this.#frames.length) {
       const roomier = Buffer.allocUnsafe(Math.max(this.#length, 2 * at, this.#lastLength));
