@@ -11,6 +11,7 @@ import {
   objectionToTexts,
   ownCertificate,
   validityOf,
+  type Validity,
   type CertificateTexts,
 } from "./certificate-check.ts";
 import { ExpiryWarnings } from "./expiry-warnings.ts";
@@ -40,6 +41,7 @@ export class LiveCertificates {
   readonly #warnings: ExpiryWarnings;
   readonly #listeners: (() => void)[] = [];
   #current: CertificateTexts;
+  #validity: Validity;
   #replaced = 0;
   #refused = 0;
   /** What was wrong when it was last looked: that is told once. */
@@ -58,6 +60,7 @@ export class LiveCertificates {
       );
     }
     this.#current = found;
+    this.#validity = validityOf(ownCertificate(found));
   }
 
   /** As they are in use now. */
@@ -66,7 +69,7 @@ export class LiveCertificates {
   }
 
   get state(): CertificateState {
-    const { until: expiresAt } = validityOf(ownCertificate(this.#current));
+    const { until: expiresAt } = this.#validity;
     const { use } = this.#parts;
     return { use, expiresAt, replaced: this.#replaced, refused: this.#refused };
   }
@@ -89,7 +92,7 @@ export class LiveCertificates {
     }
     this.#objection = objection;
     if (objection === undefined && typeof found !== "string") this.#take(found);
-    this.#warnings.look(validityOf(ownCertificate(this.#current)), clock.now());
+    this.#warnings.look(this.#validity, clock.now());
   }
 
   #objectionTo(found: CertificateTexts): string | undefined {
@@ -100,8 +103,9 @@ export class LiveCertificates {
   #take(found: CertificateTexts): void {
     if (isSame(found, this.#current)) return;
     this.#current = found;
+    this.#validity = validityOf(ownCertificate(found));
     this.#replaced += 1;
-    const { until } = validityOf(ownCertificate(found));
+    const { until } = this.#validity;
     this.#parts.log.notice(`A new ${this.#parts.use} certificate is in use`, {
       reason: `good until ${new Date(until).toISOString()}`,
     });
