@@ -24,6 +24,11 @@ export function utf8Key(text: string): Uint8Array {
   return bytes;
 }
 
+/** The UTF-8 of a text, as a text with one character for each byte. Not for secrets. */
+export function byteText(text: string): string {
+  return /[\u0080-\uffff]/.test(text) ? Buffer.from(text).toString("latin1") : text;
+}
+
 /** The text that `bytes` spell, or nothing when they are not UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {

@@ -1,6 +1,7 @@
 // What a sealed blob is bound to, as unambiguous bytes: the label, a zero byte, then every field
 // behind its length. No field is optional, and their order is that of the table in DESIGN.md.
 import { assert } from "../base/assert.ts";
+import { byteText } from "../base/bytes.ts";
 import { labelOf, type Purpose } from "./purpose.ts";
 
 /**
@@ -10,17 +11,21 @@ import { labelOf, type Purpose } from "./purpose.ts";
 export function contextOf(purpose: Purpose, fields: readonly string[]): Uint8Array {
   const label = labelOf(purpose);
   assert(!label.includes("\0"), "a label holds no zero byte");
-  const lengths = fields.map((field) => Buffer.byteLength(field));
-  const whole = lengths.reduce((sum, length) => sum + 4 + length, label.length + 1);
-  // A context is no secret, and each byte of it is written here.
-  const context = Buffer.allocUnsafe(whole);
-  let at = context.writeUInt8(0, context.write(label, "latin1"));
-  for (const [index, field] of fields.entries()) {
-    at = context.writeUInt32BE(lengths[index] ?? 0, at);
-    at += context.write(field, at, "utf8");
+  // One character for each byte: it is written at once.
+  let text = `${label}\0`;
+  for (const field of fields) {
+    const bytes = byteText(field);
+    const { length } = bytes;
+    text += String.fromCharCode(
+      length >>> 24,
+      (length >>> 16) & 255,
+      (length >>> 8) & 255,
+      length & 255,
+    );
+    text += bytes;
   }
-  assert(at === whole, "a context is as long as its fields");
-  return context;
+  // A context is no secret.
+  return Buffer.from(text, "latin1");
 }
 
 /** Four bytes, most significant first. */

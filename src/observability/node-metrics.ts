@@ -22,17 +22,22 @@ const syncBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25,
 
 export class NodeMetrics {
   readonly #registry = new Registry();
-  readonly #requests: Counter;
+  /** By operation, then by outcome: the library would make a key of both for every request. */
+  readonly #requests = new Map<string, Map<string, number>>();
   readonly #limits: Counter;
   readonly #syncs: Histogram;
 
   constructor() {
     const registers = [this.#registry];
-    this.#requests = new Counter({
+    this.add({
       name: "holdfast_requests_total",
       help: "Requests of callers, by operation and by what they came to: ok, or the refusal.",
-      labelNames: ["operation", "outcome"],
-      registers,
+      kind: "counter",
+      labels: ["operation", "outcome"],
+      read: () =>
+        [...this.#requests].flatMap(([operation, counts]) =>
+          Array.from(counts, ([outcome, count]): Sample => [{ operation, outcome }, count]),
+        ),
     });
     this.#limits = new Counter({
       name: "holdfast_limits_hit_total",
@@ -51,7 +56,8 @@ export class NodeMetrics {
   }
 
   countRequest(operation: string, outcome: string): void {
-    this.#requests.inc({ operation, outcome });
+    const counts = this.#requests.get(operation) ?? new Map<string, number>();
+    this.#requests.set(operation, counts.set(outcome, (counts.get(outcome) ?? 0) + 1));
   }
 
   readonly countLimit = (limit: LimitName): void => {

@@ -35,7 +35,7 @@ export class PlannedRecords {
     const written = this.#writes.get(key);
     if (written !== undefined) return written.content && table.decode(written.content);
     const stored = this.#view.record(place);
-    this.#expected.set(key, { ...place, revision: stored?.revision ?? 0 });
+    this.#expected.set(key, { table: table.name, id, revision: stored?.revision ?? 0 });
     return stored && table.decode(stored.content);
   }
 

@@ -108,7 +108,7 @@ function tagsOf(
 }
 
 function userNameOf(arn: string): string | undefined {
-  return /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1];
+  return arn.includes(":user/") ? arn.slice(arn.lastIndexOf("/") + 1) : undefined;
 }
 
 /** What a resource policy is put right with. */

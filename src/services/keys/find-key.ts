@@ -10,7 +10,7 @@ import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../authorization.ts";
-import { PlannedRecords } from "../change-records.ts";
+import { readRecord, type PlannedRecords } from "../change-records.ts";
 import type { ServiceParts } from "../parts.ts";
 
 /** Where keys are looked for: the state, or a plan on it, which then rests on what it found. */
@@ -24,7 +24,8 @@ export function keySearch({
   group,
   identity,
 }: Pick<ServiceParts, "group" | "identity">): KeySearch {
-  return { view: group.view, identity, records: new PlannedRecords(group.view) };
+  const { view } = group;
+  return { view, identity, records: { get: (table, id) => readRecord(view, table, id) } };
 }
 
 /** Nothing for what names no key of this region and account. */

@@ -1,4 +1,5 @@
 // ListSecrets and ListSecretVersionIds: a page at a time.
+import { withMembers } from "../../base/with-members.ts";
 import { without } from "../../base/without.ts";
 import { keyArn } from "../../keys/key-name.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
@@ -96,6 +97,8 @@ function shownKeyOf(
 
 /** As many as the page has room for. One alone is never too much: the model bounds its texts. */
 function fitting(entries: readonly ListedSecret[]): readonly ListedSecret[] {
+  if (encodeResponse("ListSecrets", { secretList: entries }).length <= pageLimitBytes)
+    return entries;
   let bytes = 0;
   const tooMany = entries.findIndex((entry) => {
     bytes += encodeResponse("ListSecrets", { secretList: [entry] }).length;
@@ -117,9 +120,8 @@ type ListedSecret = NonNullable<ResponseOf<"ListSecrets">["secretList"]>[number]
 
 function listed(secret: SecretRecord): ListedSecret {
   const description = describeSecret(secret);
-  return {
-    ...describedMembers(description),
+  return withMembers<ListedSecret>(describedMembers(description), {
     secretVersionsToStages: stagesByVersion(description),
     ...without(shownPlacement(secret), "replicationStatus"),
-  };
+  });
 }
