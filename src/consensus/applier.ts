@@ -27,7 +27,7 @@ export class Applier {
   }
 
   get applied(): LogIndex {
-    return this.#parts.store.state.applied.position.index;
+    return this.#parts.store.state.appliedIndex;
   }
 
   /** Applies what is committed and durable here. `more`: the slice was not enough. */
@@ -49,7 +49,7 @@ export class Applier {
     const { state } = this.#parts.store;
     const outcome = applyEntry(state, entry);
     if (entry.kind === "membership" || entry.kind === "leave_joint") {
-      this.#parts.onMembership(entry.index, state.applied.configuration);
+      this.#parts.onMembership(entry.index, state.configuration());
     }
     this.#parts.onApplied(entry, outcome);
   }

@@ -14,6 +14,10 @@ export interface Checkpoint {
 /** Every node notes its digest at each multiple of this, without a word from anybody. */
 export const checkpointEvery = 1_000;
 
+export function isCheckpoint(index: LogIndex): boolean {
+  return index > 0 && index % checkpointEvery === 0;
+}
+
 /** A node may be this many checkpoints ahead of another one and still be compared with it. */
 const ownMax = 128;
 const peerMax = 8;
@@ -44,8 +48,7 @@ export class Checkpoints {
 
   /** Notes this node's own digest, if `index` is one at which everybody notes it. */
   note({ index, digest }: Checkpoint): void {
-    if (index === 0 || index % checkpointEvery !== 0) return;
-    keep(this.#own, { index, digest }, ownMax);
+    if (isCheckpoint(index)) keep(this.#own, { index, digest }, ownMax);
   }
 
   /** What to tell the others. */

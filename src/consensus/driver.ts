@@ -100,7 +100,7 @@ export class RaftDriver {
       parts.send(to, message, sizeBytes);
     });
     this.#disk = new DiskWatch(2 * parts.initialState.settings.electionTicks);
-    this.#flushedApplied = parts.store.state.applied.position.index;
+    this.#flushedApplied = parts.store.state.appliedIndex;
     // What is known to be committed from the start is applied without waiting for news: until then
     // the node may not stand (raft/membership.ts).
     if (parts.initialState.commitIndex > this.applied) this.#schedulePump();

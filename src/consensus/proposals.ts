@@ -63,7 +63,7 @@ export class Proposals {
   /** Not given to the core yet: all of one turn go together. */
   #queued: Proposal[] = [];
   /** Several at one index if this node lost the lead, and had it back before an entry got there. */
-  readonly #waiting = new Map<LogIndex, readonly Waiter[]>();
+  readonly #waiting = new Map<LogIndex, Waiter[]>();
   /** The first place that was waited for when `expire` was last called. */
   #firstWaiting: LogIndex | undefined;
   #isStuck = false;
@@ -137,7 +137,8 @@ export class Proposals {
 
   /** The entry of `term` at `index` is applied. */
   settle(index: LogIndex, term: Term, outcome: CommandOutcome | undefined): void {
-    const waiters = this.#waiting.get(index) ?? [];
+    // Emptied: tables that a long-lived map has outgrown would keep whole calls from dying young.
+    const waiters = this.#waiting.get(index)?.splice(0) ?? [];
     this.#waiting.delete(index);
     for (const waiter of waiters) {
       this.#release(waiter);

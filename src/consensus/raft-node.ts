@@ -17,6 +17,7 @@ import { DiskError } from "../storage/leveldb/database.ts";
 import { NodeStore } from "../storage/node-store.ts";
 import type { OpenOptions } from "../storage/recovery.ts";
 import type { SnapshotSource } from "../storage/snapshots/snapshot-source.ts";
+import type { StateDigest } from "../storage/state/state-digest.ts";
 import { AppliedListeners } from "./applied-listeners.ts";
 import { DataUpkeep } from "./data-upkeep.ts";
 import { RaftDriver } from "./driver.ts";
@@ -121,6 +122,8 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   readonly onApplied: RaftGroup["onApplied"] = (told) => this.#appliedListeners.add(told);
   readonly stateTime = (): EpochMs => this.#clock.now();
   readonly leadership = (): Leadership => leadershipOf(this.#driver.state);
+  /** The same on every node that has applied the same entries. */
+  readonly stateDigest = (): StateDigest => this.#store.state.applied.digest;
 
   private constructor(parts: RaftNodeParts, opened: Opened, onFatal: (error: unknown) => void) {
     const { store } = opened;
@@ -225,9 +228,9 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   status(): NodeStatus {
     const { role, term, commitIndex } = this.#driver.state;
     const leader = knownLeader(this.#driver.state);
-    const { position, digest } = this.#store.state.applied;
+    const { applied } = this.#driver;
     const { space } = this.#watch;
-    return { role: role.kind, term, leader, commitIndex, applied: position.index, digest, space };
+    return { role: role.kind, term, leader, commitIndex, applied, space };
   }
 
   propose<C extends Command>(

@@ -16,7 +16,7 @@ import type { NodeStore } from "../storage/node-store.ts";
 import { Pace, type PaceParts } from "../storage/pace.ts";
 import type { OpenOptions } from "../storage/recovery.ts";
 import { scrubFiles } from "../storage/scrub.ts";
-import { Checkpoints, describeDivergence } from "./checkpoints.ts";
+import { Checkpoints, describeDivergence, isCheckpoint } from "./checkpoints.ts";
 import { CommonSettings } from "./common-settings.ts";
 import { RegionSpace } from "./region-space.ts";
 import { encodeReport, type PeerReport } from "./peers/report-codec.ts";
@@ -39,7 +39,8 @@ export interface ScrubSettings {
 export const usualWatch: WatchSettings = {
   everyMs: 1_000,
   graceMs: 10_000,
-  scrub: { bytesPerSecond: 8 * 1024 * 1024, firstMs: 60_000, everyMs: 3_600_000 },
+  // A start has just read all that a scrub does.
+  scrub: { bytesPerSecond: 8 * 1024 * 1024, firstMs: 3_600_000, everyMs: 3_600_000 },
 };
 
 export interface SelfWatchParts {
@@ -105,7 +106,7 @@ export class SelfWatch {
     this.#checkpoints = new Checkpoints(parts.self, parts.settings.graceMs);
     this.#space = new RegionSpace(parts.self);
     this.#space.note(parts.disk?.space ?? "enough");
-    this.onApplied(parts.store.state.applied.position.index);
+    this.onApplied(parts.store.state.appliedIndex);
   }
 
   static of(
@@ -151,6 +152,7 @@ export class SelfWatch {
 
   /** The entry at `index` is the last one that the state holds. */
   onApplied(index: LogIndex): void {
+    if (!isCheckpoint(index)) return;
     const { digest } = this.#parts.store.state.applied;
     this.#checkpoints.note({ index, digest });
   }
@@ -170,7 +172,7 @@ export class SelfWatch {
   }
 
   #configuration(): Configuration {
-    return this.#parts.store.state.applied.configuration;
+    return this.#parts.store.state.configuration();
   }
 
   async #look(): Promise<void> {

@@ -42,7 +42,7 @@ export class Shredding {
     const { store, everyMs } = this.#parts;
     const { signal } = this.#ending;
     while (!signal.aborted) {
-      const before = store.state.applied.position.index;
+      const before = store.state.appliedIndex;
       await pause(everyMs, undefined, { signal });
       await this.#shredUpTo(before);
     }

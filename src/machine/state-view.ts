@@ -10,8 +10,8 @@ import type { JoinTokenRecord, MemberRecord, RemovedNode } from "./member-record
 import type { FoundRecord, RecordPlace, RecordRange, StoredRecord } from "./record-place.ts";
 
 export interface StateView {
-  secret(name: string): SecretRecord | undefined;
-  /** `once`: nobody will ask again soon, so it need not be remembered. */
+  /** `once`, here and below: nobody will ask again soon, so it need not be remembered. */
+  secret(name: string, use?: "once"): SecretRecord | undefined;
   sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined;
   /** The resource policy of a secret, as it was given; its record says whether there is one. */
   resourcePolicy(name: string): string | undefined;

@@ -109,7 +109,7 @@ export async function* sharedSecrets(
   for (;;) {
     const names = await view.namesByOrder({ direction: "ascending", after, limit: stride });
     for (const { name } of names) {
-      const secret = isNamed(name) ? view.secret(name) : undefined;
+      const secret = isNamed(name) ? view.secret(name, "once") : undefined;
       if (secret !== undefined && isShared(secret)) yield secret;
     }
     if (names.length < stride) return;

@@ -49,7 +49,7 @@ export function statusOf(parts: StandingParts): StatusResponse {
     locked,
     ...(leader === undefined ? {} : { leader }),
     appliedIndex: applied,
-    stateDigest: Buffer.from(digestBytes(parts.node.status().digest)).toString("hex"),
+    stateDigest: Buffer.from(digestBytes(parts.node.stateDigest())).toString("hex"),
     clusterId,
     members: members.map(shownMember),
     certificateExpiresAt: epochMs(Math.min(...expiries)),

@@ -28,7 +28,7 @@
 //   0x30                          a snapshot that is being received: which, and how far
 //
 // Snapshots are received into the next generation and become live by one write.
-import { textOf, utf8Key } from "../base/bytes.ts";
+import { byteText, textOf, utf8Key } from "../base/bytes.ts";
 import { logIndex, type LogIndex, type NodeId } from "../base/ids.ts";
 import { recordKey, type RecordPlace } from "../machine/record-place.ts";
 import { setU32, setU64 } from "./codecs/big-endian.ts";
@@ -102,10 +102,13 @@ export function appliedKey(generation: number): Uint8Array {
   return withGeneration(appliedTag, generation, 0);
 }
 
+const kindsByTag = new Map<number | undefined, RowKind>(
+  Object.entries(tags).map(([kind, tag]) => [tag, kind as RowKind]),
+);
+
 /** What kind of row a row key is that of; nothing for a kind of a later release. */
 export function rowKindOf(key: Uint8Array): RowKind | undefined {
-  const kinds = Object.keys(tags) as RowKind[];
-  return kinds.find((kind) => tags[kind] === key[0]);
+  return kindsByTag.get(key[0]);
 }
 
 /** What a state row is called within its generation: the same on every node. */
@@ -121,8 +124,7 @@ function rowKey(kind: RowKind, name: Uint8Array): Uint8Array {
  * for are remembered under it.
  */
 export function rowKeyText(kind: RowKind, name = ""): string {
-  const text = String.fromCharCode(tags[kind]) + name;
-  return /[\u0080-\uffff]/.test(name) ? Buffer.from(text).toString("latin1") : text;
+  return String.fromCharCode(tags[kind]) + byteText(name);
 }
 
 export function secretRowKey(name: string): Uint8Array {
@@ -142,12 +144,8 @@ export function policyRowKey(name: string): Uint8Array {
 }
 
 /** No name holds a zero byte, so no name and version can be taken for another pair. */
-export function valueRowName(name: string, versionId: string): string {
-  return `${name}\0${versionId}`;
-}
-
 export function valueRowKey(name: string, versionId: string): Uint8Array {
-  return rowKey("value", utf8Key(valueRowName(name, versionId)));
+  return rowKey("value", utf8Key(`${name}\0${versionId}`));
 }
 
 export function isValueRowKey(key: Uint8Array): boolean {

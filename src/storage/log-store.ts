@@ -11,8 +11,11 @@ import type { LogEnd } from "./codecs/head-row.ts";
 import { entryKey } from "./keys.ts";
 import type { PendingBatch } from "./leveldb/pending-batch.ts";
 
-/** Newer entries are kept in memory up to this many bytes: followers near the end need no disk. */
-const cacheBytesMax = 64 * 1024 * 1024;
+/**
+ * Of applied entries so many bytes stay in memory, for followers near the end. Those further behind
+ * find theirs in LevelDB's buffer; more here would only grow old, and keep the collector busy.
+ */
+const cacheBytesMax = 1024 * 1024;
 
 export class LogStore {
   readonly #database: Database;
@@ -31,7 +34,7 @@ export class LogStore {
   #sizeBytes: number;
 
   /** What the next batch must hold. `undefined`: the entry is gone. */
-  readonly #unwritten = new Map<number, StoredEntry | undefined>();
+  #unwritten = new Map<number, StoredEntry | undefined>();
 
   constructor(
     database: Database,
@@ -116,7 +119,7 @@ export class LogStore {
       if (entry === undefined) batch.del(key);
       else batch.put(key, frame(key, entry.bytes));
     }
-    this.#unwritten.clear();
+    this.#unwritten = new Map();
   }
 
   /** The bytes of all entries that are kept. */

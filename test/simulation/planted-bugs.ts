@@ -101,6 +101,12 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "const round = Math.max(1, role.reads.round);",
   },
   {
+    name: "whoever asks for a read is a quorum with the leader",
+    file: readIndex,
+    find: "Number(node === self || node === asker)) === 1;",
+    replace: "Number(node === self || node === asker)) >= 0;",
+  },
+  {
     name: "read by lease",
     file: readIndex,
     find: "node === state.self ? role.reads.round : (role.progress.get(node)?.ackedRound ?? 0),",
@@ -231,8 +237,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "row forgotten before its newer version has landed",
     file: "src/storage/state/overlaid-rows.ts",
-    find: "if (this.#overlay.get(text) === row) this.#overlay.delete(text);",
-    replace: "if (row !== undefined) this.#overlay.delete(text);",
+    find: "this.#landing = noRows;",
+    replace:
+      "for (const text of this.#landing.keys()) this.#waiting.delete(text); this.#landing = noRows;",
   },
   {
     name: "list forgets rows on their way to the disk",

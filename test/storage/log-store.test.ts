@@ -219,7 +219,7 @@ describe("LogStore", () => {
 
     store.log.release(logIndex(5));
 
-    assert.ok(store.log.cachedBytes <= 64 * 1024 * 1024, `${store.log.cachedBytes} bytes`);
+    assert.ok(store.log.cachedBytes <= 1024 * 1024, `${store.log.cachedBytes} bytes`);
     assert.equal(store.log.entry(logIndex(4)).payload.length, payload.length);
   });
 

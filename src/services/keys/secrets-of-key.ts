@@ -29,7 +29,7 @@ export async function secretsUnder(
   const pages = view.isIndexComplete() ? indexedUnder(view, choices) : allSecrets(view);
   for await (const page of pages) {
     for (const { name } of page) {
-      const secret = view.secret(name);
+      const secret = view.secret(name, "once");
       if (secret !== undefined && isUnder(secret, key.id, choices)) names.add(name);
       if (names.size >= most) return [...names];
       if (slices.isOver()) await slices.rest();

@@ -153,7 +153,7 @@ async function pageAlong(
   let last: SecretPosition | undefined;
   for await (const { place, name } of names) {
     if (slices.isOver()) await slices.rest();
-    const secret = view.secret(name);
+    const secret = view.secret(name, "once");
     // The name may be free by now, or be another secret's.
     if (secret?.order === place.order && !found.has(place.order) && finds(secret)) {
       // One more than fits: so the last page is known to be the last.
@@ -190,7 +190,7 @@ async function pageOfAll(
     after !== undefined && comparePlaces(search, place, after) <= 0;
   for await (const { order, name } of names) {
     if (slices.isOver()) await slices.rest();
-    const secret = view.secret(name);
+    const secret = view.secret(name, "once");
     if (secret?.order !== order) continue;
     const placed = { place: placeOf(secret, search), secret };
     // Places are compared first: words cost more.

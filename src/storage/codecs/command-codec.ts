@@ -1,5 +1,6 @@
 // A command as the payload of a log entry: a version byte, then the Envelope of log.proto. What
 // this release cannot read stops the node; skipped, it would make this node's state another.
+import { shortLivedBytes } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { ChangeRecords } from "../../machine/change-records.ts";
 import type { Command, CommandKind, Envelope } from "../../machine/command.ts";
@@ -49,7 +50,7 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
   const { command } = envelope;
   const encode = codecs[command.kind].encode as (command: Command) => Fields<"Envelope">;
   const body = encodeAs(internal.Envelope, { atMs: envelope.at, ...encode(command) });
-  const payload = new Uint8Array(1 + body.length);
+  const payload = shortLivedBytes(1 + body.length);
   payload[0] = commandFormat;
   payload.set(body, 1);
   return payload;

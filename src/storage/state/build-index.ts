@@ -19,7 +19,7 @@ export async function buildIndexStep(state: StateStore, isOver: () => boolean): 
   if (state.derived !== derived) return;
   let through = after;
   for (const { order, name } of names) {
-    const secret = state.secret(name);
+    const secret = state.secret(name, "once");
     // Made anew under the same name it was indexed when it was made; once more does no harm.
     if (secret !== undefined) derived.build(secret);
     through = order;

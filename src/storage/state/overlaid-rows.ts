@@ -27,9 +27,13 @@ export interface OverlaidParts {
   readonly onCorruption: (error: unknown) => void;
 }
 
+const noRows: ReadonlyMap<string, StoredRow> = new Map();
+
 export class OverlaidRows {
   readonly #parts: OverlaidParts;
-  readonly #overlay = new Map<string, StoredRow>();
+  /** By the text of their keys: for the next batch, and in the one that is under way. */
+  #waiting = new Map<string, StoredRow>();
+  #landing = noRows;
 
   constructor(parts: OverlaidParts) {
     this.#parts = parts;
@@ -37,11 +41,12 @@ export class OverlaidRows {
 
   /** Of rows that are not durable yet. */
   get unlandedCount(): number {
-    return this.#overlay.size;
+    return this.#waiting.size + this.#landing.size;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const unlanded = this.#overlay.get(keyText(key));
+    const text = keyText(key);
+    const unlanded = this.#waiting.get(text) ?? this.#landing.get(text);
     if (unlanded !== undefined) return unlanded.payload;
     const stored = this.#stored(key);
     return this.checked(() => {
@@ -52,7 +57,7 @@ export class OverlaidRows {
 
   /** Durable with the next batch. `undefined` removes the row. */
   set(key: Uint8Array, payload: Uint8Array | undefined): void {
-    this.#overlay.set(keyText(key), { key, payload });
+    this.#waiting.set(keyText(key), { key, payload });
   }
 
   /** At most so many rows from either end of the range, as of the call. */
@@ -86,16 +91,17 @@ export class OverlaidRows {
 
   /** Puts every row that is not durable yet into `batch`. Returns what to call when it is. */
   writeTo(batch: PendingBatch): () => void {
-    const written = [...this.#overlay];
-    for (const [, { key, payload }] of written) {
+    // One batch is under way at a time: what is still landing was in one that failed.
+    const failed = this.#landing;
+    this.#landing = failed.size === 0 ? this.#waiting : new Map([...failed, ...this.#waiting]);
+    this.#waiting = new Map();
+    for (const { key, payload } of this.#landing.values()) {
       const stored = this.#stored(key);
       if (payload === undefined) batch.del(stored);
       else batch.put(stored, frame(stored, payload));
     }
     return () => {
-      for (const [text, row] of written) {
-        if (this.#overlay.get(text) === row) this.#overlay.delete(text);
-      }
+      this.#landing = noRows;
     };
   }
 
@@ -108,8 +114,9 @@ export class OverlaidRows {
     }
   }
 
+  /** Of two with one key, the newer comes later. */
   #overlayIn({ gte, lt }: KeyRange): readonly StoredRow[] {
-    return [...this.#overlay.values()].filter(
+    return [...this.#landing.values(), ...this.#waiting.values()].filter(
       ({ key }) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0,
     );
   }

@@ -4,7 +4,6 @@
 import { assert } from "../../base/assert.ts";
 import { concat, textOf } from "../../base/bytes.ts";
 import { epochMs, type LogIndex, type NodeId } from "../../base/ids.ts";
-import { LruCache } from "../../base/lru-cache.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { JoinTokenRecord, MemberRecord, RemovedNode } from "../../machine/member-record.ts";
 import {
@@ -44,13 +43,11 @@ import {
   rowKeyText,
   stateKey,
   statePrefix,
-  valueRowKey,
-  valueRowName,
 } from "../keys.ts";
 import { noteRemains, purgedValues, remainsOf, type Remains } from "../remains.ts";
 import { decodeJoinTokens, decodeMember, decodeRemovedNode } from "./member-rows.ts";
 import { OverlaidRows, type FoundRow } from "./overlaid-rows.ts";
-import { keyText, type PendingBatch } from "../leveldb/pending-batch.ts";
+import type { PendingBatch } from "../leveldb/pending-batch.ts";
 import {
   decodeCounters,
   decodeKeyring,
@@ -60,17 +57,13 @@ import {
   decodeValue,
 } from "../codecs/row-codec.ts";
 import { RememberedRow } from "./remembered-row.ts";
+import { RememberedRows } from "./remembered-rows.ts";
 import { rowNumber, withChange } from "./state-digest.ts";
-import { encodeRow, rowKeyOf } from "./stored-row.ts";
+import { encodeRow, rowKeyOf, type RowOfState } from "./stored-row.ts";
 
 const noCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };
 const lastOrder = Number.MAX_SAFE_INTEGER;
 const zero = Uint8Array.of(0);
-/**
- * Either half has room for 10,000 secrets with a few versions, and their values of 1 KiB. A read
- * that finds nothing here takes three times as long.
- */
-const rememberedBytes = 160 * 1024 * 1024;
 
 export interface RecoveredState {
   readonly generation: number;
@@ -91,10 +84,13 @@ export class StateStore implements QueryView {
   #membersVersion = 0;
   /** What was purged since the last batch. */
   readonly #remains: Remains[] = [];
-  /** By key. */
-  readonly #remembered = new LruCache<string, RememberedRow>(rememberedBytes, {
-    weightOf: ({ weight }) => weight,
-  });
+  #remembered = this.#noRows();
+  /**
+   * Applied, and neither encoded nor in the digest yet. That is done when a batch or somebody who
+   * asks needs it: after the answers have left, and once for all changes of one row.
+   */
+  #unsettledSecrets = new Map<string, SecretRecord | undefined>();
+  #unsettledCounters: Counters | undefined;
 
   constructor(database: Database, recovered: RecoveredState) {
     this.#database = database;
@@ -106,7 +102,13 @@ export class StateStore implements QueryView {
   }
 
   get applied(): Applied {
+    this.#settle();
     return this.#applied;
+  }
+
+  /** Of the last entry that was applied. Unlike `applied`, it costs nothing. */
+  get appliedIndex(): LogIndex {
+    return this.#applied.position.index;
   }
 
   get generation(): number {
@@ -120,7 +122,8 @@ export class StateStore implements QueryView {
 
   /** How many rows are not durable yet. */
   get unlandedCount(): number {
-    return this.#rows.unlandedCount + this.#derived.unlandedCount;
+    const unsettled = this.#unsettledSecrets.size + Number(this.#unsettledCounters !== undefined);
+    return unsettled + this.#rows.unlandedCount + this.#derived.unlandedCount;
   }
 
   /** Another number whenever who is in the region, or where they are, may have changed. */
@@ -135,19 +138,18 @@ export class StateStore implements QueryView {
     this.#rows = this.#stateRows();
     this.#derived = this.#derivedRows();
     this.#membersVersion += 1;
-    this.#remembered.clear();
+    this.#remembered = this.#noRows();
+    this.#unsettledSecrets.clear();
+    this.#unsettledCounters = undefined;
   }
 
-  secret(name: string): SecretRecord | undefined {
-    return this.#read(rowKeyText("secret", name), decodeSecret);
+  secret(name: string, use?: "once"): SecretRecord | undefined {
+    if (this.#unsettledSecrets.has(name)) return this.#unsettledSecrets.get(name);
+    return this.#decoded(this.#remembered.secret(name, use), decodeSecret);
   }
 
   sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined {
-    if (use === "once") {
-      const payload = this.#rows.get(valueRowKey(name, versionId));
-      return payload && this.#rows.checked(() => decodeValue(payload));
-    }
-    return this.#read(rowKeyText("value", valueRowName(name, versionId)), decodeValue);
+    return this.#decoded(this.#remembered.value(name, versionId, use), decodeValue);
   }
 
   resourcePolicy(name: string): string | undefined {
@@ -177,7 +179,9 @@ export class StateStore implements QueryView {
   }
 
   counters(): Counters {
-    return this.#read(rowKeyText("counters"), decodeCounters) ?? noCounters;
+    return (
+      this.#unsettledCounters ?? this.#read(rowKeyText("counters"), decodeCounters) ?? noCounters
+    );
   }
 
   configuration(): Configuration {
@@ -241,6 +245,7 @@ export class StateStore implements QueryView {
 
   /** Puts every row that is not durable yet into `batch`. Returns what to call when it is. */
   writeTo(batch: PendingBatch): () => void {
+    this.#settle();
     const applied = appliedKey(this.#generation);
     batch.put(applied, frame(applied, encodeApplied(this.#applied)));
     for (const remains of this.#remains.splice(0)) noteRemains(batch, remains);
@@ -254,13 +259,24 @@ export class StateStore implements QueryView {
     if (isOfMembers(change)) this.#membersVersion += 1;
     if (change.row === "configuration") {
       this.#applied = { ...this.#applied, configuration: change.configuration };
-      return;
+    } else if (change.row === "secret") this.#unsettledSecrets.set(change.name, change.record);
+    else if (change.row === "counters") this.#unsettledCounters = change.counters;
+    else this.#writeRow(change);
+  }
+
+  #settle(): void {
+    for (const [name, record] of this.#unsettledSecrets) {
+      this.#writeRow({ row: "secret", name, record });
     }
+    const counters = this.#unsettledCounters;
+    if (counters !== undefined) this.#writeRow({ row: "counters", counters });
+    this.#unsettledSecrets = new Map();
+    this.#unsettledCounters = undefined;
+  }
+
+  #writeRow(change: RowOfState): void {
     const key = rowKeyOf(change);
-    const place = keyText(key);
-    const former =
-      this.#remembered.get(place) ??
-      new RememberedRow(key, isNew(change) ? undefined : this.#rows.get(key));
+    const former = this.#remembered.before(change, key);
     const { payload, record, versions } = encodeRow(change, former.versions);
     const number = payload === undefined ? 0n : rowNumber(key, payload);
     const { position, rowCount, configuration } = this.#applied;
@@ -271,22 +287,20 @@ export class StateStore implements QueryView {
       configuration,
     };
     this.#rows.set(key, payload);
-    if (record === undefined) this.#remembered.delete(place);
-    else this.#remembered.set(place, new RememberedRow(key, payload, { record, number, versions }));
+    const written = record && new RememberedRow(key, payload, { record, number, versions });
+    this.#remembered.after(change, key, written);
   }
 
   #read<Row>(place: string, decode: (payload: Uint8Array) => Row): Row | undefined {
-    const row = this.#row(place);
+    return this.#decoded(this.#remembered.other(place), decode);
+  }
+
+  #decoded<Row>(row: RememberedRow, decode: (payload: Uint8Array) => Row): Row | undefined {
     return this.#rows.checked(() => row.decoded(decode));
   }
 
-  #row(place: string): RememberedRow {
-    const known = this.#remembered.get(place);
-    if (known !== undefined) return known;
-    const key = Buffer.from(place, "latin1");
-    const row = new RememberedRow(key, this.#rows.get(key));
-    this.#remembered.set(place, row);
-    return row;
+  #noRows(): RememberedRows {
+    return new RememberedRows((key) => this.#rows.get(key));
   }
 
   #stateRows(): OverlaidRows {
@@ -314,11 +328,6 @@ function orderedName({ key, payload }: FoundRow): OrderedName {
   const name = textOf(payload);
   if (name === undefined) throw new CorruptionError("the order of secrets", "a name is no text");
   return { order: orderOfRowKey(key), name };
-}
-
-/** Most values that are written are: to look for each in vain would hold up all that is applied. */
-function isNew(change: RowChange): boolean {
-  return change.row === "value" && change.isNew === true;
 }
 
 function isOfMembers({ row }: RowChange): boolean {

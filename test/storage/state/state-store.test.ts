@@ -54,6 +54,50 @@ describe("StateStore", () => {
     }
   });
 
+  it("tells the values of two secrets apart whose versions have one id", async () => {
+    await using folder = await folderInMemory();
+    await using store = await openStore(folder.path);
+    const write = (name: string, byte: number): void => {
+      const value = { ...textValue, sealedValue: Uint8Array.of(byte) };
+      absorb(store, [{ row: "value", name, versionId: "v1", value }]);
+    };
+    const read = (name: string) => store.state.sealedValue(name, "v1")?.sealedValue[0];
+    write("one", 1);
+    write("other", 2);
+
+    assert.deepEqual(["one", "other", "none", "one"].map(read), [1, 2, undefined, 1]);
+    write("one", 3);
+    assert.deepEqual(["one", "other"].map(read), [3, 2]);
+  });
+
+  it("remembers no secret that is read once", async () => {
+    await using folder = await folderInMemory();
+    {
+      await using before = await openStore(folder.path);
+      absorb(before, changes);
+      await flush(before);
+    }
+    await using store = await openStore(folder.path);
+    const { state } = store;
+
+    assert.notEqual(state.secret("prod/db", "once"), state.secret("prod/db", "once"));
+    assert.equal(state.secret("prod/db"), state.secret("prod/db", "once"));
+  });
+
+  it("adds up to the last of several changes of one secret, whenever it is asked", async () => {
+    await using folder = await folderInMemory();
+    await using store = await openStore(folder.path);
+    for (const secret of [fullSecret, undefined, bareSecret]) {
+      absorb(store, [{ row: "secret", name: "db", record: secret }]);
+      assert.equal(store.state.secret("db"), secret);
+    }
+
+    const { digest, rowCount } = store.state.applied;
+
+    assert.equal(digest, withRow(emptyDigest, secretRowKey("db"), encodeSecret(bareSecret)));
+    assert.equal(rowCount, 1);
+  });
+
   it("finds the records of a table by the beginning of their ids, page by page", async () => {
     await using folder = await folderInMemory();
     await using store = await openStore(folder.path);
