@@ -9,6 +9,7 @@
 //   --compare FILE  fails when a run's share of the floor is 15 % below that in a file of --json
 //   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
 //   --large N       one node with N secrets instead: its restart, its memory, its backup
+//   --fill N        N secrets made by clients instead: how fast, and the longest silence
 //   --catch-up N    a follower that is N entries behind instead, and a region, while others read
 //   --listing N     one node with N secrets instead: its pages of ListSecrets
 //   --failover N    the leader killed N times instead: how long nobody can write
@@ -35,6 +36,7 @@ import {
   type BenchmarkResult,
 } from "./benchmark/report.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
+import { measureFill } from "./benchmark/sustained-fill.ts";
 
 process.exitCode = await main(process.argv.slice(2));
 
@@ -78,6 +80,9 @@ async function measureInstead(
   switch (what) {
     case "large":
       console.log(`\n${describeGoals(await measureLargeStore(count))}`);
+      return 0;
+    case "fill":
+      console.log(`\n${describeGoals(await measureFill(count, means))}`);
       return 0;
     case "catch-up":
       console.log(`\n${describeCatchUps(await measureCatchUps({ ...means, secrets: count }))}`);

@@ -69,23 +69,27 @@ export class Contest {
 
   /** Makes the secrets in subjects that have none. Throws when not all of them could be made. */
   async fill(subjects: readonly Subject[] = this.#subjects): Promise<void> {
-    const share = this.#secrets / workerCount;
-    const firsts = Array.from({ length: workerCount }, (_, at) => at * share);
-    for (const subject of subjects) {
-      const endpoints = [(await subject.leader()).endpoint];
-      const orders = firsts.map((first) =>
-        this.#order(subject.face, {
-          operation: "create",
-          endpoints,
-          concurrency: 32,
-          secrets: { first, count: share },
-          callsMost: share,
-        }),
-      );
-      const { measured } = await this.#workers.run(orders);
-      if (measured.count === this.#secrets) continue;
-      throw new Error(`Not all secrets could be made: ${JSON.stringify(measured.errors)}`);
-    }
+    for (const subject of subjects) await this.fillOne(subject);
+  }
+
+  /** The same of one, and how it went. */
+  async fillOne(subject: Subject): Promise<LoadResult> {
+    const endpoints = [(await subject.leader()).endpoint];
+    const firstOf = (worker: number): number => Math.floor((worker * this.#secrets) / workerCount);
+    const orders = Array.from({ length: workerCount }, (_, worker) => {
+      const first = firstOf(worker);
+      const count = firstOf(worker + 1) - first;
+      return this.#order(subject.face, {
+        operation: "create",
+        endpoints,
+        concurrency: 32,
+        secrets: { first, count },
+        callsMost: count,
+      });
+    });
+    const filled = await this.#workers.run(orders);
+    if (filled.measured.count === this.#secrets) return filled;
+    throw new Error(`Not all secrets could be made: ${JSON.stringify(filled.measured.errors)}`);
   }
 
   /** Programs become fast only after some thousand calls: each node gets so many. */

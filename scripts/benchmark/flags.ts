@@ -9,7 +9,7 @@ import {
 import type { BenchmarkResult } from "./report.ts";
 
 /** What is measured instead of the runs, and with how many of what. */
-const others = ["large", "catch-up", "listing", "failover", "soak"] as const;
+const others = ["large", "fill", "catch-up", "listing", "failover", "soak"] as const;
 
 export interface Flags {
   readonly length: "quick" | "full";
@@ -31,6 +31,7 @@ export function parseFlags(words: readonly string[]): Flags {
       json: { type: "string" },
       chart: { type: "string" },
       compare: { type: "string" },
+      fill: { type: "string" },
       large: { type: "string" },
       "catch-up": { type: "string" },
       listing: { type: "string" },

@@ -11,9 +11,13 @@ export interface Goal {
   readonly flag?: string;
 }
 
+/** How many secrets the goals of a large store are about. */
+export const largeCount = 1_000_000;
+
 const more = { better: "more" } as const;
 const less = { better: "less" } as const;
 const large = { ...less, flag: "--large 1000000" } as const;
+const filled = { flag: "--fill 1000000" } as const;
 
 export const goals = {
   readsOnLeader: { what: "reads on the leader : etcd", ...more, asked: 1, aim: 4 },
@@ -48,17 +52,35 @@ export const goals = {
     unit: "ms",
   },
   restart: { what: "restart with 1,000,000 secrets", ...large, asked: 10, aim: 1.8, unit: "s" },
-  memory: { what: "memory with 1,000,000 secrets", ...large, asked: 1_024, aim: 460, unit: "MiB" },
+  memory: {
+    what: "most memory with 1,000,000 secrets",
+    ...large,
+    asked: 1_024,
+    aim: 460,
+    unit: "MiB",
+  },
   listAll: { what: "all names of 1,000,000 secrets", ...large, asked: 4.7, aim: 2.5, unit: "s" },
   backup: { what: "backup of 1,000,000 secrets", ...large, asked: 7.8, aim: 3.3, unit: "s" },
   backupStall: { what: "event loop late in that backup", ...large, asked: 50, aim: 20, unit: "ms" },
   disk: { what: "disk for 1,000,000 secrets", ...large, asked: 1_804, aim: 1_443, unit: "MiB" },
+  fill: {
+    what: "1,000,000 secrets made by clients : etcd",
+    ...more,
+    ...filled,
+    asked: 1,
+    aim: 1.5,
+  },
+  fillGap: {
+    what: "the longest silence meanwhile",
+    ...less,
+    ...filled,
+    asked: 500,
+    aim: 150,
+    unit: "ms",
+  },
 } as const satisfies Record<string, Goal>;
 
 export type GoalName = keyof typeof goals;
 
 /** Nothing for what was not measured. */
 export type Reached = Partial<Readonly<Record<GoalName, number | undefined>>>;
-
-/** Asked for, and measured by nothing here. */
-export const unmeasuredGoals: readonly string[] = ["1,000,000 secrets written by clients : etcd"];

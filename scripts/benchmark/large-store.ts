@@ -7,15 +7,13 @@ import { promisify } from "node:util";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
 import { fillStores } from "./fill-stores.ts";
-import type { Reached } from "./goals.ts";
+import { largeCount, type Reached } from "./goals.ts";
 import { forgetLoopDelays, worstLoopDelay } from "./loop-delay.ts";
 import { secretName, valueBytes } from "./orders.ts";
-import { processorTime } from "./processor-time.ts";
+import { ownMemory, processorTime } from "./processor-time.ts";
 
 const longMs = 600_000;
 const pageSize = 100;
-/** What the goals of a large store are about. */
-const fullCount = 1_000_000;
 const run = promisify(execFile);
 
 /** Prints its figures as they come. */
@@ -38,8 +36,7 @@ export async function measureLargeStore(secrets: number): Promise<Reached> {
   const restart = await timed("restart until the node answers", () => region.resumeFleet(longMs));
   const used = processorTime([region.nodes()[0]?.pid ?? 0])?.ofProcesses[0];
   if (used !== undefined) tell("processor time of that start", seconds(used));
-  const memory = residentMemory(region);
-  tell("resident memory once it answers", mebibytes(memory));
+  tell("resident memory once it answers", mebibytes(residentMemory(region)));
   const disk = diskSpace(region);
   tell("disk that the node's data take", mebibytes(disk));
   using client = region.client();
@@ -55,9 +52,11 @@ export async function measureLargeStore(secrets: number): Promise<Reached> {
   tell("latest that the event loop was meanwhile", `${backupStall?.toFixed(0) ?? "-"} ms`);
   tell("size of the backup", mebibytes(statSync(file).size / 2 ** 20));
   await timed("verified restore of the backup", () => holdfast(region, "backup", "verify", file));
-  tell("most resident memory of the node", mebibytes(residentMemory(region)));
+  const memory = residentMemory(region);
+  tell("most resident memory of the node, with the files that it maps", mebibytes(memory));
+  tell("memory of its own at the end", mebibytes(ownMemory(region.nodes()[0]?.pid ?? 0)));
   const reached = { restart, memory, disk, listAll, backup, backupStall };
-  return secrets < fullCount ? {} : reached;
+  return secrets < largeCount ? {} : reached;
 }
 
 async function listEverything(client: HoldfastClient): Promise<void> {

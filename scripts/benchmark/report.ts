@@ -5,7 +5,7 @@ import type { CatchUps } from "./catch-up.ts";
 import type { Conditions } from "./conditions.ts";
 import type { RunResult } from "./contest.ts";
 import type { Failure } from "./failover.ts";
-import { goals, unmeasuredGoals, type Goal, type GoalName, type Reached } from "./goals.ts";
+import { goals, type Goal, type GoalName, type Reached } from "./goals.ts";
 import type { Listing } from "./listing.ts";
 import { valueBytes } from "./orders.ts";
 import { median, rateRatio, standingOf } from "./ratios.ts";
@@ -124,7 +124,7 @@ function describeUnmeasured(reached: Reached): string {
   const unmeasured = Object.entries<Goal>(goals)
     .filter(([name]) => reached[name as GoalName] === undefined)
     .map(([, { what, flag }]) => (flag === undefined ? what : `${what} (${flag})`));
-  const lines = [...unmeasured, ...unmeasuredGoals].map((what) => `\n  ${what}`);
+  const lines = unmeasured.map((what) => `\n  ${what}`);
   return `Asked for too, and not measured in this run:${lines.join("")}`;
 }
 

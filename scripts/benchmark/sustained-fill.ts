@@ -1,0 +1,34 @@
+// Secrets made by clients without a break, for so long that the compactions of a store show.
+import { BenchRegion } from "./bench-region.ts";
+import { Contest } from "./contest.ts";
+import { EtcdRegion } from "./etcd-region.ts";
+import { largeCount, type Reached } from "./goals.ts";
+import type { Means } from "./measure-all.ts";
+import { ownMemory } from "./processor-time.ts";
+import type { Subject } from "./subject.ts";
+
+/** Ours first, then etcd's where there is one. Prints its figures as they come. */
+export async function measureFill(secrets: number, { frontEnd, workers }: Means): Promise<Reached> {
+  await using region = await BenchRegion.open({ frontEnd });
+  await using etcd = await EtcdRegion.open(region.home);
+  const contest = new Contest(region, [], { workers, secrets });
+  const fill = async (subject: Subject): Promise<{ rate: number; gapMs: number }> => {
+    const { measured, reports } = await contest.fillOne(subject);
+    const { rate } = measured;
+    const gapMs = longestGap(reports.flatMap(({ doneAt }) => [...doneAt]));
+    const memory = subject.nodes().map(({ pid }) => ownMemory(pid).toFixed(0));
+    console.log(
+      `  ${subject.name}: ${rate.toFixed(0)} a second, at most ${gapMs} ms without an answer; ` +
+        `its nodes hold ${memory.join(", ")} MiB`,
+    );
+    return { rate, gapMs };
+  };
+  const own = await fill(region);
+  const rival = etcd && (await fill(etcd));
+  return secrets < largeCount ? {} : { fill: rival && own.rate / rival.rate, fillGap: own.gapMs };
+}
+
+function longestGap(times: readonly number[]): number {
+  const sorted = Float64Array.from(times).sort();
+  return sorted.reduce((most, time, at) => Math.max(most, time - (sorted[at - 1] ?? time)), 0);
+}
