@@ -179,8 +179,9 @@ export class Keyring implements Disposable {
 
   /** The same, for whoever goes through many values: it pushes out nothing that readers need. */
   openValueOnce(home: ValueHome, sealed: SealedBlobs, under?: SealedMaterial): Plaintext {
-    using opener = this.#prove(home, sealed, under);
-    return valueIn(opener.open(sealed.sealedValue));
+    using dataKey = this.#openDataKey(home, sealed.sealedDataKey, under);
+    const context = this.#valueContext(home, keyRefOf(sealed.sealedValue));
+    return valueIn(open(dataKey, context, sealed.sealedValue));
   }
 
   /** A keyed digest: the same for the same value of the same version, useless without the key. */

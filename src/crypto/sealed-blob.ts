@@ -10,7 +10,7 @@
 //   commitment               = HMAC-SHA-256(commitment key, everything before it ‖ context)
 import { createHash } from "node:crypto";
 import { assert } from "../base/assert.ts";
-import { beginsWith, concat, textOf, utf8Key } from "../base/bytes.ts";
+import { beginsWith, concat, utf8Key } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { hkdfSha256, hmacSha256 } from "./keyed-hash.ts";
 import { OpenError } from "./open-error.ts";
@@ -26,8 +26,6 @@ const algorithm = 1;
 const saltBytes = 32;
 const commitmentBytes = 32;
 const keyRefAt = magic.length + 2;
-/** What a key reference may hold: a UUID, `#` and a version have ample room. */
-const keyRefPattern = /^[\x21-\x7e]{1,64}$/;
 /** What Node's own HKDF takes as `info`. A longer context goes into it as its digest. */
 const maxInfoBytes = 1024;
 
@@ -42,15 +40,16 @@ export interface Sealing {
 }
 
 export function seal(sealing: Sealing, entropy: Entropy): Uint8Array {
-  const { key, keyRef, context, plaintext } = sealing;
-  assert(keyRefPattern.test(keyRef), "a key reference is 1 to 64 printable characters");
+  const { key, context, plaintext } = sealing;
+  const keyRef = utf8Key(sealing.keyRef);
+  assert(isKeyRef(keyRef), "a key reference is 1 to 64 printable characters");
   const { saltAt, nonceAt, commitmentAt, boxAt } = layoutOf(keyRef.length);
   const salt = entropy.bytes(saltBytes);
   const blob = new Uint8Array(boxAt + boxOverheadBytes + plaintext.length);
   blob.set(magic);
   blob[magic.length] = algorithm;
   blob[keyRefAt - 1] = keyRef.length;
-  blob.set(utf8Key(keyRef), keyRefAt);
+  blob.set(keyRef, keyRefAt);
   blob.set(salt, saltAt);
   blob.set(entropy.bytes(nonceBytes), nonceAt);
 
@@ -66,8 +65,12 @@ export function seal(sealing: Sealing, entropy: Entropy): Uint8Array {
  * Throws `OpenError`, and nothing else, whatever the bytes are.
  */
 export function open(key: SecretKey, context: Uint8Array, blob: Uint8Array): Uint8Array {
-  using opener = BlobOpener.prove(key, context, blob);
-  return opener.open(blob);
+  const layout = parse(blob);
+  using keys = provenKeys(key, context, blob, layout);
+  const nonce = blob.subarray(layout.nonceAt, layout.commitmentAt);
+  const plaintext = secretbox.open(blob.subarray(layout.boxAt), nonce, keys.box);
+  if (plaintext === undefined) throw new OpenError("not_authentic");
+  return plaintext;
 }
 
 /** What opens one blob and no other, proved once: most of the work of opening is that. */
@@ -87,12 +90,9 @@ export class BlobOpener implements Disposable {
 
   /** Throws `OpenError` when the key or the context is another one than it was sealed with. */
   static prove(key: SecretKey, context: Uint8Array, blob: Uint8Array): BlobOpener {
-    const { header, salt, committed } = parse(blob);
-    using keys = deriveKeys(key, salt, context);
-    if (!isSameSecret(commitment(keys, header, context), committed)) {
-      throw new OpenError("not_authentic");
-    }
-    return new BlobOpener(blob.subarray(0, header.length + committed.length), keys.box);
+    const layout = parse(blob);
+    using keys = provenKeys(key, context, blob, layout);
+    return new BlobOpener(blob.subarray(0, layout.boxAt), keys.box);
   }
 
   /** Whether this is the sealing that was proved, as far as can be told without opening it. */
@@ -115,38 +115,52 @@ export class BlobOpener implements Disposable {
 
 /** The key that a blob says it was sealed with: a claim, until the blob is opened with that key. */
 export function keyRefOf(blob: Uint8Array): string {
-  return parse(blob).keyRef;
+  return Buffer.from(blob.subarray(keyRefAt, parse(blob).saltAt)).toString("latin1");
 }
 
-interface BlobParts {
-  readonly keyRef: string;
-  readonly header: Uint8Array;
-  readonly salt: Uint8Array;
-  readonly committed: Uint8Array;
+/** Where the parts of a blob begin. */
+interface Layout {
+  readonly saltAt: number;
+  readonly nonceAt: number;
+  readonly commitmentAt: number;
+  readonly boxAt: number;
 }
 
-function layoutOf(keyRefLength: number) {
+function layoutOf(keyRefLength: number): Layout {
   const saltAt = keyRefAt + keyRefLength;
   const nonceAt = saltAt + saltBytes;
   const commitmentAt = nonceAt + nonceBytes;
   return { saltAt, nonceAt, commitmentAt, boxAt: commitmentAt + commitmentBytes };
 }
 
-function parse(blob: Uint8Array): BlobParts {
+function parse(blob: Uint8Array): Layout {
   if (!beginsWith(blob, magic)) throw new OpenError("malformed");
   if (blob[magic.length] !== algorithm) throw new OpenError("malformed");
 
-  const { saltAt, nonceAt, commitmentAt, boxAt } = layoutOf(blob[keyRefAt - 1] ?? 0);
-  if (blob.length < boxAt + boxOverheadBytes) throw new OpenError("malformed");
+  const layout = layoutOf(blob[keyRefAt - 1] ?? 0);
+  if (blob.length < layout.boxAt + boxOverheadBytes) throw new OpenError("malformed");
+  if (!isKeyRef(blob.subarray(keyRefAt, layout.saltAt))) throw new OpenError("malformed");
+  return layout;
+}
 
-  const keyRef = textOf(blob.subarray(keyRefAt, saltAt));
-  if (keyRef === undefined || !keyRefPattern.test(keyRef)) throw new OpenError("malformed");
-  return {
-    keyRef,
-    header: blob.subarray(0, commitmentAt),
-    salt: blob.subarray(saltAt, nonceAt),
-    committed: blob.subarray(commitmentAt, boxAt),
-  };
+/** 1 to 64 printable characters: a UUID, `#` and a version have ample room. */
+function isKeyRef(bytes: Uint8Array): boolean {
+  for (const byte of bytes) if (byte < 0x21 || byte > 0x7e) return false;
+  return bytes.length >= 1 && bytes.length <= 64;
+}
+
+/** Throws `OpenError` unless the blob commits to this key and this context. */
+function provenKeys(
+  key: SecretKey,
+  context: Uint8Array,
+  blob: Uint8Array,
+  { saltAt, nonceAt, commitmentAt, boxAt }: Layout,
+): BlobKeys {
+  const keys = deriveKeys(key, blob.subarray(saltAt, nonceAt), context);
+  const expected = commitment(keys, blob.subarray(0, commitmentAt), context);
+  if (isSameSecret(expected, blob.subarray(commitmentAt, boxAt))) return keys;
+  keys[Symbol.dispose]();
+  throw new OpenError("not_authentic");
 }
 
 interface BlobKeys extends Disposable {
