@@ -52,7 +52,8 @@ export function placeSecrets(
 function areSealedInTime(view: StateView, { name, change }: PlacedSecret): boolean {
   if (change.kind !== "document") return true;
   const { secret, values } = change;
-  return values.every(({ versionId }) =>
-    isSealedInTime(view, { name, version: secret.versions.get(versionId) }),
+  const keyRefs = new Set(values.map(({ versionId }) => secret.versions.get(versionId)?.keyRef));
+  return [...keyRefs].every(
+    (keyRef) => keyRef === undefined || isSealedInTime(view, { name, version: { keyRef } }),
   );
 }

@@ -58,7 +58,7 @@ export interface TakenDocument {
 /** Throws `MalformedBytesError`. */
 export function heardDocument(message: Fields<"RegionDocument">): HeardDocument {
   // What is decoded are views, and the parcel is wiped before the secret is written down.
-  const row = Uint8Array.from(present(message.secret, "the secret of a document"));
+  const row = new Uint8Array(present(message.secret, "the secret of a document"));
   const secret = decodeSecret(row);
   return { secret, placement: present(secret.placement, "the placement of a document"), message };
 }
@@ -156,7 +156,7 @@ function versionsHere(
   for (const [versionId, version] of versions) {
     const fresh = brought.get(versionId);
     const own = known.get(versionId);
-    const copied = without(version, "accessedDay");
+    const copied = version.accessedDay === undefined ? version : without(version, "accessedDay");
     if (fresh !== undefined) {
       const { keyRef, fingerprint } = fresh;
       here.set(versionId, { ...copied, keyRef, fingerprint });

@@ -78,9 +78,7 @@ export function packedItem(
   if (values === "unreadable") return { ...packed, ...nothing, item: undefined };
   const row = encodeSecret({ ...secret, placement: toldPlacement(secret, placement, parts.to) });
   return {
-    ...packed,
     item: {
-      ...about,
       document: {
         secret: row,
         policy,
@@ -89,12 +87,14 @@ export function packedItem(
         values: values.plain,
         valueless: values.valueless,
       },
+      ...about,
     },
     lacksUnreadable: values.lacksUnreadable,
     bytes: row.length + (policy?.length ?? 0) + values.bytes,
     [Symbol.dispose]: () => {
       for (const { value } of values.plain) value?.fill(0);
     },
+    ...packed,
   };
 }
 
@@ -182,7 +182,7 @@ function openedValue(
     const keyRef = keyRefOf(sealed.sealedDataKey);
     const under = materialThatOpens(keySearch(services), keyring, keyRef);
     using value = keyring.openValueOnce({ arn, versionId, kind: sealed.kind }, sealed, under);
-    return Uint8Array.from(value.reveal());
+    return new Uint8Array(value.reveal());
   } catch (error) {
     if (error instanceof OpenError || error instanceof RefusedError) return undefined;
     throw error;

@@ -26,8 +26,12 @@ export function placementTo(placement: Placement | undefined): Fields<"Placement
 
 export function placementFrom(row: Maybe<Fields<"PlacementRow">>): Placement | undefined {
   if (!row) return undefined;
+  const { epoch, home, grantedBy, generation } = markFrom(row.mark);
   return {
-    ...markFrom(row.mark),
+    epoch,
+    home,
+    grantedBy,
+    generation,
     family: row.family ?? "",
     lineage: (row.lineage ?? []).map(markFrom),
     copies: (row.copies ?? []).map(copyFrom),
@@ -69,13 +73,13 @@ function copyFrom(row: Fields<"RegionCopyRow">): RegionCopy {
     region: idOf(row.region, "the region of a copy"),
     task: taskFrom(row.task),
     kmsKeyId: row.kmsKeyId ?? undefined,
-    ...(row.overwrites === true && { overwrites: true }),
     answered: row.answered ? markFrom(row.answered) : undefined,
     failure: row.failure ?? undefined,
     behindSince:
       behindSinceMs === null || behindSinceMs === undefined
         ? undefined
         : epochMs(counterOf(behindSinceMs, "the age of a copy")),
+    ...(row.overwrites === true && { overwrites: true }),
     ...(typeof accessedDay === "number" && { accessedDay }),
   };
 }

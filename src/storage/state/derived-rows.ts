@@ -171,5 +171,6 @@ export function readProgress(
 function indexedName({ key, payload }: FoundRow): IndexedName {
   const name = textOf(payload);
   if (name === undefined) throw new CorruptionError("the search index", "a name is no text");
-  return { ...placeOfIndexRow(key), name };
+  const { term, order } = placeOfIndexRow(key);
+  return { term, order, name };
 }
