@@ -10,8 +10,10 @@ interface Held {
   durableIndex: number;
   /** The last entry that it told the leader of a term it has. */
   promised: { readonly term: number; readonly index: number };
-  /** What was committed anywhere when this life asked for each read, by the read's number. */
-  readonly reads: Map<number, number>;
+  /** When it last sent anything. Time is counted in messages here, of all nodes. */
+  spokeAt: number;
+  /** When this life asked for each read, and what was committed anywhere then, by its number. */
+  readonly reads: Map<number, { readonly askedAt: number; readonly committed: number }>;
   /** The numbers it has given to reads, and those of the life before: from one up to another. */
   numbers: Numbers | undefined;
   numbersBefore: Numbers | undefined;
@@ -25,6 +27,7 @@ interface Numbers {
 export class Beliefs {
   readonly #commitIndex: () => number;
   readonly #held = new Map<NodeId, Held>();
+  #messages = 0;
 
   /** `commitIndex`: the last entry that anybody has ever committed. */
   constructor(commitIndex: () => number) {
@@ -39,9 +42,14 @@ export class Beliefs {
     held.numbers = undefined;
   }
 
-  sent(node: SimNode, message: Message): void {
-    if (message.kind !== "append_response" || message.answer.kind !== "matched") return;
+  sent(node: SimNode, to: NodeId, message: Message): void {
     const held = this.#heldBy(node);
+    this.#messages += 1;
+    held.spokeAt = this.#messages;
+    if (message.kind === "read_index_response" && message.answer.kind === "at") {
+      this.#checkProof(node, to, message.readId);
+    }
+    if (message.kind !== "append_response" || message.answer.kind !== "matched") return;
     const { term, answer } = message;
     const { promised } = held;
     const isLess =
@@ -74,18 +82,29 @@ export class Beliefs {
     held.numbers = { first: numbers?.first ?? readId, last: readId };
     const isTaken = before !== undefined && readId >= before.first && readId <= before.last;
     must(!isTaken, `${node.id} numbers a read as it did in its life before`);
-    held.reads.set(readId, this.#commitIndex());
+    held.reads.set(readId, { askedAt: this.#messages, committed: this.#commitIndex() });
   }
 
   /** 14, without waiting for a client that knows better. */
   isTold(node: SimNode, readId: number, index: number): void {
     const { reads } = this.#heldBy(node);
-    const least = reads.get(readId);
+    const least = reads.get(readId)?.committed;
     reads.delete(readId);
     must(
       least === undefined || index >= least,
       `14: ${node.id} may read at ${String(index)}, and ${String(least)} was committed`,
     );
+  }
+
+  /** 14, without waiting for a second leader: who has been silent since vouches for no read. */
+  #checkProof(leader: SimNode, asker: NodeId, readId: number): void {
+    const read = this.#held.get(asker)?.reads.get(readId);
+    if (read === undefined || leader.running === undefined) return;
+    const { voters, outgoingVoters } = leader.running.driver.state.configuration;
+    for (const half of [voters, outgoingVoters].filter(({ size }) => size > 0)) {
+      const heard = [...half].filter((id) => (this.#held.get(id)?.spokeAt ?? 0) > read.askedAt);
+      must(2 * heard.length > half.size, `14: ${leader.id} lets ${asker} read without a quorum`);
+    }
   }
 
   #heldBy(node: SimNode): Held {
@@ -94,6 +113,7 @@ export class Beliefs {
       held = {
         durableIndex: 0,
         promised: { term: 0, index: 0 },
+        spokeAt: 0,
         reads: new Map(),
         numbers: undefined,
         numbersBefore: undefined,

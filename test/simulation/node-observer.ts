@@ -116,7 +116,7 @@ export class Observer {
       must(term > message.term || votedFor === to, `11: ${node.id} speaks of an unsaved vote`);
     }
     if (message.kind === "append_response") this.#checkPromise(node, to, message);
-    this.beliefs.sent(node, message);
+    this.beliefs.sent(node, to, message);
   }
 
   applied(node: SimNode, entry: Entry, outcome: CommandOutcome | undefined): void {

@@ -9,11 +9,11 @@ export const findingSeeds: Readonly<Record<string, number>> = {
   "matching prefix truncated": 397,
   "commit past what is known to match": 1463,
   "term before the entries not compared": 158,
-  "old write vouches for what replaced it": 11,
+  "old write vouches for what replaced it": 14,
   "row forgotten before its newer version has landed": 178,
   "log kept beside a new snapshot": 4,
   "snapshot goes back": 209,
   "waiter answered with another's outcome": 158,
   "change of the membership before an own entry is committed": 41,
-  "stands with a committed change unapplied": 57,
+  "stands with a committed change unapplied": 48,
 };
