@@ -46,7 +46,7 @@ const uuidText = Buffer.alloc(36, "00000000-0000-4000-8000-000000000000");
 const freeDigits = [...uuidText.keys()].filter((at) => uuidText[at] === 0x30);
 const variantDigit = 19;
 
-/** RFC 9562 5.4. Node's own is a text of twenty pieces, and each request has two to put together. */
+/** RFC 9562 5.4. Node's own is a text of twenty pieces, which are slow to put together. */
 function uuid(): string {
   let next = spend(freeDigits.length + 1);
   for (const at of freeDigits) {

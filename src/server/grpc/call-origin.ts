@@ -13,11 +13,16 @@ export function callOrigin(
   metadata: Metadata | undefined,
   { shownBy }: Pick<UnaryParts, "shownBy"> = {},
 ): Origin {
-  const known = metadata && found.get(metadata);
+  if (metadata === undefined) return readOrigin(peer, "", shownBy?.(peer));
+  const known = found.get(metadata);
   if (known?.peer === peer) return known.origin;
-  const [userAgent = ""] = metadata?.get("user-agent") ?? [];
-  const { sourceIp, userAgent: cut } = originOf(peer.replace(/:\d+$/, ""), String(userAgent));
-  const origin = { sourceIp, userAgent: cut, clientCertificate: shownBy?.(peer) };
-  if (metadata !== undefined && shownBy !== undefined) found.set(metadata, { peer, origin });
+  const [userAgent = ""] = metadata.get("user-agent");
+  const origin = readOrigin(peer, String(userAgent), shownBy?.(peer));
+  if (shownBy !== undefined) found.set(metadata, { peer, origin });
   return origin;
+}
+
+function readOrigin(peer: string, agent: string, clientCertificate: string | undefined): Origin {
+  const { sourceIp, userAgent } = originOf(peer.replace(/:\d+$/, ""), agent);
+  return { sourceIp, userAgent, clientCertificate };
 }

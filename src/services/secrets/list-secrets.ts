@@ -97,11 +97,12 @@ function shownKeyOf(
 
 /** As many as the page has room for. One alone is never too much: the model bounds its texts. */
 function fitting(entries: readonly ListedSecret[]): readonly ListedSecret[] {
-  if (encodeResponse("ListSecrets", { secretList: entries }).length <= pageLimitBytes)
-    return entries;
+  const bytesOf = (secretList: readonly ListedSecret[]): number =>
+    encodeResponse("ListSecrets", { secretList }).length;
+  if (bytesOf(entries) <= pageLimitBytes) return entries;
   let bytes = 0;
   const tooMany = entries.findIndex((entry) => {
-    bytes += encodeResponse("ListSecrets", { secretList: [entry] }).length;
+    bytes += bytesOf([entry]);
     return bytes > pageLimitBytes;
   });
   return tooMany === -1 ? entries : entries.slice(0, tooMany);
