@@ -45,6 +45,7 @@ import {
 import type { ForwardedAnswer, ReceivedRequest } from "../raft-group.ts";
 import { decodeReport, type PeerReport } from "./report-codec.ts";
 import { PeerSpeakers } from "./peer-speakers.ts";
+import { widenWindow } from "./peer-window.ts";
 import { receiveSnapshot } from "../snapshots/snapshot-listener.ts";
 import type { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
 
@@ -81,6 +82,7 @@ function watchingCalls(
 ): ServerInterceptor {
   return (_method, call) => {
     onCall();
+    widenWindow(call);
     const send = call.sendStatus.bind(call);
     call.sendStatus = (answered) => {
       if (answered.details.startsWith("Received message larger")) onTooLong?.();

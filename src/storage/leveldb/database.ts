@@ -65,7 +65,7 @@ export interface KeyRange {
 
 /** How much of LevelDB's is read in one trip to another thread. */
 const atOnceRows = 1_000;
-const atOnceBytes = 256 * 1024;
+const atOnceBytes = 1024 * 1024;
 const nothing = new Uint8Array();
 
 /** The types of level know nothing of what only classic-level can do. */
