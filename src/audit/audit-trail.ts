@@ -5,6 +5,7 @@
 // what waits stays in memory, up to a bound, and is written once the disk takes it again; what is
 // beyond the bound is counted, and the count is recorded.
 import { assert } from "../base/assert.ts";
+import { ownBytes } from "../base/bytes.ts";
 import type { Clock } from "../base/clock.ts";
 import { refuseCall } from "../base/errors.ts";
 import type { AuditEvent, AuditFields } from "./audit-event.ts";
@@ -242,7 +243,8 @@ export class AuditTrail {
     if (group.at(-1)?.textAfter !== undefined) this.#signedSeq = head.seq;
     this.#setDisk("whole");
     this.#waiting.written(group.length);
-    for (const sink of this.#parts.sinks) sink.offer(bytes, group.length);
+    // A sink may keep them for long, and must keep nothing that lies beside them.
+    for (const sink of this.#parts.sinks) sink.offer(ownBytes(bytes), group.length);
     await this.#watched(() => this.#tidyUp());
   }
 

@@ -38,6 +38,18 @@ describe("AuditTrail", () => {
     assert.equal(trail.head.seq, 1);
   });
 
+  it("gives a sink no more memory than its lines take", async () => {
+    const besides: number[] = [];
+    const offer = ({ buffer, length }: Uint8Array): void => {
+      besides.push(buffer.byteLength - length);
+    };
+    const sinks = [{ offer, dropped: 0, close: () => Promise.resolve() }];
+
+    await recordAll(await openTrail(new MemoryFolder(), { sinks }), ["one", "two"]);
+
+    assert.deepEqual(besides, [0, 0]);
+  });
+
   it("shares a sync between the requests of a turn, and between those that come during one", async () => {
     const folder = new MemoryFolder();
     const trail = await openTrail(folder);
