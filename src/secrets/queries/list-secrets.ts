@@ -35,6 +35,15 @@ export function secretFinder(search: SecretSearch): (secret: SecretRecord) => bo
   };
 }
 
+/** Tells whether a search may find a secret of this name, before anybody has read its record. */
+export function nameFinder({ filters }: SecretSearch): (name: string) => boolean {
+  const ofNames = filters
+    .filter(({ key }) => key === "name")
+    .map(({ values }) => values.map(wantedBy));
+  return (name) =>
+    ofNames.every((wanted) => wanted.some((one) => name.startsWith(one.text) !== one.isUnwanted));
+}
+
 /** One value of a filter, taken apart. */
 export interface Wanted {
   readonly text: string;

@@ -1,7 +1,7 @@
 // One page of the secrets that a search finds, in one of the orders that AWS knows. A page costs
 // what it passes and not what there is: the few secrets that the index knows to fit one of the
 // filters, or else a bounded walk through the order that was asked for.
-import { secretFinder } from "../../secrets/queries/list-secrets.ts";
+import { nameFinder, secretFinder } from "../../secrets/queries/list-secrets.ts";
 import { lookupsFor } from "../../secrets/queries/search-lookups.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { FirstFew } from "./first-few.ts";
@@ -147,13 +147,14 @@ async function pageAlong(
   },
 ): Promise<SecretPage> {
   const finds = secretFinder(search);
+  const read = recordReader(view, search);
   // By order of creation: what moves ahead of the walk is met again.
   const found = new Map<number, Placed>();
   let passed = 0;
   let last: SecretPosition | undefined;
   for await (const { place, name } of names) {
     if (slices.isOver()) await slices.rest();
-    const secret = view.secret(name, "once");
+    const secret = read(name);
     // The name may be free by now, or be another secret's.
     if (secret?.order === place.order && !found.has(place.order) && finds(secret)) {
       // One more than fits: so the last page is known to be the last.
@@ -182,6 +183,7 @@ async function pageOfAll(
   },
 ): Promise<SecretPage> {
   const finds = secretFinder(search);
+  const read = recordReader(view, search);
   // One more than fits, for the same reason.
   const first = new FirstFew<Placed>(limit + 1, (one, other) =>
     comparePlaces(search, one.place, other.place),
@@ -190,7 +192,7 @@ async function pageOfAll(
     after !== undefined && comparePlaces(search, place, after) <= 0;
   for await (const { order, name } of names) {
     if (slices.isOver()) await slices.rest();
-    const secret = view.secret(name, "once");
+    const secret = read(name);
     if (secret?.order !== order) continue;
     const placed = { place: placeOf(secret, search), secret };
     // Places are compared first: words cost more.
@@ -199,6 +201,15 @@ async function pageOfAll(
   }
   const kept = first.items.slice(0, limit);
   return pageOf(kept, kept.length === first.items.length ? undefined : kept.at(-1)?.place);
+}
+
+/** Reads no record whose name alone rules it out, and leaves the cache to those who read values. */
+function recordReader(
+  view: SearchedState["view"],
+  search: SortedSearch,
+): (name: string) => SecretRecord | undefined {
+  const mayFind = nameFinder(search);
+  return (name) => (mayFind(name) ? view.secret(name, "once") : undefined);
 }
 
 function pageOf(found: Iterable<Placed>, next: SecretPosition | undefined): SecretPage {
