@@ -32,16 +32,18 @@ async function carryOut(order: LoadOrder): Promise<LoadReport> {
       const caller = callers[at % callers.length];
       if (due === undefined || caller === undefined) return;
       if (due > performance.now()) await pause(due - performance.now());
+      // A timer may be early. A call that is late has waited since it was due.
+      const since = Math.min(due, performance.now());
       const failure = await caller(drawn(order.operation), nextSecret());
       const now = performance.now();
       if (failure !== undefined) await pause(failurePauseMs);
       if (now < countFrom) continue;
       if (failure === undefined) {
-        latencies.push(now - due);
+        latencies.push(now - since);
         doneAt.push(Date.now());
       } else {
         errors[failure] = (errors[failure] ?? 0) + 1;
-        longestFailureMs = Math.max(longestFailureMs, now - due);
+        longestFailureMs = Math.max(longestFailureMs, now - since);
       }
     }
   };
