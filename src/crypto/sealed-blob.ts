@@ -66,7 +66,8 @@ export function seal(sealing: Sealing, entropy: Entropy): Uint8Array {
  */
 export function open(key: SecretKey, context: Uint8Array, blob: Uint8Array): Uint8Array {
   const layout = parse(blob);
-  using keys = provenKeys(key, context, blob, layout);
+  using keys = deriveKeys(key, blob.subarray(layout.saltAt, layout.nonceAt), context);
+  requireCommitted(keys, context, blob, layout);
   const nonce = blob.subarray(layout.nonceAt, layout.commitmentAt);
   const plaintext = secretbox.open(blob.subarray(layout.boxAt), nonce, keys.box);
   if (plaintext === undefined) throw new OpenError("not_authentic");
@@ -91,7 +92,8 @@ export class BlobOpener implements Disposable {
   /** Throws `OpenError` when the key or the context is another one than it was sealed with. */
   static prove(key: SecretKey, context: Uint8Array, blob: Uint8Array): BlobOpener {
     const layout = parse(blob);
-    using keys = provenKeys(key, context, blob, layout);
+    using keys = deriveKeys(key, blob.subarray(layout.saltAt, layout.nonceAt), context);
+    requireCommitted(keys, context, blob, layout);
     return new BlobOpener(blob.subarray(0, layout.boxAt), keys.box);
   }
 
@@ -149,17 +151,15 @@ function isKeyRef(bytes: Uint8Array): boolean {
   return bytes.length >= 1 && bytes.length <= 64;
 }
 
-/** Throws `OpenError` unless the blob commits to this key and this context. */
-function provenKeys(
-  key: SecretKey,
+/** Throws `OpenError` unless the blob commits to these keys and this context. */
+function requireCommitted(
+  keys: BlobKeys,
   context: Uint8Array,
   blob: Uint8Array,
-  { saltAt, nonceAt, commitmentAt, boxAt }: Layout,
-): BlobKeys {
-  const keys = deriveKeys(key, blob.subarray(saltAt, nonceAt), context);
+  { commitmentAt, boxAt }: Layout,
+): void {
   const expected = commitment(keys, blob.subarray(0, commitmentAt), context);
-  if (isSameSecret(expected, blob.subarray(commitmentAt, boxAt))) return keys;
-  keys[Symbol.dispose]();
+  if (isSameSecret(expected, blob.subarray(commitmentAt, boxAt))) return;
   throw new OpenError("not_authentic");
 }
 
