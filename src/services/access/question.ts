@@ -108,7 +108,7 @@ function tagsOf(
 }
 
 function userNameOf(arn: string): string | undefined {
-  return arn.includes(":user/") ? arn.slice(arn.lastIndexOf("/") + 1) : undefined;
+  return /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1];
 }
 
 /** What a resource policy is put right with. */
