@@ -33,7 +33,9 @@ export async function countRotations(
   const due = planned.filter(({ term }) => Number(term) <= now);
   const soon = planned.filter(({ term }) => Number(term) <= now + soonMs);
   const names = new Set([...soon, ...failed].map(({ name }) => name));
-  const ages = [...names].map((name) => ageOf(view.secret(name), now)).filter((age) => age > 0);
+  const ages = [...names]
+    .map((name) => ageOf(view.secret(name, "once"), now))
+    .filter((age) => age > 0);
   return {
     due: due.length,
     failed: failed.length,

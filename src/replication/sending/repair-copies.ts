@@ -141,7 +141,7 @@ async function noteCopies(
   for (const [place, copy] of copies.entries()) {
     if (place % stride === 0) await nextTurn();
     const name = textOr(copy.name);
-    const secret = view.secret(name);
+    const secret = view.secret(name, "once");
     if (secret === undefined || !isHolder(secret, region)) stranded.push(name);
     if (secret !== undefined && isSameDocument(secret, copy)) same.add(secret.order);
     if (secret === undefined || !isAwaitedBy(region, secret, copy)) continue;

@@ -29,10 +29,12 @@ export async function checkContents(
 
 /** How many values the secret has: one for each of its versions. */
 function valuesOf(state: StateView, { name, order }: OrderedName): number {
-  const secret = state.secret(name);
+  const secret = state.secret(name, "once");
   if (secret?.order !== order) throw broken("the order of its secrets names one it lacks");
   const versions = [...secret.versions.keys()];
-  const isWhole = versions.every((version) => state.sealedValue(name, version) !== undefined);
+  const isWhole = versions.every(
+    (version) => state.sealedValue(name, version, "once") !== undefined,
+  );
   if (!isWhole) throw broken("a version of a secret has no value");
   return versions.length;
 }

@@ -14,7 +14,7 @@ const mebibyte = 1024 * 1024;
 const room = { secrets: 112 * mebibyte, values: 48 * mebibyte, others: 32 * mebibyte };
 
 interface RememberedValue {
-  readonly name: string;
+  readonly versionId: VersionId;
   readonly row: RememberedRow;
 }
 
@@ -23,8 +23,8 @@ const byWeight = { weightOf: ({ weight }: RememberedRow): number => weight };
 export class RememberedRows {
   readonly #load: (key: Uint8Array) => Uint8Array | undefined;
   readonly #secrets = new LruCache<string, RememberedRow>(room.secrets, byWeight);
-  /** Versions of two secrets may have one id, though hardly any do: they take turns here. */
-  readonly #values = new LruCache<VersionId, RememberedValue>(room.values, {
+  /** By the name of the secret, the version that was read last: nearly always the current one. */
+  readonly #values = new LruCache<string, RememberedValue>(room.values, {
     weightOf: ({ row }) => row.weight,
   });
   /** By the text of their keys. */
@@ -45,10 +45,10 @@ export class RememberedRows {
   }
 
   value(name: string, versionId: VersionId, use?: "once"): RememberedRow {
-    const known = this.#values.get(versionId);
-    if (known?.name === name) return known.row;
+    const known = this.#values.get(name);
+    if (known?.versionId === versionId) return known.row;
     const row = this.#loaded(valueRowKey(name, versionId));
-    if (use !== "once") this.#values.set(versionId, { name, row });
+    if (use !== "once") this.#values.set(name, { versionId, row });
     return row;
   }
 
@@ -65,7 +65,7 @@ export class RememberedRows {
   before(change: RowOfState, key: Uint8Array): RememberedRow {
     if (change.row === "secret") return this.secret(change.name, "once");
     if (change.row !== "value") return this.#others.get(keyText(key)) ?? this.#loaded(key);
-    // Most values are: to look for each in vain would hold up all that is applied.
+    // Most values are new: to look for each in vain would hold up all that is applied.
     if (change.isNew === true) return new RememberedRow(key, undefined);
     return this.value(change.name, change.versionId, "once");
   }
@@ -73,7 +73,7 @@ export class RememberedRows {
   /** The change is made. Without `written`, its row is read when somebody next asks for it. */
   after(change: RowOfState, key: Uint8Array, written: RememberedRow | undefined): void {
     if (change.row === "value") {
-      this.#values.delete(change.versionId);
+      this.#values.delete(change.name);
       return;
     }
     const rows = change.row === "secret" ? this.#secrets : this.#others;

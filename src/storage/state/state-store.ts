@@ -87,7 +87,7 @@ export class StateStore implements QueryView {
   #remembered = this.#noRows();
   /**
    * Applied, and neither encoded nor in the digest yet. That is done when a batch or somebody who
-   * asks needs it: after the answers have left, and once for all changes of one row.
+   * asks needs it: once for all changes of one row.
    */
   #unsettledSecrets = new Map<string, SecretRecord | undefined>();
   #unsettledCounters: Counters | undefined;

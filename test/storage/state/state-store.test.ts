@@ -54,7 +54,7 @@ describe("StateStore", () => {
     }
   });
 
-  it("tells the values of two secrets apart whose versions have one id", async () => {
+  it("remembers a value for its own secret and version, until it is written again", async () => {
     await using folder = await folderInMemory();
     await using store = await openStore(folder.path);
     const write = (name: string, byte: number): void => {
@@ -66,6 +66,8 @@ describe("StateStore", () => {
     write("other", 2);
 
     assert.deepEqual(["one", "other", "none", "one"].map(read), [1, 2, undefined, 1]);
+    assert.equal(store.state.sealedValue("one", "v2"), undefined);
+    assert.equal(read("one"), 1);
     write("one", 3);
     assert.deepEqual(["one", "other"].map(read), [3, 2]);
   });
