@@ -60,10 +60,19 @@ export async function hunt(bug: PlantedBug, seeds: number): Promise<Hunted> {
   try {
     const known = findingSeeds[bug.name];
     const again = known === undefined ? undefined : await play(known, 1);
-    return { bug, ...(again?.seed === undefined ? await play(1, seeds) : again) };
+    const found = again?.seed === undefined ? await play(1, seeds) : again;
+    if (found.seed !== undefined) await requireSound(found.seed);
+    return { bug, ...found };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** A seed that fails without the bug has not found it. */
+async function requireSound(seed: number): Promise<void> {
+  const budget = { firstSeed: seed, seeds: 1, hours: Infinity, seedMs: 600_000 };
+  const { failures } = await runFleet({ budget, workers: 1, stopAt: "first failure" });
+  if (failures.length > 0) throw new Error(`Cannot hunt: seed ${String(seed)} fails by itself`);
 }
 
 function firstOf({ failures, seeds }: FleetSummary): Omit<Hunted, "bug"> {
