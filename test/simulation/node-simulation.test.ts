@@ -8,18 +8,19 @@ import { runFleet } from "./simulation-fleet.ts";
 const hours = 60;
 const firstSeed = 1;
 /**
- * Each shows something that once failed, and is beyond the seeds above. 1064: a snapshot was held
+ * Each shows something that once failed, whatever the hours above reach. 1064: a snapshot was held
  * up when faults ended, and clients were not given that time. 241465: a damaged row of a follower,
  * which heard that it was committed and had not read it yet. 410224: a follower told a former
  * leader that it had an entry, which a newer leader's had replaced before it landed. 420087: an
  * only voter led in a term, and died before it had saved it; its successor led in the same. 504992:
- * a node applied what it knew to be committed before anybody had heard that it started again.
+ * a node applied what it knew to be committed before anybody had heard that it started again. 178:
+ * a follower that the quorum needed waited for its snapshot behind a dead one.
  *
  * Two have failed, and come to something else by now. 1291: a damaged row of a new leader, which
  * had not read it yet. 200161: a process that was held up heard of its failed disk after faults had
  * ended.
  */
-const knownSeeds = [1064, 241465, 410224, 420087, 504992, 1291, 200161];
+const knownSeeds = [178, 1064, 241465, 410224, 420087, 504992, 1291, 200161];
 
 describe("a region of nodes", () => {
   it("stays right through every fault, and recovers when they end", async function () {

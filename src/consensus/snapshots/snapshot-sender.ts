@@ -36,13 +36,17 @@ const stalledMs = 10_000;
 const retryMs = 500;
 /** Entries that a follower may lack and still be up with the others. */
 const closeBy = 1_000;
-/** Others wait for their turn: who has not answered for this long is not tried any more. */
-const unansweredMs = 5_000;
+/**
+ * Who has not answered for this long is not tried any more. One that waits for its turn meanwhile
+ * may be what the quorum lacks.
+ */
+const unansweredMs = { alone: 5_000, whileOthersWait: 1_000 };
 
 export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
   /** One at a time: the disk and the network have others to serve. */
   #turn: Promise<unknown> = Promise.resolve();
+  #waitingCount = 0;
   #isClosed = false;
   #stream: SnapshotStream | undefined;
   #held: LogIndex | undefined;
@@ -69,7 +73,11 @@ export class SnapshotSender {
 
   /** Resolves when the follower has installed a snapshot, or when this one is given up. */
   send(to: NodeId, term: Term, isWanted: () => boolean): Promise<SnapshotOutcome> {
-    const mine = this.#turn.then(() => this.#sendNow(to, term, isWanted));
+    this.#waitingCount += 1;
+    const mine = this.#turn.then(() => {
+      this.#waitingCount -= 1;
+      return this.#sendNow(to, term, isWanted);
+    });
     this.#turn = mine;
     return mine;
   }
@@ -96,7 +104,8 @@ export class SnapshotSender {
       while (isOn()) {
         const outcome = await this.#tryOnce({ to, term, source, isOn, onAnswer });
         if (outcome !== "broken") return outcome;
-        if (this.#parts.monotonicMs() - answeredMs > unansweredMs) break;
+        const patienceMs = unansweredMs[this.#waitingCount > 0 ? "whileOthersWait" : "alone"];
+        if (this.#parts.monotonicMs() - answeredMs > patienceMs) break;
         await this.#parts.pause(retryMs);
       }
       return { kind: "failed" };

@@ -36,7 +36,11 @@ describe("SnapshotSender", () => {
 
     assert.deepEqual(await first, { kind: "failed" });
     assert.deepEqual(await second, { kind: "installed", index: 5 });
-    assert.ok(nowMs < 10_000, `the other waited for ${String(nowMs)} ms`);
+    assert.ok(nowMs < 2_000, `the other waited for ${String(nowMs)} ms`);
+
+    nowMs = 0;
+    await sender.send(gone, term(1), () => true);
+    assert.ok(nowMs >= 5_000, "with nobody behind it, it has the time to start again");
   });
 });
 
