@@ -73,13 +73,13 @@ function copyFrom(row: Fields<"RegionCopyRow">): RegionCopy {
     region: idOf(row.region, "the region of a copy"),
     task: taskFrom(row.task),
     kmsKeyId: row.kmsKeyId ?? undefined,
+    ...(row.overwrites === true && { overwrites: true }),
     answered: row.answered ? markFrom(row.answered) : undefined,
     failure: row.failure ?? undefined,
     behindSince:
       behindSinceMs === null || behindSinceMs === undefined
         ? undefined
         : epochMs(counterOf(behindSinceMs, "the age of a copy")),
-    ...(row.overwrites === true && { overwrites: true }),
     ...(typeof accessedDay === "number" && { accessedDay }),
   };
 }
