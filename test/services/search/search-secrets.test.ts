@@ -198,12 +198,21 @@ describe("the cost of a page of searchSecrets", () => {
   }
 
   it("is bounded when a filter finds next to nothing and the index does not help", async () => {
-    const filters = [{ key: "name", values: ["!many/"] }] as const;
+    const filters = [{ key: "all", values: ["!many"] }] as const;
     const wanted = { ...everything("created-date"), filters };
 
     const first = await costOf(state, wanted, undefined);
 
     assert.equal(first.records, 1_000);
+    assert.equal(first.next?.order, 1_000);
+  });
+
+  it("has no record in it that its name rules out", async () => {
+    const filters = [{ key: "name", values: ["!many/"] }] as const;
+
+    const first = await costOf(state, { ...everything("created-date"), filters }, undefined);
+
+    assert.equal(first.records, 0);
     assert.equal(first.next?.order, 1_000);
   });
 
