@@ -10,7 +10,7 @@ export const findingSeeds: Readonly<Record<string, number>> = {
   "commit past what is known to match": 1463,
   "term before the entries not compared": 158,
   "old write vouches for what replaced it": 14,
-  "row forgotten before its newer version has landed": 178,
+  "row forgotten before its newer version has landed": 2,
   "log kept beside a new snapshot": 4,
   "snapshot goes back": 209,
   "waiter answered with another's outcome": 158,
