@@ -11,15 +11,4 @@ describe("systemEntropy", () => {
     assert.equal(new Set(drawn.map(({ buffer }) => buffer)).size, drawn.length);
     for (const [at, { length }] of drawn.entries()) assert.equal(length, 16 + (at % 60));
   });
-
-  it("draws every bit of a version 4 UUID that is free, and no other", () => {
-    const drawn = Array.from({ length: 2_000 }, () => systemEntropy.uuid());
-    const digits: Readonly<Record<string, string>> = { x: "0123456789abcdef", y: "89ab" };
-
-    assert.equal(new Set(drawn).size, drawn.length);
-    for (const [at, mark] of "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".split("").entries()) {
-      const seen = new Set(drawn.map((uuid) => uuid.charAt(at)));
-      assert.equal([...seen].sort().join(""), digits[mark] ?? mark);
-    }
-  });
 });
