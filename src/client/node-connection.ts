@@ -48,9 +48,9 @@ const channelOptions: ChannelOptions = {
   // Only while there are calls: a node whose machine is gone is noticed, an idle client is silent.
   "grpc.keepalive_time_ms": 10_000,
   "grpc.keepalive_timeout_ms": 5_000,
-  // A connection that takes the place of another must not wait for what that one waits for.
   // With the 64 KiB that HTTP/2 begins with, a backup from far away would take hours.
   "grpc-node.flow_control_window": 1024 * 1024,
+  // A connection that takes the place of another must not wait for what that one waits for.
   "grpc.use_local_subchannel_pool": 1,
 };
 
