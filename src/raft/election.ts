@@ -197,7 +197,7 @@ function becomeLeader(state: RaftState): StepResult {
     firstOwnIndex: newProgress(lastIndex).nextIndex,
     ticksToHeartbeat: state.settings.heartbeatTicks,
     ticksSinceQuorumCheck: 0,
-    reads: { round: 0, proving: [], waiting: [] },
+    reads: { round: 0, proving: [], waiting: [], quickest: [] },
     transfer: undefined,
   };
   return appendAndReplicate(nextState(state, { role }), [{ kind: "empty", payload: nothing }]);

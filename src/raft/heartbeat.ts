@@ -1,13 +1,15 @@
 // What a leader says when it has nothing to replicate: that it leads, what is committed, and which
 // round of reads wants an answer.
-import { logIndex } from "../base/ids.ts";
+import { logIndex, type NodeId } from "../base/ids.ts";
 import type { StepResult } from "./effect.ts";
 import type { RaftState } from "./state.ts";
 
-export function sendHeartbeats(state: RaftState): StepResult {
+/** To all followers, or to `only` some. */
+export function sendHeartbeats(state: RaftState, only?: readonly NodeId[]): StepResult {
   const { role } = state;
   if (role.kind !== "leader") return { state, effects: [] };
-  const effects = [...role.progress].map(
+  const asked = [...role.progress].filter(([to]) => only?.includes(to) ?? true);
+  const effects = asked.map(
     ([to, progress]) =>
       ({
         kind: "send",

@@ -3,7 +3,7 @@
 // what was made by spreads it takes thirty times as long as a literal. What is rare may use one.
 import type { Durability } from "./durability.ts";
 import type { Progress } from "./progress.ts";
-import type { Follower, Leader, RaftState } from "./state.ts";
+import type { Follower, Leader, RaftState, Reads } from "./state.ts";
 
 type Replaced<Whole> = { readonly [Field in keyof Whole]?: Whole[Field] };
 
@@ -57,6 +57,15 @@ export function nextLeader(
     ticksSinceQuorumCheck: change.ticksSinceQuorumCheck ?? role.ticksSinceQuorumCheck,
     reads: change.reads ?? role.reads,
     transfer: role.transfer,
+  };
+}
+
+export function nextReads(reads: Reads, change: Replaced<Reads>): Reads {
+  return {
+    round: change.round ?? reads.round,
+    proving: change.proving ?? reads.proving,
+    waiting: change.waiting ?? reads.waiting,
+    quickest: change.quickest ?? reads.quickest,
   };
 }
 

@@ -8,13 +8,17 @@
 // A follower that asks in the leader's term says by that what its answer to a round would: that it
 // knew of no later term after its read began. Where the two are a quorum, as among three voters, no
 // round is needed.
+//
+// Between two heartbeats, rounds after the first ask only the followers that were quickest in it:
+// the answers of others would come too late to count. Should one of them fall silent, the next
+// heartbeat takes the round to everybody.
 import type { LogIndex, NodeId } from "../base/ids.ts";
 import type { Effect, StepResult } from "./effect.ts";
 import { sendHeartbeats } from "./heartbeat.ts";
 import type { ReadIndexRequest, ReadIndexResponse } from "./input.ts";
 import { reachedByQuorum } from "./quorum.ts";
 import type { AskedRead, Leader, ProvingRead, RaftState } from "./state.ts";
-import { nextLeader, nextState } from "./next-state.ts";
+import { nextLeader, nextReads, nextState } from "./next-state.ts";
 
 export function onRead(state: RaftState, read: AskedRead): StepResult {
   const { role } = state;
@@ -37,12 +41,13 @@ export function onReadIndexRequest(
   const read = { readId: request.readId, origin: from };
   if (state.role.kind !== "leader") return refuse(state, read);
   const index = committedByLeader(state);
-  if (index === undefined || !isQuorumWith(state, from)) return onRead(state, read);
+  if (index === undefined || !isQuorumWith(state, [from])) return onRead(state, read);
   return { state, effects: [answerTo(state, { index, ...read })] };
 }
 
-function isQuorumWith({ configuration, self }: RaftState, asker: NodeId): boolean {
-  return reachedByQuorum(configuration, (node) => Number(node === self || node === asker)) === 1;
+function isQuorumWith({ configuration, self }: RaftState, others: readonly NodeId[]): boolean {
+  const counted = (node: NodeId): number => Number(node === self || others.includes(node));
+  return reachedByQuorum(configuration, counted) === 1;
 }
 
 export function onReadIndexResponse(state: RaftState, response: ReadIndexResponse): StepResult {
@@ -67,8 +72,7 @@ export function proveWaitingReads(state: RaftState): StepResult {
   const { role } = state;
   if (role.kind !== "leader" || role.reads.waiting.length === 0) return { state, effects: [] };
   const { waiting } = role.reads;
-  const { round, proving } = role.reads;
-  const emptied = nextLeader(role, { reads: { round, proving, waiting: [] } });
+  const emptied = nextLeader(role, { reads: nextReads(role.reads, { waiting: [] }) });
   return askAsLeader(nextState(state, { role: emptied }), emptied, waiting);
 }
 
@@ -81,17 +85,20 @@ export function releaseReads(state: RaftState): StepResult {
   );
   const released = role.reads.proving.filter((read) => read.round <= proven);
   if (released.length === 0) return { state, effects: [] };
-  const { round, waiting } = role.reads;
   const proving = role.reads.proving.slice(released.length);
+  const quickest = [...role.progress]
+    .filter(([, { ackedRound }]) => ackedRound >= proven)
+    .map(([node]) => node);
+  const reads = nextReads(role.reads, { proving, quickest });
   return {
-    state: nextState(state, { role: nextLeader(role, { reads: { round, proving, waiting } }) }),
+    state: nextState(state, { role: nextLeader(role, { reads }) }),
     effects: released.map((read) => answerTo(state, read)),
   };
 }
 
 function askAsLeader(state: RaftState, role: Leader, asked: readonly AskedRead[]): StepResult {
   if (state.commitIndex < role.firstOwnIndex) {
-    const reads = { ...role.reads, waiting: [...role.reads.waiting, ...asked] };
+    const reads = nextReads(role.reads, { waiting: [...role.reads.waiting, ...asked] });
     return { state: nextState(state, { role: nextLeader(role, { reads }) }), effects: [] };
   }
   const round = role.reads.round + 1;
@@ -99,8 +106,9 @@ function askAsLeader(state: RaftState, role: Leader, asked: readonly AskedRead[]
     ...role.reads.proving,
     ...asked.map(({ readId, origin }) => ({ readId, origin, round, index: state.commitIndex })),
   ];
-  const reads = { round, proving, waiting: role.reads.waiting };
-  const begun = sendHeartbeats(nextState(state, { role: nextLeader(role, { reads }) }));
+  const reads = nextReads(role.reads, { round, proving });
+  const only = isQuorumWith(state, reads.quickest) ? reads.quickest : undefined;
+  const begun = sendHeartbeats(nextState(state, { role: nextLeader(role, { reads }) }), only);
   // A region of one is its own quorum.
   const released = releaseReads(begun.state);
   return { state: released.state, effects: [...begun.effects, ...released.effects] };

@@ -98,6 +98,8 @@ export interface Reads {
   readonly proving: readonly ProvingRead[];
   /** Asked before the leader has committed an entry of its own term. */
   readonly waiting: readonly AskedRead[];
+  /** The followers whose answers proved the last round; none, once a heartbeat has been due. */
+  readonly quickest: readonly NodeId[];
 }
 
 export interface AskedRead {

@@ -28,7 +28,7 @@ import { quorumSize } from "./quorum.ts";
 import { askWhatArrived, onEntriesSent, onPropose, withProgress } from "./replicate.ts";
 import { onCompacted, onSnapshotEnded, onSnapshotInstalled } from "./snapshot.ts";
 import type { Leader, RaftState, Role } from "./state.ts";
-import { nextFollower, nextLeader, nextProgress, nextState } from "./next-state.ts";
+import { nextFollower, nextLeader, nextProgress, nextReads, nextState } from "./next-state.ts";
 import { ageTransfer, onTimeoutNow, onTransfer } from "./transfer.ts";
 
 /**
@@ -150,7 +150,8 @@ function beat(state: RaftState, role: Leader): StepResult {
       effects: [],
     };
   }
-  const beating = nextLeader(role, { ticksToHeartbeat: state.settings.heartbeatTicks });
+  const reads = nextReads(role.reads, { quickest: [] });
+  const beating = nextLeader(role, { ticksToHeartbeat: state.settings.heartbeatTicks, reads });
   const begun = sendHeartbeats(nextState(state, { role: beating }));
   return { state: begun.state, effects: [...begun.effects, ...askWhatArrived(begun.state)] };
 }

@@ -17,6 +17,7 @@ import {
   settings,
   settledLeader,
   stepThrough,
+  ticks,
 } from "../one-node.ts";
 import { Region } from "./region.ts";
 
@@ -141,6 +142,31 @@ describe("scenario: reads of a region", () => {
   });
 });
 
+describe("scenario: whom a leader asks for a read", () => {
+  const read = (readId: number) => ({ kind: "read", readId }) as const;
+  const askedBy = ({ effects }: ReturnType<typeof step>) =>
+    effects.flatMap((effect) => (effect.kind === "send" ? [effect.to] : []));
+  const { state: provenByN3 } = stepThrough(
+    settledLeader({ log: [1], term: 1 }),
+    read(1),
+    from(n3, heartbeatResponse(2, 1)),
+    from(n2, heartbeatResponse(2, 1)),
+  );
+
+  it("is who was quickest in the round before", () => {
+    assert.deepEqual(askedBy(step(provenByN3, read(2))), [n3]);
+  });
+
+  it("is everybody once a heartbeat was due, which also proves what a silent one did not", () => {
+    const { state } = stepThrough(provenByN3, read(2), ...ticks(settings.heartbeatTicks));
+
+    assert.deepEqual(askedBy(step(state, read(3))), [n2, n3]);
+    const proven = step(state, from(n2, heartbeatResponse(2, 2)));
+    assert.deepEqual(leading(proven.state).reads.proving, []);
+    assert.deepEqual(askedBy(step(proven.state, read(3))), [n2]);
+  });
+});
+
 describe("scenario: what a leader keeps of reads", () => {
   it("is nothing once they are answered", () => {
     const asked = stepThrough(settledLeader({ log: [1], term: 1 }), {
@@ -151,7 +177,12 @@ describe("scenario: what a leader keeps of reads", () => {
     const answered = step(asked, from(n2, heartbeatResponse(2, 1))).state;
 
     assert.equal(leading(asked).reads.proving.length, 1);
-    assert.deepEqual(leading(answered).reads, { round: 1, proving: [], waiting: [] });
+    assert.deepEqual(leading(answered).reads, {
+      round: 1,
+      proving: [],
+      waiting: [],
+      quickest: [n2],
+    });
   });
 
   it("is what was committed when they were asked, though the log has gone on", () => {
