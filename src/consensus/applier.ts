@@ -12,6 +12,11 @@ export interface ApplierParts {
   readonly monotonicMs: () => number;
   /** After each change of the membership, refused or not, and before `onApplied` of the same. */
   readonly onMembership: (index: LogIndex, configuration: Configuration) => void;
+  /**
+   * Members, keys or records have changed. Nodes look at those without a read barrier: a credential that
+   * was just made is of no use on one that has not heard of it.
+   */
+  readonly onRegionChanged: () => void;
   readonly onApplied: (entry: Entry, outcome: CommandOutcome | undefined) => void;
   readonly onAppliedUpTo: (index: LogIndex) => void;
 }
@@ -32,7 +37,8 @@ export class Applier {
 
   /** Applies what is committed and durable here. `more`: the slice was not enough. */
   applyUpTo(last: LogIndex): "done" | "more" {
-    const { log } = this.#parts.store;
+    const { log, state } = this.#parts.store;
+    const { regionVersion } = state;
     const untilMs = this.#parts.monotonicMs() + sliceMs;
     const from = this.applied;
     for (let index = from + 1; index <= last; index += 1) {
@@ -40,6 +46,7 @@ export class Applier {
       if (this.#parts.monotonicMs() >= untilMs) break;
     }
     if (this.applied === from) return "done";
+    if (state.regionVersion !== regionVersion) this.#parts.onRegionChanged();
     log.release(this.applied);
     this.#parts.onAppliedUpTo(this.applied);
     return this.applied < last ? "more" : "done";

@@ -18,6 +18,7 @@ import { LostEntriesError } from "../storage/corruption.ts";
 import { StorageWriteError, type NodeStore } from "../storage/node-store.ts";
 import type { SnapshotStage } from "../storage/snapshots/snapshot-stage.ts";
 import { Applier } from "./applier.ts";
+import { CommitNotices } from "./commit-notices.ts";
 import { compactionTarget, type CompactionLimits } from "./compaction.ts";
 import { DiskWatch } from "./disk-watch.ts";
 import { DurableOutbox, type OutgoingMessage } from "./durable-outbox.ts";
@@ -55,8 +56,8 @@ export interface DriverParts {
 const usualMessageBytesMax = 512 * 1024;
 /** About what a message without entries weighs. */
 const smallMessageBytes = 64;
-/** Applied rows alone may wait this long for company: no answer depends on them. */
-const rowsWaitMs = 10;
+/** No answer depends on applied rows: they wait so long, or until they are of so many entries. */
+const rowsWait = { ms: 50, entries: 32 };
 
 function smallMessage({ to, message }: Pick<OutgoingMessage, "to" | "message">): OutgoingMessage {
   return { to, message, sizeBytes: smallMessageBytes };
@@ -74,15 +75,19 @@ export class RaftDriver {
   readonly #applier: Applier;
   readonly #disk: DiskWatch;
   readonly #outbox: DurableOutbox;
+  readonly #notices: CommitNotices;
   #state: RaftState;
   readonly #inputs: Input[] = [];
   #isStepping = false;
   #isStopped = false;
 
   #isFlushing = false;
+  /** Up to where the state is on the disk, and will be once the batch under way has landed. */
   #flushedApplied: LogIndex;
+  #flushingApplied = logIndex(0);
   #isPumpScheduled = false;
   #rowsTimer: (() => void) | undefined;
+  #areRowsDue = false;
   readonly #idle: (() => void)[] = [];
   #installing: Install | undefined;
   #isReplacing = false;
@@ -95,9 +100,18 @@ export class RaftDriver {
       onMembership: (index, configuration) => {
         this.give({ kind: "membership_applied", index, configuration });
       },
+      onRegionChanged: () => {
+        this.#notices.release();
+      },
     });
-    this.#outbox = new DurableOutbox(({ to, message, sizeBytes }) => {
-      parts.send(to, message, sizeBytes);
+    this.#notices = new CommitNotices({
+      later: parts.later,
+      send: ({ to, message, sizeBytes }) => {
+        parts.send(to, message, sizeBytes);
+      },
+    });
+    this.#outbox = new DurableOutbox((outgoing) => {
+      this.#notices.send(outgoing);
     });
     this.#disk = new DiskWatch(2 * parts.initialState.settings.electionTicks);
     this.#flushedApplied = parts.store.state.appliedIndex;
@@ -138,6 +152,7 @@ export class RaftDriver {
 
   /** Something was derived of the state, which no entry brings to the disk: it is written soon. */
   writeRows(): void {
+    this.#areRowsDue = true;
     this.#schedulePump();
   }
 
@@ -153,6 +168,7 @@ export class RaftDriver {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#rowsTimer?.();
+    this.#notices.release();
     if (!this.#isFlushing) return;
     await new Promise<void>((resolve) => {
       this.#idle.push(resolve);
@@ -249,7 +265,9 @@ export class RaftDriver {
       commitIndex,
       readRound,
     } as const;
-    this.#outbox.sendAfterHardState({ to, message, sizeBytes });
+    // News of what is applied here does not wait: its caller may be on the way to the follower.
+    if (upTo < first && commitIndex > this.applied) this.#notices.hold({ to, message, sizeBytes });
+    else this.#outbox.sendAfterHardState({ to, message, sizeBytes });
     this.give({ kind: "entries_sent", to, term, last, sizeBytes });
   }
 
@@ -269,39 +287,48 @@ export class RaftDriver {
   #pump(): void {
     // The log may be gone from the disk by now, and still be here in memory.
     if (this.#isStopped || this.#isReplacing) return;
+    // First, so that the disk works while entries are applied.
+    if (!this.#isFlushing && !this.#outbox.hasAllLanded) this.#startFlush();
     const { commitIndex, durability } = this.#state;
     const upTo = logIndex(Math.min(commitIndex, durability.index));
     if (this.#applier.applyUpTo(upTo) === "more") this.#schedulePump();
-    if (this.#isFlushing) return;
-    if (this.#installing !== undefined && this.#outbox.hasAllLanded) {
-      this.#startInstall(this.#installing);
-      return;
-    }
+    if (this.#hasRows()) this.#flushRowsSoon();
+    if (!this.#isFlushing) this.#useIdleDisk();
+  }
+
+  #useIdleDisk(): void {
     if (!this.#outbox.hasAllLanded) this.#startFlush();
-    else if (this.#hasRows()) this.#flushRowsSoon();
+    else if (this.#installing !== undefined) this.#startInstall(this.#installing);
+    else if (this.#areRowsDue) this.#startFlush();
   }
 
   #hasRows(): boolean {
+    if (this.#isFlushing) return this.applied > this.#flushingApplied;
     return this.applied > this.#flushedApplied || this.#parts.store.state.unlandedCount > 0;
   }
 
   #flushRowsSoon(): void {
-    this.#rowsTimer ??= this.#parts.later(rowsWaitMs, () => {
-      this.#rowsTimer = undefined;
-      if (!this.#isFlushing && !this.#isStopped) this.#startFlush();
+    this.#rowsTimer ??= this.#parts.later(rowsWait.ms, () => {
+      this.#areRowsDue = true;
+      this.#schedulePump();
     });
   }
 
   #startFlush(): void {
-    this.#rowsTimer?.();
-    this.#rowsTimer = undefined;
+    const hasState = this.#areRowsDue || this.applied - this.#flushedApplied >= rowsWait.entries;
+    if (hasState) {
+      this.#rowsTimer?.();
+      this.#rowsTimer = undefined;
+      this.#areRowsDue = false;
+    }
     this.#isFlushing = true;
     const beganMs = this.#parts.monotonicMs();
     this.#disk.begin(beganMs);
     const sequence = this.#outbox.issued;
-    const applied = this.applied;
+    const applied = hasState ? this.applied : this.#flushedApplied;
+    this.#flushingApplied = applied;
     const { term, votedFor, commitIndex } = this.#state;
-    this.#parts.store.flush({ hardState: { term, votedFor }, commitIndex }).then(
+    this.#parts.store.flush({ hardState: { term, votedFor }, commitIndex, hasState }).then(
       () => {
         this.#parts.onSynced?.(this.#parts.monotonicMs() - beganMs);
         this.#afterFlush(() => {

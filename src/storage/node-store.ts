@@ -119,13 +119,16 @@ export class NodeStore implements AsyncDisposable {
   async flush({
     hardState,
     commitIndex,
+    hasState = true,
   }: {
     readonly hardState: HardState;
     readonly commitIndex: LogIndex;
+    /** Without it the state stays on the disk as it was, all of it: the log can bring it on. */
+    readonly hasState?: boolean;
   }): Promise<void> {
     const pending = new PendingBatch();
     this.log.writeTo(pending);
-    const landed = this.state.writeTo(pending);
+    const landed = hasState ? this.state.writeTo(pending) : undefined;
     this.#batch += 1;
     const { start, lastIndex, lastChain } = this.log;
     const batch = this.#batch;
@@ -137,7 +140,7 @@ export class NodeStore implements AsyncDisposable {
     }
     await this.#write(pending);
     this.#startOnDisk = start.index;
-    landed();
+    landed?.();
   }
 
   /** Up to where the disk has let the log go: the log itself may have done so further. */

@@ -97,7 +97,9 @@ async function restartAltered(
   await createSome(region, 5);
   for (const [id, description] of Object.entries(altered)) {
     await caughtUp(region, nodeId(id));
-    // With the next entry, the rows of those before it are on the disk.
+    // After so many more, the rows of those before them are on the disk.
+    await createSome(region, 40);
+    await caughtUp(region, nodeId(id));
     await createSome(region, 1);
     await caughtUp(region, nodeId(id));
     await region.stopNode(nodeId(id));

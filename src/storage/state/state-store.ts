@@ -82,6 +82,7 @@ export class StateStore implements QueryView {
   #derived: DerivedRows;
   #applied: Applied;
   #membersVersion = 0;
+  #regionVersion = 0;
   /** What was purged since the last batch. */
   readonly #remains: Remains[] = [];
   #remembered = this.#noRows();
@@ -129,6 +130,11 @@ export class StateStore implements QueryView {
   /** Another number whenever who is in the region, or where they are, may have changed. */
   get membersVersion(): number {
     return this.#membersVersion;
+  }
+
+  /** Another number whenever an entry has changed members, the keyring or records. */
+  get regionVersion(): number {
+    return this.#membersVersion + this.#regionVersion;
   }
 
   /** A snapshot has become the state: durably, and with nothing on top of it. */
@@ -257,6 +263,7 @@ export class StateStore implements QueryView {
 
   #absorbRow(change: Exclude<RowChange, DerivedChange>): void {
     if (isOfMembers(change)) this.#membersVersion += 1;
+    if (change.row === "record" || change.row === "keyring") this.#regionVersion += 1;
     if (change.row === "configuration") {
       this.#applied = { ...this.#applied, configuration: change.configuration };
     } else if (change.row === "secret") this.#unsettledSecrets.set(change.name, change.record);
