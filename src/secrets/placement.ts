@@ -4,6 +4,7 @@ import { regionOf, type SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { withMembers } from "../base/with-members.ts";
 import type { SecretChange, SecretRecord } from "./secret.ts";
+import { withVersion } from "./versions.ts";
 
 /** A moment in the life of a document. */
 export interface DocumentMark {
@@ -159,10 +160,11 @@ export function nextDocument(
   if (secret?.placement === undefined || secret === before) return change;
   const placement = grown(secret.placement, at);
   const written = markOf(placement);
-  const versions = new Map(secret.versions);
+  let { versions } = secret;
   for (const { versionId } of change.putValues) {
     const version = versions.get(versionId);
-    if (version !== undefined) versions.set(versionId, withMembers(version, { written }));
+    if (version === undefined) continue;
+    versions = withVersion(versions, versionId, withMembers(version, { written }));
   }
   return { ...change, secret: { ...secret, versions, placement } };
 }

@@ -41,7 +41,7 @@ export interface SecretRecord {
   readonly deletion: PlannedDeletion | undefined;
 
   /** Every version that has not been pruned, oldest first, with its labels or without any. */
-  readonly versions: ReadonlyMap<VersionId, VersionRecord>;
+  readonly versions: Versions;
 
   /**
    * Where each label is. Invariant: it names versions that exist; once there is a version, one of
@@ -75,6 +75,15 @@ export interface SecretRecord {
   readonly rotation?: SecretRotation;
   /** Where else it lives, and who decides. Absent: it was never in another region. */
   readonly placement?: Placement;
+}
+
+/**
+ * Any map will do. Storage has one that is made of a row's bytes, with shorter ways to what
+ * versions.ts does; what it gives twice is equal, but need not be the very same.
+ */
+export interface Versions extends ReadonlyMap<VersionId, VersionRecord> {
+  with?(id: VersionId, version: VersionRecord): Versions;
+  keyRefs?(): readonly string[];
 }
 
 export interface VersionRecord {

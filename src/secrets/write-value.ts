@@ -14,6 +14,7 @@ import type {
   VersionId,
   VersionRecord,
 } from "./secret.ts";
+import { withoutVersions, withVersion } from "./versions.ts";
 
 export interface ValueWrite {
   readonly version: NewVersion;
@@ -57,10 +58,9 @@ export function writeValue(
   if (!moved.ok) return moved;
 
   const { labels, rotation } = withRotation(secret, moved.state, { written: versionId, at });
-  const versions = new Map(secret.versions);
-  versions.set(versionId, { createdAt: at, keyRef, fingerprint });
-  const dropValues = prunable({ versions, labels }, limits.versions, at);
-  for (const dropped of dropValues) versions.delete(dropped);
+  const all = withVersion(secret.versions, versionId, { createdAt: at, keyRef, fingerprint });
+  const dropValues = prunable({ versions: all, labels }, limits.versions, at);
+  const versions = withoutVersions(all, dropValues);
   if (versions.size > limits.versions) {
     return refuse("too_many_versions", { limit: limits.versions });
   }

@@ -148,10 +148,6 @@ export function valueRowKey(name: string, versionId: string): Uint8Array {
   return rowKey("value", utf8Key(`${name}\0${versionId}`));
 }
 
-export function isValueRowKey(key: Uint8Array): boolean {
-  return key[0] === tags.value;
-}
-
 /** No table's name holds a zero byte; an id may. */
 export function recordRowKey(place: RecordPlace): Uint8Array {
   return rowKey("record", utf8Key(recordKey(place)));

@@ -3,6 +3,7 @@
 import { withMembers } from "../../base/with-members.ts";
 import { changeTo, isTarget } from "../change.ts";
 import type { SecretChange, SecretRecord, SecretTarget, VersionId } from "../secret.ts";
+import { withVersion } from "../versions.ts";
 
 export interface NoteAccesses {
   readonly kind: "note_accesses";
@@ -32,15 +33,15 @@ export function noteAccess(
   day: number,
 ): SecretChange | undefined {
   if (!isTarget(secret, read)) return undefined;
-  const versions = new Map(secret.versions);
+  let { versions } = secret;
   for (const versionId of read.versionIds) {
     const version = versions.get(versionId);
-    if (version !== undefined) versions.set(versionId, readOn(version, day));
+    if (version === undefined) continue;
+    const successor = readOn(version, day);
+    if (successor !== version) versions = withVersion(versions, versionId, successor);
   }
   const noted = { ...readOn(secret, day), versions };
-  const isKnown =
-    noted.accessedDay === secret.accessedDay &&
-    [...versions].every(([versionId, version]) => secret.versions.get(versionId) === version);
+  const isKnown = noted.accessedDay === secret.accessedDay && versions === secret.versions;
   return isKnown ? undefined : changeTo(noted);
 }
 

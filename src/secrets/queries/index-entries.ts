@@ -5,6 +5,7 @@ import { rotationDueAt } from "../rotation.ts";
 import type { SecretRecord } from "../secret.ts";
 import { keyIdOf } from "../data-keys.ts";
 import { searchWords } from "./search-words.ts";
+import { keyRefsOf } from "../versions.ts";
 
 /**
  * - `name`: the name, whole: listings by name walk it, and a cut would lose their order.
@@ -177,9 +178,9 @@ const rules: Readonly<Record<IndexName, IndexRule>> = {
     isWhole: true,
   },
   key: {
-    isSame: (one, other) => one.kmsKeyId === other.kmsKeyId && hasSameKey(one, other),
+    isSame: (one, other) => one.kmsKeyId === other.kmsKeyId && hasSameKeys(one, other),
     texts: ({ versions, kmsKeyId }) => [
-      ...[...versions.values()].map(({ keyRef }) => keyIdOf(keyRef)),
+      ...keyRefsOf(versions).map(keyIdOf),
       ...(kmsKeyId === undefined ? [] : [kmsKeyId]),
     ],
   },
@@ -190,20 +191,10 @@ const indexes = Object.entries(rules).map(([name, { isSame }]) => ({
   isSame,
 }));
 
-/** Of most secrets, all versions are sealed under one: they need not be held against each other. */
-function hasSameKey({ versions: ones }: SecretRecord, { versions: others }: SecretRecord): boolean {
-  if (ones === others) return true;
-  const keyRef = onlyKeyRef(ones);
-  return keyRef !== undefined && keyRef === onlyKeyRef(others);
-}
-
-function onlyKeyRef(versions: SecretRecord["versions"]): string | undefined {
-  let only: string | undefined;
-  for (const { keyRef } of versions.values()) {
-    if (only !== undefined && keyRef !== only) return undefined;
-    only = keyRef;
-  }
-  return only;
+function hasSameKeys(one: SecretRecord, other: SecretRecord): boolean {
+  if (one.versions === other.versions) return true;
+  const [ones, others] = [keyRefsOf(one.versions), keyRefsOf(other.versions)];
+  return ones.length === others.length && ones.every((keyRef) => others.includes(keyRef));
 }
 
 function termsOf(index: IndexName, secret: SecretRecord | undefined): ReadonlySet<string> {

@@ -18,14 +18,16 @@ export function tellVersions(
 
 /** `before`: the secret before a value was written, which may have cost it an old one. */
 export function tellPruned(
-  { trail, group }: Pick<ServiceParts, "trail" | "group">,
+  { trail, group, limits }: Pick<ServiceParts, "trail" | "group" | "limits">,
   before: Told & Pick<SecretRecord, "name">,
 ): void {
   const { arn, name, versions } = before;
   const secret = group.view.secret(name);
   if (secret?.arn !== arn) return;
+  if (Math.max(versions.size, secret.versions.size) < limits.secret.versions) return;
+  const kept = new Set(secret.versions.keys());
   for (const versionId of versions.keys()) {
-    if (secret.versions.has(versionId)) continue;
+    if (kept.has(versionId)) continue;
     tellVersion(trail, "SecretVersionDeletion", { arn, versionId });
   }
 }

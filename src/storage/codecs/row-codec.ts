@@ -1,6 +1,5 @@
 // State rows as bytes and back: the messages of records.proto. Equal records give equal bytes on
 // every node, because everything in them has an order that the log decided.
-import { concat } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import { storedSecretArn } from "../../base/arn.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
@@ -18,27 +17,23 @@ import {
 import {
   accessedDayFrom,
   bytesOr,
-  keyRefFrom,
   keyringFrom,
   keyringTo,
   namedFrom,
   namedTo,
   optionalText,
-  ownBytesOr,
   sealedValueFrom,
   sealedValueTo,
   tagsFrom,
   tagsTo,
   textOr,
 } from "./message-fields.ts";
+import { encodeVersions, packedSpan, PackedVersions, versionFrom } from "./packed-versions.ts";
 import { rotationFrom, rotationTo } from "./rotation-fields.ts";
-import { markFrom, markTo, placementFrom, placementTo } from "./placement-row.ts";
+import { placementFrom, placementTo } from "./placement-row.ts";
 
-export function encodeSecret(
-  secret: SecretRecord,
-  versions: EncodedVersions = encodeVersions(secret.versions),
-): Uint8Array {
-  return encodeAs(secretWith(versions.bytes), secret);
+export function encodeSecret(secret: SecretRecord): Uint8Array {
+  return encodeAs(secretWith(encodeVersions(secret.versions)), secret);
 }
 
 /** A secret's row, in the order of its fields, around versions that are encoded already. */
@@ -79,46 +74,20 @@ function fieldsAfterVersions(secret: SecretRecord): Fields<"SecretRow"> {
   };
 }
 
-type Versions = SecretRecord["versions"];
-
-/** The versions of a secret as fields of its row. */
-export interface EncodedVersions {
-  readonly of: Versions;
-  readonly bytes: Uint8Array;
-}
-
-const noVersions: EncodedVersions = { of: new Map(), bytes: new Uint8Array() };
-
-/**
- * Each write of a secret writes down all its versions, and mostly adds one to those of `former`:
- * they are not encoded again then.
- */
-export function encodeVersions(versions: Versions, former = noVersions): EncodedVersions {
-  if (versions === former.of) return former;
-  const ids = [...versions.keys()];
-  const records = [...versions.values()];
-  const isLonger =
-    beginsWithAll(ids, former.of.keys()) && beginsWithAll(records, former.of.values());
-  const { of: known, bytes } = isLonger ? former : noVersions;
-  const added = records.slice(known.size).map((version, at) => ({
-    versionId: ids[known.size + at],
-    createdAtMs: version.createdAt,
-    keyRef: version.keyRef,
-    fingerprint: version.fingerprint,
-    accessedDay: version.accessedDay,
-    written: version.written && markTo(version.written),
-  }));
-  return {
-    of: versions,
-    bytes: concat([bytes, encodeAs(internal.SecretRow, { versions: added })]),
-  };
-}
-
-function beginsWithAll<Item>(items: readonly Item[], first: Iterable<Item>): boolean {
-  return [...first].every((item, at) => item === items[at]);
-}
-
 export function decodeSecret(bytes: Uint8Array): SecretRecord {
+  return secretFrom(bytes, undefined);
+}
+
+/** Of a row that this node has stored: many versions stay packed, and are not looked into yet. */
+export function decodeStoredSecret(bytes: Uint8Array): SecretRecord {
+  const span = packedSpan(bytes);
+  if (span === undefined) return decodeSecret(bytes);
+  const { start, end, count } = span;
+  const versions = new PackedVersions(bytes.subarray(start, end), count);
+  return secretFrom(Buffer.concat([bytes.subarray(0, start), bytes.subarray(end)]), versions);
+}
+
+function secretFrom(bytes: Uint8Array, versions: PackedVersions | undefined): SecretRecord {
   const row = decodeAs(internal.SecretRow, bytes, "a secret's row");
   const creationToken = optionalText(row.creationToken);
   const placement = placementFrom(row.placement);
@@ -133,7 +102,7 @@ export function decodeSecret(bytes: Uint8Array): SecretRecord {
     kmsKeyId: optionalText(row.kmsKeyId),
     tags: tagsFrom(row.tags),
     deletion: deletionFrom(row.deletion),
-    versions: new Map(row.versions.map((version) => versionFrom(version))),
+    versions: versions ?? new Map(row.versions.map(versionFrom)),
     labels: new Map(row.labels.map(({ label, versionId }) => [textOr(label), textOr(versionId)])),
     ...(creationToken !== undefined && { creationToken }),
     ...accessedDayFrom(row.accessedDay),
@@ -200,17 +169,6 @@ export function decodeCounters(bytes: Uint8Array): Counters {
       recordRevision: counterOf(row.recordRevision, "the newest revision of a record"),
     }),
   };
-}
-
-function versionFrom(row: Fields<"VersionRow">) {
-  const version = {
-    createdAt: epochMs(counterOf(row.createdAtMs, "a version's creation")),
-    keyRef: keyRefFrom(row.keyRef),
-    fingerprint: ownBytesOr(row.fingerprint),
-    ...accessedDayFrom(row.accessedDay),
-    ...(row.written && { written: markFrom(row.written) }),
-  };
-  return [textOr(row.versionId), version] as const;
 }
 
 function deletionTo(deletion: PlannedDeletion | undefined): Fields<"PlannedDeletion"> | undefined {

@@ -34,6 +34,8 @@ export class OverlaidRows {
   /** By the text of their keys: for the next batch, and in the one that is under way. */
   #waiting = new Map<string, StoredRow>();
   #landing = noRows;
+  /** What is checked may read rows itself: its error is told once. */
+  #told: unknown;
 
   constructor(parts: OverlaidParts) {
     this.#parts = parts;
@@ -139,7 +141,8 @@ export class OverlaidRows {
   }
 
   #fail(error: unknown): never {
-    this.#parts.onCorruption(error);
+    if (error !== this.#told) this.#parts.onCorruption(error);
+    this.#told = error;
     throw error;
   }
 }

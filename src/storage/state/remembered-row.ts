@@ -1,26 +1,23 @@
 // A state row as it was last read or written: its bytes or what they say, and once somebody asked,
 // what it counts in the digest. None of it changes until the row does.
 import { ownBytes } from "../../base/bytes.ts";
-import type { EncodedVersions } from "../codecs/row-codec.ts";
-import { isValueRowKey } from "../keys.ts";
+import { packedSpan } from "../codecs/packed-versions.ts";
+import { rowKindOf } from "../keys.ts";
 import { rowNumber, type StateDigest } from "./state-digest.ts";
 
-/** As measured: texts and maps take so much more than their bytes. A sealed value does not. */
+/** As measured: texts and maps take so much more than their bytes. */
 const decodedGrowth = 7;
 
 /** What is known of a row that was encoded just now. */
 interface WrittenRow {
   readonly record: object;
   readonly number: StateDigest;
-  readonly versions: EncodedVersions | undefined;
 }
 
 export class RememberedRow {
   readonly isThere: boolean;
   /** About what it takes of the memory, in bytes. */
   readonly weight: number;
-  /** Of a secret that was written here. */
-  readonly versions: EncodedVersions | undefined;
   /** Not kept of a row whose record is known from the start. */
   readonly #payload: Uint8Array | undefined;
   #number: StateDigest | undefined;
@@ -29,9 +26,7 @@ export class RememberedRow {
   /** `payload` is `undefined` if there is no such row. */
   constructor(key: Uint8Array, payload: Uint8Array | undefined, written?: WrittenRow) {
     this.isThere = payload !== undefined;
-    const growth = isValueRowKey(key) ? 1 : decodedGrowth;
-    this.weight = 500 + key.length + growth * (payload?.length ?? 0);
-    this.versions = written?.versions;
+    this.weight = 500 + key.length + (payload === undefined ? 0 : weightOf(key, payload));
     if (written === undefined) {
       this.#payload = payload && ownBytes(payload);
     } else {
@@ -51,4 +46,13 @@ export class RememberedRow {
     if (this.#payload !== undefined) this.#decoded ??= decode(this.#payload);
     return this.#decoded as Row | undefined;
   }
+}
+
+/** Sealed values and packed versions stay the bytes that they are. */
+function weightOf(key: Uint8Array, payload: Uint8Array): number {
+  const kind = rowKindOf(key);
+  if (kind === "value") return payload.length;
+  const span = kind === "secret" ? packedSpan(payload) : undefined;
+  const packedBytes = span === undefined ? 0 : span.end - span.start;
+  return packedBytes + decodedGrowth * (payload.length - packedBytes);
 }

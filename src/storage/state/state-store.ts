@@ -53,7 +53,7 @@ import {
   decodeKeyring,
   decodePolicy,
   decodeRecord,
-  decodeSecret,
+  decodeStoredSecret,
   decodeValue,
 } from "../codecs/row-codec.ts";
 import { RememberedRow } from "./remembered-row.ts";
@@ -151,7 +151,7 @@ export class StateStore implements QueryView {
 
   secret(name: string, use?: "once"): SecretRecord | undefined {
     if (this.#unsettledSecrets.has(name)) return this.#unsettledSecrets.get(name);
-    return this.#decoded(this.#remembered.secret(name, use), decodeSecret);
+    return this.#rows.checked(() => this.#remembered.secret(name, use).decoded(decodeStoredSecret));
   }
 
   sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined {
@@ -284,7 +284,7 @@ export class StateStore implements QueryView {
   #writeRow(change: RowOfState): void {
     const key = rowKeyOf(change);
     const former = this.#remembered.before(change, key);
-    const { payload, record, versions } = encodeRow(change, former.versions);
+    const { payload, record } = encodeRow(change);
     const number = payload === undefined ? 0n : rowNumber(key, payload);
     const { position, rowCount, configuration } = this.#applied;
     this.#applied = {
@@ -294,7 +294,7 @@ export class StateStore implements QueryView {
       configuration,
     };
     this.#rows.set(key, payload);
-    const written = record && new RememberedRow(key, payload, { record, number, versions });
+    const written = record && new RememberedRow(key, payload, { record, number });
     this.#remembered.after(change, key, written);
   }
 

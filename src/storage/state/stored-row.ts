@@ -21,9 +21,8 @@ import {
   encodeRecord,
   encodeSecret,
   encodeValue,
-  encodeVersions,
-  type EncodedVersions,
 } from "../codecs/row-codec.ts";
+import { packed } from "../codecs/packed-versions.ts";
 
 export interface StoredRow {
   readonly key: Uint8Array;
@@ -63,17 +62,16 @@ export interface EncodedRow extends Pick<StoredRow, "payload"> {
    * read: most values that are written are not, for a while.
    */
   readonly record?: object;
-  /** Of a secret, for the next time it is written. */
-  readonly versions?: EncodedVersions;
 }
 
-type Encoder<Change> = (change: Change, former?: EncodedVersions) => EncodedRow;
+type Encoder<Change> = (change: Change) => EncodedRow;
 
 const encoders: { readonly [Kind in RowKind]: Encoder<ChangeOf<Kind>> } = {
-  secret: ({ record }, former) => {
+  secret: ({ record }) => {
     if (record === undefined) return { payload: undefined };
-    const versions = encodeVersions(record.versions, former);
-    return { payload: encodeSecret(record, versions), record, versions };
+    const versions = packed(record.versions);
+    const kept = versions === record.versions ? record : { ...record, versions };
+    return { payload: encodeSecret(kept), record: kept };
   },
   value: ({ value }) => ({ payload: value && encodeValue(value) }),
   policy: ({ policy }) => ({ payload: policy === undefined ? undefined : encodePolicy(policy) }),
@@ -86,7 +84,6 @@ const encoders: { readonly [Kind in RowKind]: Encoder<ChangeOf<Kind>> } = {
   join_tokens: ({ tokens }) => ({ payload: encodeJoinTokens(tokens) }),
 };
 
-/** `former`: of the row that is replaced. It saves time, and changes no byte. */
-export function encodeRow(change: RowOfState, former?: EncodedVersions): EncodedRow {
-  return (encoders[change.row] as Encoder<RowOfState>)(change, former);
+export function encodeRow(change: RowOfState): EncodedRow {
+  return (encoders[change.row] as Encoder<RowOfState>)(change);
 }

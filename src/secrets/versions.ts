@@ -1,0 +1,23 @@
+// What each write does with the versions of a secret, without having to go through them all.
+import type { VersionId, VersionRecord, Versions } from "./secret.ts";
+
+/** In the place of the version with this id, or else as the newest. */
+export function withVersion(versions: Versions, id: VersionId, version: VersionRecord): Versions {
+  return versions.with?.(id, version) ?? new Map(versions).set(id, version);
+}
+
+/** The very same, if `ids` is empty. */
+export function withoutVersions(versions: Versions, ids: readonly VersionId[]): Versions {
+  if (ids.length === 0) return versions;
+  const rest = new Map(versions);
+  for (const id of ids) rest.delete(id);
+  return rest;
+}
+
+/** The key versions that their data keys are sealed under, each once: mostly there is one. */
+export function keyRefsOf(versions: Versions): readonly string[] {
+  if (versions.keyRefs !== undefined) return versions.keyRefs();
+  const keyRefs: string[] = [];
+  for (const { keyRef } of versions.values()) if (!keyRefs.includes(keyRef)) keyRefs.push(keyRef);
+  return keyRefs;
+}

@@ -1,0 +1,165 @@
+// The versions of a secret as they stand in its row, decoded one by one when they are asked for.
+// Reads and writes need the newest; as objects, the others would take seven times the memory, and
+// most of the time of a write and of the garbage collector.
+import protobuf from "protobufjs/minimal.js";
+import { concat, ownBytes } from "../../base/bytes.ts";
+import { epochMs } from "../../base/ids.ts";
+import type { VersionId, VersionRecord, Versions } from "../../secrets/secret.ts";
+import { counterOf, decodeAs, encodeAs, internal, type Fields } from "./internal-codec.ts";
+import { accessedDayFrom, keyRefFrom, ownBytesOr, textOr } from "./message-fields.ts";
+import { markFrom, markTo } from "./placement-row.ts";
+
+type Version = [id: VersionId, version: VersionRecord];
+
+/** Fewer are kept as a map. */
+const packedLeast = 4;
+/** Of `SecretRow.versions`: field 11, with a length. */
+const versionsTag = (11 << 3) | 2;
+
+/** Where some versions stand, one after the other. */
+export interface VersionsSpan {
+  readonly start: number;
+  readonly end: number;
+  readonly count: number;
+}
+
+export class PackedVersions implements Versions {
+  readonly size: number;
+  /** A `SecretRow` with nothing but these. */
+  readonly bytes: Buffer;
+  /** The one that was asked for last. */
+  #recent: Version | undefined;
+  #keyRefs: readonly string[] | undefined;
+
+  constructor(bytes: Uint8Array, size: number) {
+    this.size = size;
+    this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  get(id: VersionId): VersionRecord | undefined {
+    if (this.#recent?.[0] === id) return this.#recent[1];
+    const found = this.#find(id);
+    if (found !== undefined) this.#recent = [id, found.version];
+    return found?.version;
+  }
+
+  has(id: VersionId): boolean {
+    return this.get(id) !== undefined;
+  }
+
+  with(id: VersionId, version: VersionRecord): PackedVersions {
+    const { bytes, size } = this;
+    const field = fieldsOf([[id, version]]);
+    const former = this.#find(id);
+    const parts = former
+      ? [bytes.subarray(0, former.start), field, bytes.subarray(former.end)]
+      : [bytes, field];
+    const successor = new PackedVersions(concat(parts), former ? size : size + 1);
+    const isUnderSameKey = this.#keyRefs?.length === 1 && this.#keyRefs[0] === version.keyRef;
+    if (isUnderSameKey) successor.#keyRefs = this.#keyRefs;
+    return successor;
+  }
+
+  keyRefs(): readonly string[] {
+    this.#keyRefs ??= [...new Set(rowsIn(this.bytes).map(({ keyRef }) => keyRefFrom(keyRef)))];
+    return this.#keyRefs;
+  }
+
+  keys(): MapIterator<VersionId> {
+    return rowsIn(this.bytes)
+      .map(({ versionId }) => textOr(versionId))
+      .values();
+  }
+
+  values(): MapIterator<VersionRecord> {
+    return [...this].map(([, version]) => version).values();
+  }
+
+  entries(): MapIterator<Version> {
+    return rowsIn(this.bytes).map(versionFrom).values();
+  }
+
+  [Symbol.iterator](): MapIterator<Version> {
+    return this.entries();
+  }
+
+  forEach(visit: (version: VersionRecord, id: VersionId, all: Versions) => void): void {
+    for (const [id, version] of this) visit(version, id, this);
+  }
+
+  /** Only fields in which the bytes of the id stand are decoded. They may be those of another. */
+  #find(id: VersionId): { version: VersionRecord; start: number; end: number } | undefined {
+    const { bytes } = this;
+    let mention = bytes.indexOf(id);
+    if (mention === -1) return undefined;
+    const reader = protobuf.Reader.create(bytes);
+    while (mention !== -1 && reader.pos < bytes.length) {
+      const start = reader.pos;
+      const end = reader.skipType(reader.uint32() & 7).pos;
+      if (end <= mention) continue;
+      const [row] = rowsIn(bytes.subarray(start, end));
+      if (row?.versionId === id) return { version: versionFrom(row)[1], start, end };
+      mention = bytes.indexOf(id, end);
+    }
+    return undefined;
+  }
+}
+
+/** The same versions, packed if there are enough of them. */
+export function packed(versions: Versions): Versions {
+  if (versions instanceof PackedVersions || versions.size < packedLeast) return versions;
+  return new PackedVersions(ownBytes(encodeVersions(versions)), versions.size);
+}
+
+/** Where a secret's row has its versions, if they are enough to be left packed. */
+export function packedSpan(row: Uint8Array): VersionsSpan | undefined {
+  const span = decodeAs({ decode: spanIn }, row, "a secret's row");
+  return span.count < packedLeast ? undefined : span;
+}
+
+/** As fields of a secret's row. */
+export function encodeVersions(versions: Versions): Uint8Array {
+  return versions instanceof PackedVersions ? versions.bytes : fieldsOf([...versions]);
+}
+
+export function versionFrom(row: Fields<"VersionRow">): Version {
+  const version = {
+    createdAt: epochMs(counterOf(row.createdAtMs, "a version's creation")),
+    keyRef: keyRefFrom(row.keyRef),
+    fingerprint: ownBytesOr(row.fingerprint),
+    ...accessedDayFrom(row.accessedDay),
+    ...(row.written && { written: markFrom(row.written) }),
+  };
+  return [textOr(row.versionId), version];
+}
+
+/** Every release has written the fields of a row in their order. */
+function spanIn(row: Uint8Array): VersionsSpan {
+  const reader = protobuf.Reader.create(row);
+  const span = { start: 0, end: 0, count: 0 };
+  while (reader.pos < row.length) {
+    const tag = reader.uint32();
+    if (tag > versionsTag) break;
+    span.end = reader.skipType(tag & 7).pos;
+    if (tag === versionsTag) span.count += 1;
+    else span.start = span.end;
+  }
+  return span;
+}
+
+function rowsIn(fields: Uint8Array): readonly Fields<"VersionRow">[] {
+  return decodeAs(internal.SecretRow, fields, "a secret's versions").versions;
+}
+
+function fieldsOf(versions: readonly Version[]): Uint8Array {
+  return encodeAs(internal.SecretRow, {
+    versions: versions.map(([versionId, version]) => ({
+      versionId,
+      createdAtMs: version.createdAt,
+      keyRef: version.keyRef,
+      fingerprint: version.fingerprint,
+      accessedDay: version.accessedDay,
+      written: version.written && markTo(version.written),
+    })),
+  });
+}
