@@ -354,14 +354,15 @@ function within(rows: Rows, { gte, lt }: KeyRange): Row[] {
   return found.sort(([one], [other]) => (one < other ? -1 : 1)).map(([, row]) => row);
 }
 
-async function* iterate(rows: readonly Row[]): AsyncGenerator<Row> {
-  yield* rows;
+async function* iterate<Item>(items: readonly Item[]): AsyncGenerator<Item> {
+  yield* items;
 }
 
 function viewOf(rows: Rows): DatabaseView {
   return {
     get: (key) => rows.get(keyText(key))?.[1],
     scan: (range) => iterate(within(rows, range)),
+    pages: (range) => iterate([within(rows, range)]),
     narrow: () => undefined,
     close: () => Promise.resolve(),
   };

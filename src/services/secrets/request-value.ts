@@ -15,9 +15,19 @@ export interface ValueMembers {
   readonly secretBinary?: Uint8Array | undefined;
 }
 
-export interface RequestValue extends Disposable {
+export class RequestValue implements Disposable {
   readonly kind: ValueKind;
   readonly plaintext: Plaintext;
+
+  /** Takes the bytes over. */
+  constructor(kind: ValueKind, bytes: Uint8Array) {
+    this.kind = kind;
+    this.plaintext = Plaintext.take(bytes);
+  }
+
+  [Symbol.dispose](): void {
+    this.plaintext[Symbol.dispose]();
+  }
 }
 
 /** Takes the value over, if there is one. Throws `value_ambiguous` for two. */
@@ -26,8 +36,8 @@ export function takeValue(request: ValueMembers): RequestValue | undefined {
   if (secretString !== undefined && secretBinary !== undefined) {
     throw refuseCall("value_ambiguous", {});
   }
-  if (secretString !== undefined) return requestValue("string", utf8(secretString));
-  if (secretBinary !== undefined) return requestValue("binary", secretBinary);
+  if (secretString !== undefined) return new RequestValue("string", utf8(secretString));
+  if (secretBinary !== undefined) return new RequestValue("binary", secretBinary);
   return undefined;
 }
 
@@ -69,16 +79,5 @@ export function sealVersion(
     keyRef,
     fingerprint: keyring.fingerprint({ name, versionId, kind }, plaintext),
     value: { kind, sealedValue, sealedDataKey },
-  };
-}
-
-function requestValue(kind: ValueKind, bytes: Uint8Array): RequestValue {
-  const plaintext = Plaintext.take(bytes);
-  return {
-    kind,
-    plaintext,
-    [Symbol.dispose]: () => {
-      plaintext[Symbol.dispose]();
-    },
   };
 }

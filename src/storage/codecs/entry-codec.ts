@@ -41,8 +41,10 @@ function chainOf(before: Uint8Array, entry: Entry): Uint8Array {
   setU64(header, 0, entry.term);
   setU64(header, 8, entry.index);
   header[16] = kindCodes[entry.kind];
-  const digits = hashParts([before, header, entry.payload]).slice(0, 2 * chainLength);
-  return new Uint8Array(Buffer.from(digits, "hex"));
+  const digest = hashParts([before, header, entry.payload], "binary");
+  const chain = new Uint8Array(chainLength);
+  for (let at = 0; at < chainLength; at += 1) chain[at] = digest.charCodeAt(at);
+  return chain;
 }
 
 /**

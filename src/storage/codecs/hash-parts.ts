@@ -4,16 +4,16 @@ import { hash } from "node:crypto";
 /** Longer ones are put together in memory of their own. */
 const roomBytes = 64 * 1024;
 /** Used again for each: rows and entries are hashed all the time. */
-const room = new Uint8Array(roomBytes);
+const room = new ArrayBuffer(roomBytes);
 
-/** 64 lower-case hexadecimal digits. */
-export function hashParts(parts: readonly Uint8Array[]): string {
+/** 64 lower-case hexadecimal digits, or a character for each byte. */
+export function hashParts(parts: readonly Uint8Array[], as: "hex" | "binary" = "hex"): string {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
-  const whole = length <= roomBytes ? room.subarray(0, length) : new Uint8Array(length);
+  const whole = length <= roomBytes ? new Uint8Array(room, 0, length) : new Uint8Array(length);
   let at = 0;
   for (const part of parts) {
     whole.set(part, at);
     at += part.length;
   }
-  return hash("sha256", whole, "hex");
+  return hash("sha256", whole, as);
 }

@@ -15,7 +15,7 @@ export interface Database {
   /** Synchronous: a few microseconds, and no other reader can come between two reads. */
   get(key: Uint8Array): Uint8Array | undefined;
 
-  /** All of the changes or none; durable when the promise resolves. Throws `DiskError`. */
+  /** All of the changes, in their order, or none; durable when it resolves. Throws `DiskError`. */
   write(changes: readonly Change[]): Promise<void>;
 
   /** In key order, as of the call. */
@@ -47,6 +47,8 @@ export interface PageOptions {
 export interface DatabaseView {
   get(key: Uint8Array): Uint8Array | undefined;
   scan(range: KeyRange): AsyncIterable<Row>;
+  /** The same rows, as many at a time as come: to wait for each costs more than to check it. */
+  pages(range: KeyRange): AsyncIterable<readonly Row[]>;
   /** Nothing else will be asked for any more. */
   narrow(scope: KeyRange): void;
   close(): Promise<void>;
@@ -121,7 +123,7 @@ class LevelDatabase implements Database {
 
   get(key: Uint8Array): Uint8Array | undefined {
     try {
-      return this.#level.getSync(Buffer.from(key));
+      return this.#level.getSync(asBuffer(key));
     } catch (cause) {
       throw readError(this.#path, cause);
     }
@@ -287,11 +289,15 @@ async function writeBatch(
 ): Promise<void> {
   const batch = level.batch();
   for (const change of changes) {
-    // A short array lives in V8's heap: a copy costs less than to have it moved out of there.
-    const key = Buffer.from(change.key);
+    const key = asBuffer(change.key);
     if (change.type === "put") batch.put(key, change.value);
     else batch.del(key);
   }
   // The types of level 10 do not know that the chained form takes write options.
   await (batch.write as (options: { sync: true }) => Promise<void>).call(batch, { sync: true });
+}
+
+/** A short array lives in V8's heap: a copy costs less than to have it moved out of there. */
+function asBuffer(key: Uint8Array): Buffer {
+  return Buffer.isBuffer(key) ? key : Buffer.from(key);
 }

@@ -1,23 +1,19 @@
-// The next batch as it grows: one change a key, the last one wins.
+// The next batch as it grows: of several changes to one key, the last one counts.
 import type { Change } from "./database.ts";
 
 export class PendingBatch {
-  readonly #changes = new Map<string, Change>();
+  readonly #changes: Change[] = [];
 
   put(key: Uint8Array, value: Uint8Array): void {
-    this.#changes.set(keyText(key), { type: "put", key, value });
+    this.#changes.push({ type: "put", key, value });
   }
 
   del(key: Uint8Array): void {
-    this.#changes.set(keyText(key), { type: "del", key });
-  }
-
-  get size(): number {
-    return this.#changes.size;
+    this.#changes.push({ type: "del", key });
   }
 
   changes(): readonly Change[] {
-    return [...this.#changes.values()];
+    return this.#changes;
   }
 }
 

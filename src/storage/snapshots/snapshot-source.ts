@@ -66,16 +66,18 @@ export class SnapshotSource implements AsyncDisposable {
   async *chunks(): AsyncGenerator<Uint8Array> {
     let rows: SnapshotRow[] = [];
     let sizeBytes = 0;
-    for await (const [key, framed] of this.#view.scan(allStateRows(this.#generation))) {
-      const row = { key: rowOfStateKey(key), payload: unframe(key, framed, "a state row") };
-      const rowBytes = row.key.length + row.payload.length;
-      if (rows.length > 0 && sizeBytes + rowBytes > this.#chunkBytes) {
-        yield packRows(rows);
-        rows = [];
-        sizeBytes = 0;
+    for await (const page of this.#view.pages(allStateRows(this.#generation))) {
+      for (const [key, framed] of page) {
+        const row = { key: rowOfStateKey(key), payload: unframe(key, framed, "a state row") };
+        const rowBytes = row.key.length + row.payload.length;
+        if (rows.length > 0 && sizeBytes + rowBytes > this.#chunkBytes) {
+          yield packRows(rows);
+          rows = [];
+          sizeBytes = 0;
+        }
+        rows.push(row);
+        sizeBytes += rowBytes;
       }
-      rows.push(row);
-      sizeBytes += rowBytes;
     }
     if (rows.length > 0) yield packRows(rows);
   }

@@ -49,7 +49,7 @@ export class KeptView implements DatabaseView {
 
   /** A batch is on its way, and may be there or not: the view is of the moment after it. */
   afterWrite(changes: readonly Change[]): void {
-    for (const change of changes) {
+    for (const change of changes.toReversed()) {
       this.#keep(change.key, () => (change.type === "put" ? change.value : undefined));
     }
   }
@@ -60,13 +60,17 @@ export class KeptView implements DatabaseView {
     return this.#former.has(text) ? this.#former.get(text) : this.#live.get(key);
   }
 
-  async *scan({ gte, lt }: KeyRange): AsyncGenerator<Row> {
+  async *scan(range: KeyRange): AsyncGenerator<Row> {
+    for await (const page of this.pages(range)) yield* page;
+  }
+
+  async *pages({ gte, lt }: KeyRange): AsyncGenerator<readonly Row[]> {
     for (let from = gte; ;) {
       const rows = await this.#live.next({ gte: from, lt });
       this.#requireWhole();
       const last = rows.at(-1);
       const upTo = last === undefined ? lt : keyAfter(last[0]);
-      yield* this.#asItWas(rows, { gte: from, lt: upTo });
+      yield this.#asItWas(rows, { gte: from, lt: upTo });
       if (last === undefined) return;
       from = upTo;
     }
@@ -98,7 +102,7 @@ export class KeptView implements DatabaseView {
     this.#former.set(text, value);
     this.#keptBytes += placeBytes;
     if (value !== undefined) {
-      const row = [key, value] as const;
+      const row = [new Uint8Array(key), value] as const;
       this.#fresh.push(row);
       this.#keptBytes += sizeOf(row);
     }
@@ -123,6 +127,7 @@ export class KeptView implements DatabaseView {
 
   /** `rows` are all that are there now in `range`. */
   #asItWas(rows: readonly Row[], range: KeyRange): readonly Row[] {
+    if (this.#former.size === 0) return rows;
     const unchanged = rows.filter(([key]) => !this.#former.has(keyText(key)));
     const kept = within(this.#sorted(), range);
     return kept.length === 0 ? unchanged : merged(unchanged, kept);

@@ -125,7 +125,7 @@ export class OverlaidRows {
 
   #stored(key: Uint8Array): Uint8Array {
     const { prefix } = this.#parts;
-    const stored = new Uint8Array(prefix.length + key.length);
+    const stored = Buffer.allocUnsafe(prefix.length + key.length);
     stored.set(prefix);
     stored.set(key, prefix.length);
     return stored;
