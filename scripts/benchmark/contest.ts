@@ -100,8 +100,9 @@ export class Contest {
     for (const subject of subjects) {
       const warmed = nodes === "leader" ? [await subject.leader()] : subject.nodes();
       const endpoints = endpointsOf(warmed);
-      await this.#warm(subject.face, { operation: "get", endpoints }, reads);
       await this.#warm(subject.face, { operation: "put", endpoints }, writes);
+      // After the writes: the day's first read of a version is a write too (LastAccessedDate).
+      await this.#warm(subject.face, { operation: "get", endpoints }, reads);
       if (subject !== this.#region) continue;
       await this.#warm(
         "aws",

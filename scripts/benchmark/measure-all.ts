@@ -42,7 +42,7 @@ const scales: Readonly<Record<Flags["length"], Scale>> = {
   full: {
     secrets: 10_000,
     failures: { killed: 20, paused: 5, stopped: 5 },
-    warmUp: { reads: 10_000, writes: 10_000, nodes: "all nodes" },
+    warmUp: { reads: 40_000, writes: 10_000, nodes: "all nodes" },
     pace: { rounds: 5, warmUpMs: 500, measuredMs: 2_000 },
   },
 };
