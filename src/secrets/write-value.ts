@@ -1,4 +1,5 @@
 // A new version of a secret: told from a retry, labelled, and room made for it.
+import { withMembers } from "../base/with-members.ts";
 import { hasSameBytes } from "../base/bytes.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { accept, refuse, type Outcome } from "../base/outcome.ts";
@@ -65,7 +66,7 @@ export function writeValue(
     return refuse("too_many_versions", { limit: limits.versions });
   }
 
-  const written = { ...secret, changedAt: at, versions, labels };
+  const written = withMembers(secret, { changedAt: at, versions, labels });
   const successor = rotation === undefined ? written : { ...written, rotation };
   return accept({ secret: successor, putValues: [{ versionId, value }], dropValues }, undefined);
 }

@@ -40,7 +40,7 @@ export function noteAccess(
     const successor = readOn(version, day);
     if (successor !== version) versions = withVersion(versions, versionId, successor);
   }
-  const noted = { ...readOn(secret, day), versions };
+  const noted = withMembers(readOn(secret, day), { versions });
   const isKnown = noted.accessedDay === secret.accessedDay && versions === secret.versions;
   return isKnown ? undefined : changeTo(noted);
 }

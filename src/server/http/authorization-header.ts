@@ -1,5 +1,6 @@
 // The Authorization header of Signature Version 4, by a strict grammar: one way to write it.
 import { refuseCall, type RefusedError } from "../../base/errors.ts";
+import { remembering } from "../../base/remembering.ts";
 
 export interface Authorization {
   readonly accessKeyId: string;
@@ -42,16 +43,16 @@ export function parseAuthorization(text: string): Authorization {
 
 type Credential = Pick<Authorization, "accessKeyId" | "date" | "region" | "service">;
 
-function parseCredential(text: string): Credential {
+const parseCredential = remembering((text): Credential => {
   const match = credential.exec(text);
   if (match === null) {
     throw incomplete("The Credential of the Authorization header is not a credential scope.");
   }
   const [, accessKeyId = "", date = "", region = "", service = ""] = match;
   return { accessKeyId, date, region, service };
-}
+});
 
-function parseSignedHeaders(text: string): readonly string[] {
+const parseSignedHeaders = remembering((text): readonly string[] => {
   const names = text.split(";");
   const isCanonical =
     names.length <= signedHeaderLimit &&
@@ -60,7 +61,7 @@ function parseSignedHeaders(text: string): readonly string[] {
     throw incomplete("The SignedHeaders of the Authorization header are not a sorted list.");
   }
   return names;
-}
+});
 
 function missingParameters(text: string): string {
   const missing = ["Credential", "Signature", "SignedHeaders"].filter(

@@ -1,6 +1,5 @@
 // Answers in AWS JSON 1.1: a body and the headers that go with it.
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
-import { utf8 } from "../../base/bytes.ts";
 import { describeRefusal, type Refusal } from "../../base/errors.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { internalError, wireStatus, type WireStatus } from "../wire-status.ts";
@@ -12,7 +11,8 @@ const lingerBytes = 1024 * 1024;
 
 export interface AwsAnswer {
   readonly http: number;
-  readonly body: Uint8Array;
+  /** A text leaves in one write with the headers. */
+  readonly body: string;
   /** AWS JSON 1.1 unless said otherwise. */
   readonly contentType?: string;
 }
@@ -40,7 +40,7 @@ export function unroutedAnswer(http: 404 | 417, sentence: string): AwsAnswer {
 
 function errorAnswer(status: WireStatus, sentence: string): AwsAnswer {
   const body = JSON.stringify({ __type: status.awsType, [status.awsMessageMember]: sentence });
-  return { http: status.http, body: utf8(body) };
+  return { http: status.http, body };
 }
 
 /** Sends the answer; Node adds the Date, by which SDKs set their clock. */
@@ -52,7 +52,7 @@ export function sendAnswer(
   const headers: OutgoingHttpHeaders = {
     "x-amzn-RequestId": requestId,
     "content-type": answer.contentType ?? awsJson,
-    "content-length": answer.body.length,
+    "content-length": Buffer.byteLength(answer.body),
     "cache-control": "no-store",
   };
   if (index !== undefined) headers["x-holdfast-index"] = String(index);

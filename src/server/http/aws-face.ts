@@ -1,7 +1,7 @@
 // How each service of AWS is spoken to on `POST /`. What they have in common, such as signatures
 // and limits, is the gateway's.
 import { refuseCall, type Refusal } from "../../base/errors.ts";
-import { decodeRequest, encodeResponse } from "../../services/operations/codec.ts";
+import { decodeRequest, responseText } from "../../services/operations/codec.ts";
 import {
   secretOperationNamed,
   type DraftOf,
@@ -41,7 +41,7 @@ export const secretsManagerFace: AwsFace = {
     const operation = targetOf(headers);
     return (body) => ({ operation, draft: decodeRequest(operation, body) });
   },
-  answer: (operation, response) => ({ http: 200, body: encodeResponse(operation, response) }),
+  answer: (operation, response) => ({ http: 200, body: responseText(operation, response) }),
   refuse: refusalAnswer,
   fail: internalErrorAnswer,
 };

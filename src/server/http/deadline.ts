@@ -32,10 +32,15 @@ export function withinDeadline<Result>(
           : refuseCall("timed_out", {}),
       );
     }, leftMs + graceMs);
-    const stopWaiting = (): void => {
-      clearTimeout(timer);
-    };
-    work.then(stopWaiting, stopWaiting);
-    work.then(resolve, reject);
+    work.then(
+      (result) => {
+        clearTimeout(timer);
+        resolve(result);
+      },
+      () => {
+        clearTimeout(timer);
+        resolve(work);
+      },
+    );
   });
 }

@@ -69,7 +69,9 @@ export async function readBody(
   };
   try {
     await readChunks(request, keep, leftMs);
-    return new HeldBody(concat(chunks), () => {
+    // Most come in one piece, which is wiped as the body then.
+    const whole = chunks.length === 1 ? chunks.pop() : undefined;
+    return new HeldBody(whole ?? concat(chunks), () => {
       budget.giveBack(network, length);
     });
   } catch (error) {

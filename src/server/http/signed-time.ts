@@ -1,6 +1,7 @@
 // When a request says it was signed, and whether that is now. SDKs match on these sentences and
 // correct their clock by the Date header of the answer.
 import { epochMs, type EpochMs } from "../../base/ids.ts";
+import { remembering } from "../../base/remembering.ts";
 
 const toleranceMs = 5 * 60 * 1000;
 
@@ -14,6 +15,10 @@ type SixNumbers = [number, number, number, number, number, number, number];
 
 /** Reads `yyyymmddThhmmssZ` (ISO 8601 basic format), or nothing when it is no time at all. */
 export function parseSignedTime(text: string): EpochMs | undefined {
+  return text.length === "yyyymmddThhmmssZ".length ? timeOf(text) : undefined;
+}
+
+const timeOf = remembering((text) => {
   const match = /^(\d{4})(\d{2})(\d{2})T(\d{2})(\d{2})(\d{2})Z$/.exec(text);
   if (match === null) return undefined;
   const [, year, month, day, hour, minute, second] = match.map(Number) as SixNumbers;
@@ -23,7 +28,7 @@ export function parseSignedTime(text: string): EpochMs | undefined {
   const read = new Date(millis);
   const isThere = read.getUTCMonth() === month - 1 && read.getUTCDate() === day;
   return isThere ? epochMs(millis) : undefined;
-}
+});
 
 export function formatSignedTime(millis: number): string {
   return new Date(millis).toISOString().replace(/[-:]|\.\d{3}/g, "");

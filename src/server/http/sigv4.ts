@@ -182,13 +182,12 @@ function checkSignedHeaders(
   values: ReadonlyMap<string, string>,
   repeated: ReadonlySet<string>,
 ): void {
-  const signed = new Set(signedHeaders);
-  for (const name of signed) {
+  for (const name of signedHeaders) {
     if (!values.has(name)) throw invalid("A header named in SignedHeaders is not in the request.");
     if (repeated.has(name)) throw invalid("A signed header is in the request more than once.");
   }
-  const unsigned = [...values.keys()].filter((name) => mustBeSigned(name) && !signed.has(name));
-  if (unsigned.length > 0 || !signed.has("host")) {
+  const isUnsigned = (name: string): boolean => mustBeSigned(name) && !signedHeaders.includes(name);
+  if (isUnsigned("host") || [...values.keys()].some(isUnsigned)) {
     throw invalid("There were headers present in the request which were not signed.");
   }
 }

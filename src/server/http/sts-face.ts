@@ -1,7 +1,7 @@
 // The two operations of AWS STS that there are here, in its Query protocol: so that the role
 // providers of AWS SDKs and the AWS CLI work with an endpoint setting (`AWS_ENDPOINT_URL_STS`).
 import type { IncomingHttpHeaders } from "node:http";
-import { utf8, textOf } from "../../base/bytes.ts";
+import { textOf } from "../../base/bytes.ts";
 import { describeRefusal, refuseCall, type RefusedError } from "../../base/errors.ts";
 import type { DraftOf, ResponseOf } from "../../services/operations/operations.ts";
 import { wireStatus } from "../wire-status.ts";
@@ -157,7 +157,7 @@ function errorAnswer(
 
 function xmlAnswer(http: number, root: string, content: Elements): AwsAnswer {
   const text = `<${root} xmlns="${namespace}">${xmlOf(content)}</${root}>`;
-  return { http, body: utf8(text), contentType: "text/xml" };
+  return { http, body: text, contentType: "text/xml" };
 }
 
 function xmlOf(content: Elements): string {

@@ -1,5 +1,6 @@
 // A question to access/ as it is asked about a call: the facts that conditions may rest on, and the
 // policies that have a say.
+import { remembering } from "../../base/remembering.ts";
 import type { CallerFacts, RequestFacts, SecretFacts } from "../../access/access-facts.ts";
 import { contextKeysOf } from "../../access/context-keys.ts";
 import type { AccessPolicies, AccessRequest, AttachedPolicy } from "../../access/decide.ts";
@@ -107,9 +108,7 @@ function tagsOf(
   return isNew === true ? tags : ((secret ?? key ?? role ?? changed)?.tags ?? keptTags);
 }
 
-function userNameOf(arn: string): string | undefined {
-  return /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1];
-}
+const userNameOf = remembering((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1]);
 
 /** What a resource policy is put right with. */
 const repairs: ReadonlySet<string> = new Set([

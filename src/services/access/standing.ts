@@ -1,5 +1,6 @@
 // What a principal is at this moment: the policies that have a say about it, or that it has lost
 // what it signed in with.
+import { remembering } from "../../base/remembering.ts";
 import type { FactTag } from "../../access/access-facts.ts";
 import type { AttachedPolicy } from "../../access/decide.ts";
 import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
@@ -61,7 +62,7 @@ export function standingOf(
 
 function asUser(principal: Principal, known: KnownPrincipals, now: EpochMs): Standing | NoStanding {
   const { credential, userId } = principal;
-  const id = credential === undefined ? idOf(principal) : known.holderOf(credential, now);
+  const id = credential === undefined ? idOf(principal.arn) : known.holderOf(credential, now);
   const found = id === undefined ? undefined : known.principal(id);
   if (found === undefined || found.record.uniqueId !== userId) return "revoked";
   if (found.record.disabled) return "revoked";
@@ -74,7 +75,7 @@ function asUser(principal: Principal, known: KnownPrincipals, now: EpochMs): Sta
  * policies of that user count too. One under a permissions boundary grants nothing.
  */
 function asAdministrator(principal: Principal, known: KnownPrincipals): Standing {
-  const granted = known.principal(idOf(principal));
+  const granted = known.principal(idOf(principal.arn));
   const counts = granted?.record.disabled === false && granted.boundary === undefined;
   const identity = [administrator, ...(counts ? granted.identity : [])];
   return { identity, boundary: undefined, tags: [] };
@@ -148,9 +149,7 @@ export function isSpent({ credential }: Principal, known: KnownPrincipals, now: 
 }
 
 /** Of whom a record names that was written for later: whatever it signed in with then. */
-function idOf({ arn }: Principal): string {
-  return arn.slice(arn.lastIndexOf(":") + 1);
-}
+const idOf = remembering((arn) => arn.slice(arn.lastIndexOf(":") + 1));
 
 function allowingAllBut(actions: readonly string[]): CompiledPolicy {
   const statement = { Effect: "Allow", NotAction: actions, Resource: "*" };

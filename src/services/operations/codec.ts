@@ -36,5 +36,12 @@ export function encodeResponse<Name extends OperationName>(
   operation: Name,
   response: ResponseOf<Name>,
 ): Uint8Array {
-  return utf8(encodeMembers(response, operations[operation].output));
+  return utf8(responseText(operation, response));
+}
+
+export function responseText<Name extends OperationName>(
+  operation: Name,
+  response: ResponseOf<Name>,
+): string {
+  return encodeMembers(response, operations[operation].output);
 }

@@ -1,5 +1,6 @@
 // A change of a state row as what is stored: the key within its generation, and the bytes.
 import { utf8 } from "../../base/bytes.ts";
+import { withMembers } from "../../base/with-members.ts";
 import type { RowChange } from "../../machine/state-view.ts";
 import {
   countersRowKey,
@@ -70,7 +71,7 @@ const encoders: { readonly [Kind in RowKind]: Encoder<ChangeOf<Kind>> } = {
   secret: ({ record }) => {
     if (record === undefined) return { payload: undefined };
     const versions = packed(record.versions);
-    const kept = versions === record.versions ? record : { ...record, versions };
+    const kept = versions === record.versions ? record : withMembers(record, { versions });
     return { payload: encodeSecret(kept), record: kept };
   },
   value: ({ value }) => ({ payload: value && encodeValue(value) }),
