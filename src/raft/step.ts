@@ -178,7 +178,12 @@ function onPeerUnreachable(state: RaftState, peer: NodeId): StepResult {
     isSending: false,
     sentCommit: known.matchIndex,
   });
-  return { state: withProgress(state, role, peer, again), effects: [] };
+  const quickest = role.reads.quickest.filter((node) => node !== peer);
+  const reads = nextReads(role.reads, { quickest });
+  const next = withProgress(state, nextLeader(role, { reads }), peer, again);
+  // Readers would wait for a heartbeat to take their round to the others.
+  const wasAsked = role.reads.quickest.includes(peer) && reads.proving.length > 0;
+  return wasAsked ? sendHeartbeats(next) : { state: next, effects: [] };
 }
 
 /** Terms come first, for every message alike: a newer one demotes us, an older is turned away. */

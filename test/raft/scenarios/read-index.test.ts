@@ -157,6 +157,13 @@ describe("scenario: whom a leader asks for a read", () => {
     assert.deepEqual(askedBy(step(provenByN3, read(2))), [n3]);
   });
 
+  it("is everybody, at once, when the way to that one breaks", () => {
+    const broken = step(step(provenByN3, read(2)).state, { kind: "peer_unreachable", peer: n3 });
+
+    assert.deepEqual(askedBy(broken), [n2, n3]);
+    assert.deepEqual(askedBy(step(broken.state, read(3))), [n2, n3]);
+  });
+
   it("is everybody once a heartbeat was due, which also proves what a silent one did not", () => {
     const { state } = stepThrough(provenByN3, read(2), ...ticks(settings.heartbeatTicks));
 
