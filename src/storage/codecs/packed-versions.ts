@@ -23,6 +23,11 @@ export interface VersionsSpan {
   readonly count: number;
 }
 
+/** Who asks for more of them, one after the other, is taken to go through them all. */
+const singlyMost = 2;
+/** Whose versions were decoded last. They are kept as objects for that one alone. */
+let inHand: { readonly of: PackedVersions; singly: number; all?: Versions } | undefined;
+
 export class PackedVersions implements Versions {
   readonly size: number;
   /** A `SecretRow` with nothing but these. */
@@ -38,9 +43,13 @@ export class PackedVersions implements Versions {
 
   get(id: VersionId): VersionRecord | undefined {
     if (this.#recent?.[0] === id) return this.#recent[1];
+    const hand = this.#inHand();
+    if (hand.singly >= singlyMost) return this.#unpacked().get(id);
     const found = this.#find(id);
-    if (found !== undefined) this.#recent = [id, found.version];
-    return found?.version;
+    if (found === undefined) return undefined;
+    hand.singly += 1;
+    this.#recent = [id, found.version];
+    return found.version;
   }
 
   has(id: VersionId): boolean {
@@ -72,11 +81,11 @@ export class PackedVersions implements Versions {
   }
 
   values(): MapIterator<VersionRecord> {
-    return [...this].map(([, version]) => version).values();
+    return this.#unpacked().values();
   }
 
   entries(): MapIterator<Version> {
-    return rowsIn(this.bytes).map(versionFrom).values();
+    return this.#unpacked().entries();
   }
 
   [Symbol.iterator](): MapIterator<Version> {
@@ -85,6 +94,15 @@ export class PackedVersions implements Versions {
 
   forEach(visit: (version: VersionRecord, id: VersionId, all: Versions) => void): void {
     for (const [id, version] of this) visit(version, id, this);
+  }
+
+  #inHand(): NonNullable<typeof inHand> {
+    if (inHand?.of !== this) inHand = { of: this, singly: 0 };
+    return inHand;
+  }
+
+  #unpacked(): Versions {
+    return (this.#inHand().all ??= new Map(rowsIn(this.bytes).map(versionFrom)));
   }
 
   /** Only fields in which the bytes of the id stand are decoded. They may be those of another. */

@@ -51,6 +51,8 @@ function assertAlike(versions: Versions, map: ReadonlyMap<string, VersionRecord>
   for (const id of [...ids, "", "b"]) {
     assert.deepEqual([versions.get(id), versions.has(id)], [map.get(id), map.has(id)], id);
   }
+  // Each as the first that is asked for.
+  for (const id of ids) assert.deepEqual(packed(map).get(id), map.get(id), id);
   assert.deepEqual(encodeSecret(secretWith(versions)), encodeSecret(secretWith(map)));
 }
 
