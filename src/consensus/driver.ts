@@ -98,6 +98,8 @@ export class RaftDriver {
     this.#applier = new Applier({
       ...parts,
       onMembership: (index, configuration) => {
+        // Started again without it, the node might wait for the vote of one that has left.
+        this.#areRowsDue = true;
         this.give({ kind: "membership_applied", index, configuration });
       },
       onRegionChanged: () => {
@@ -168,7 +170,7 @@ export class RaftDriver {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#rowsTimer?.();
-    this.#notices.release();
+    this.#notices.clear();
     if (!this.#isFlushing) return;
     await new Promise<void>((resolve) => {
       this.#idle.push(resolve);
@@ -315,7 +317,9 @@ export class RaftDriver {
   }
 
   #startFlush(): void {
-    const hasState = this.#areRowsDue || this.applied - this.#flushedApplied >= rowsWait.entries;
+    // A log is compacted for the first time as soon as may be: see compaction.ts.
+    const entries = this.#flushedApplied === 0 ? 1 : rowsWait.entries;
+    const hasState = this.#areRowsDue || this.applied - this.#flushedApplied >= entries;
     if (hasState) {
       this.#rowsTimer?.();
       this.#rowsTimer = undefined;
@@ -424,6 +428,7 @@ export class RaftDriver {
 
   #fail(error: unknown): void {
     this.#isStopped = true;
+    this.#notices.clear();
     this.#parts.onFatal(error);
   }
 }

@@ -58,6 +58,14 @@ describe("RaftDriver, while the membership changes", () => {
     assert.deepEqual(node.fatal, []);
   });
 
+  it("writes who counts without waiting, for a start would go by that", async () => {
+    node.receive(n2, appendOf(chained([removalOf("n3"), leave]), { inTerm: 1, commit: 2 }));
+    await node.landAll();
+
+    await using onDisk = node.store.openSnapshot("any");
+    assert.deepEqual([...onDisk.meta.configuration.voters], [n1, n2]);
+  });
+
   it("tells the core also of a change that is refused", async () => {
     node.receive(n2, appendOf(chained([removalOf("n9")]), { inTerm: 1, commit: 1 }));
     await node.landAll();

@@ -183,7 +183,7 @@ describe("RaftDriver", () => {
     assert.equal(node.driver.applied, 2);
   });
 
-  it("writes applied rows alone after a while, and with the next batch if one comes first", async () => {
+  it("writes applied rows alone after a while", async () => {
     node.receive(n2, appendOf(chained([1, 2]), { inTerm: 1, commit: 2 }));
     await node.landAll();
     assert.equal(node.driver.applied, 2);
@@ -197,6 +197,78 @@ describe("RaftDriver", () => {
     await node[Symbol.asyncDispose]();
     node = await DrivenNode.start(folder.path);
     assert.equal(node.driver.applied, 2);
+  });
+
+  it("leaves a few applied rows out of the log's batches, and takes many along", async () => {
+    const entries = chained(Array.from({ length: 41 }, (_, at) => at + 1));
+    const onDiskAfter = async (from: number, upTo: number): Promise<number> => {
+      const sent = { inTerm: 1, prev: entries[from - 1], commit: upTo };
+      node.receive(n2, appendOf(entries.slice(from, upTo), sent));
+      await node.landAll();
+      await using onDisk = node.store.openSnapshot("any");
+      return onDisk.meta.position.index;
+    };
+    await onDiskAfter(0, 2);
+
+    assert.equal(await onDiskAfter(2, 4), 2, "the very first do not wait");
+    assert.equal(await onDiskAfter(4, 40), 2);
+    assert.equal(await onDiskAfter(40, 41), 40);
+  });
+
+  describe("as a leader that has committed an entry", () => {
+    const propose = (place: number): void => {
+      const payload = encodeEnvelope({ at: epochMs(1), command: commandAt(place) });
+      node.driver.give({ kind: "propose", payloads: [payload] });
+    };
+    const commit = async (place: number): Promise<void> => {
+      propose(place);
+      await node.landAll();
+      node.takeSent();
+      node.receive(n2, answer(node.store.log.lastIndex));
+      await node.settle();
+    };
+    const told = (): string[] =>
+      node.takeSent().flatMap(({ to, message }) => {
+        if (to !== n2) return [];
+        if (message.kind !== "append_request") return [message.kind];
+        return [`${message.entries.length} entries, commit ${message.commitIndex}`];
+      });
+
+    beforeEach(async () => {
+      await node.lead();
+      await node.landAll();
+      node.receive(n2, answer(1));
+    });
+
+    it("tells of it with the next one", async () => {
+      await commit(2);
+      propose(3);
+      await node.passTime();
+
+      assert.deepEqual(told(), ["1 entries, commit 2"]);
+    });
+
+    it("tells of it alone after a moment", async () => {
+      await commit(2);
+      assert.deepEqual(told(), []);
+
+      await node.passTime();
+
+      assert.deepEqual(told(), ["0 entries, commit 2"]);
+    });
+
+    it("tells of it at once to a follower that reads", async () => {
+      await commit(2);
+      node.receive(n2, { kind: "read_index_request", term: term(1), readId: 7 });
+
+      assert.deepEqual(told(), ["0 entries, commit 2", "read_index_response"]);
+    });
+
+    it("tells of it at once if it changes what nodes look at without a barrier", async () => {
+      await commit(1);
+
+      assert.deepEqual(told(), ["0 entries, commit 2"]);
+    });
   });
 
   it("ends when a write fails, and sends nothing more, not even what was held for it", async () => {
