@@ -1,11 +1,12 @@
 // Reads that wait to be safe. All that come while a round is under way share the next one, so any
 // number of readers cost one exchange with a quorum at a time (thesis 6.4).
 import { refuseCall, type RefusedError } from "../base/errors.ts";
-import type { LogIndex } from "../base/ids.ts";
+import { logIndex, type LogIndex } from "../base/ids.ts";
 import { committedByLeader } from "../raft/read-index.ts";
 import type { RaftState } from "../raft/state.ts";
 import type { Proposals } from "./proposals.ts";
 import type { BarrierOptions } from "./raft-group.ts";
+import { Turnstile, type Passage } from "./turnstile.ts";
 
 /** Readers that may wait for the next round; more are refused, never queued. */
 const waitingMax = 20_000;
@@ -19,6 +20,7 @@ interface Progress {
 }
 
 interface Reader {
+  readonly passage: Passage;
   readonly deadlineMs: number;
   readonly resolve: (applied: LogIndex) => void;
   readonly reject: (error: RefusedError) => void;
@@ -47,17 +49,21 @@ export interface ReadRoundsParts {
 
 export class ReadRounds {
   readonly #parts: ReadRoundsParts;
+  readonly #turnstile: Turnstile;
   #next: Reader[] = [];
   #round: Round | undefined;
   #nextId: number;
   #isScheduled = false;
   #patienceMs: number;
   #isClosed = false;
+  /** As it was told last. */
+  #applied = 0;
   /** Rounds that are proven and wait until the node has applied up to their index. */
   #applying: { readonly index: LogIndex; readonly readers: readonly Reader[] }[] = [];
 
   constructor(parts: ReadRoundsParts) {
     this.#parts = parts;
+    this.#turnstile = new Turnstile(parts.atEndOfTurn);
     this.#nextId = parts.firstReadId;
     this.#patienceMs = parts.lostAfterMs;
   }
@@ -69,8 +75,8 @@ export class ReadRounds {
   wait(deadlineMs: number): Promise<LogIndex> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw refuseCall("no_leader", {});
-      if (this.#next.length >= waitingMax) throw refuseCall("overloaded", { full: "reads" });
-      this.#next.push({ deadlineMs, resolve, reject });
+      if (this.#isFull) throw refuseCall("overloaded", { full: "reads" });
+      this.#next.push({ passage: "read", deadlineMs, resolve, reject });
       this.#schedule();
     });
   }
@@ -84,9 +90,11 @@ export class ReadRounds {
     const mayProveLater = isProvenLater === true && !proposals.isStuck && !this.#isClosed;
     const index = mayProveLater ? committedByLeader(node.state) : undefined;
     if (index === undefined) return this.wait(deadlineMs);
-    if (node.applied >= index) return Promise.resolve(node.applied);
     return new Promise((resolve, reject) => {
-      this.#applying.push({ index, readers: [{ deadlineMs, resolve, reject }] });
+      if (this.#isFull) throw refuseCall("overloaded", { full: "reads" });
+      const writer = { passage: "write", deadlineMs, resolve, reject } as const;
+      if (node.applied >= index) this.#release(writer, node.applied);
+      else this.#applying.push({ index, readers: [writer] });
     });
   }
 
@@ -109,10 +117,11 @@ export class ReadRounds {
   }
 
   applied(index: LogIndex): void {
+    this.#applied = index;
     const done = this.#applying.filter((waiting) => waiting.index <= index);
     if (done.length === 0) return;
     this.#applying = this.#applying.filter((waiting) => waiting.index > index);
-    for (const { readers } of done) for (const reader of readers) reader.resolve(index);
+    for (const { readers } of done) for (const reader of readers) this.#release(reader, index);
   }
 
   /** Lets go of readers whose time is up, and begins anew what seems lost. */
@@ -144,6 +153,17 @@ export class ReadRounds {
     for (const { readers } of waiting) {
       for (const reader of readers) reader.reject(refuseCall("no_leader", {}));
     }
+  }
+
+  get #isFull(): boolean {
+    return this.#next.length + this.#turnstile.waitingCount >= waitingMax;
+  }
+
+  #release({ passage, resolve, reject }: Reader, applied: LogIndex): void {
+    this.#turnstile.pass(passage, () => {
+      if (this.#isClosed) reject(refuseCall("no_leader", {}));
+      else resolve(logIndex(Math.max(applied, this.#applied)));
+    });
   }
 
   #expire(readers: readonly Reader[], nowMs: number, hasLeader: () => boolean): Reader[] {

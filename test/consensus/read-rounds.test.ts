@@ -55,6 +55,22 @@ describe("ReadRounds", () => {
     for (let turns = 0; turns < 5; turns += 1) await Promise.resolve();
   }
 
+  it("lets a crowd go on over several turns, each with the index that is applied by then", async () => {
+    const crowd = Array.from({ length: 600 }, () => wait());
+    const countAt = (applied: number) => crowd.filter(({ index }) => index === applied).length;
+    endTurn();
+
+    reads.ready(firstReadId, logIndex(5), logIndex(5));
+    reads.applied(logIndex(6));
+    endTurn();
+    reads.close();
+    endTurn();
+    await new Promise(setImmediate);
+
+    assert.deepEqual([countAt(5), countAt(6)], [256, 256]);
+    assert.ok(crowd.slice(512).every(({ came }) => came === "no_leader"));
+  });
+
   it("asks nobody for who proves later that this node leads, once an entry of its own is there", async () => {
     const later = { deadlineMs: 10_000, isProvenLater: true };
     const flowing = { isStuck: false };
@@ -102,6 +118,7 @@ describe("ReadRounds", () => {
 
     endTurn();
     reads.ready(firstReadId, logIndex(5), logIndex(5));
+    while (turn.length > 0) endTurn();
     await settled();
 
     assert.equal(oneTooMany.came, "overloaded");
