@@ -3,6 +3,7 @@
 import { Level } from "level";
 import { CorruptionError } from "../corruption.ts";
 import { KeptView } from "../state/kept-view.ts";
+import { HeldFiles } from "./held-files.ts";
 import { ReadWriteLock } from "./read-write-lock.ts";
 
 /** The operating system refused: no space, no permission, a failing device. No word on the data. */
@@ -110,6 +111,7 @@ export async function openDatabase(path: string): Promise<Database> {
 class LevelDatabase implements Database {
   readonly #level: Level<Uint8Array, Uint8Array>;
   readonly #path: string;
+  readonly #files: HeldFiles;
   readonly #turns = new ReadWriteLock();
   readonly #views = new Set<KeptView>();
   /** What is being written just now. */
@@ -119,6 +121,7 @@ class LevelDatabase implements Database {
   constructor(level: Level<Uint8Array, Uint8Array>, path: string) {
     this.#level = level;
     this.#path = path;
+    this.#files = new HeldFiles(path);
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -146,6 +149,7 @@ class LevelDatabase implements Database {
       throw this.#failure;
     }
     this.#underWay = [];
+    this.#files.noteWritten(changes.reduce((sum, change) => sum + sizeOf(change), 0));
   }
 
   async shred(removed: readonly KeyRange[]): Promise<void> {
@@ -239,8 +243,8 @@ class LevelDatabase implements Database {
     return view;
   }
 
-  close(): Promise<void> {
-    return this.#level.close();
+  async close(): Promise<void> {
+    await Promise.all([this.#level.close(), this.#files.close()]);
   }
 }
 
@@ -281,6 +285,10 @@ function causeOf(error: unknown): { readonly code: unknown; readonly message: st
   const inner = error instanceof Error ? (error.cause ?? error) : error;
   if (!(inner instanceof Error)) return { code: undefined, message: String(inner) };
   return { code: (inner as { code?: unknown }).code, message: inner.message };
+}
+
+function sizeOf(change: Change): number {
+  return change.key.length + (change.type === "put" ? change.value.length : 0);
 }
 
 async function writeBatch(
