@@ -130,7 +130,7 @@ function scalarToWire(shape: "plain" | "long" | "time" | "bytes", value: unknown
   if (shape !== "time") return value;
   const ms = Number(value);
   const seconds = Math.floor(ms / 1000);
-  return { seconds, nanos: Math.round((ms - seconds * 1000) * 1_000_000) };
+  return { seconds: String(seconds), nanos: Math.round((ms - seconds * 1000) * 1_000_000) };
 }
 
 function scalarFromWire(shape: "plain" | "long" | "time" | "bytes", value: unknown): unknown {
