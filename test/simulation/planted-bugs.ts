@@ -103,8 +103,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "whoever asks for a read is a quorum with the leader",
     file: readIndex,
-    find: "Number(node === self || node === asker)) === 1;",
-    replace: "Number(node === self || node === asker)) >= 0;",
+    find: "if (index === undefined || !isQuorumWith(state, [from])) return",
+    replace: "if (index === undefined) return",
+  },
+  {
+    name: "batch of the log alone counts as one of the state",
+    file: driver,
+    find: "const applied = hasState ? this.applied : this.#flushedApplied;",
+    replace: "const applied = this.applied;",
   },
   {
     name: "read by lease",
