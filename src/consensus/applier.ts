@@ -13,8 +13,8 @@ export interface ApplierParts {
   /** After each change of the membership, refused or not, and before `onApplied` of the same. */
   readonly onMembership: (index: LogIndex, configuration: Configuration) => void;
   /**
-   * Members, keys or records have changed. Nodes look at those without a read barrier: a credential that
-   * was just made is of no use on one that has not heard of it.
+   * Members, keys or records have changed. Nodes look at those without a read barrier: a credential
+   * that was just made is of no use on one that has not heard of it.
    */
   readonly onRegionChanged: () => void;
   readonly onApplied: (entry: Entry, outcome: CommandOutcome | undefined) => void;

@@ -5,7 +5,8 @@
 //                   │               ▲       └────► persisted ─► step
 //                   └─ commit ─► apply ─► rows ─┘
 //
-// One batch is under way at a time. What comes up meanwhile goes with the next one.
+// One batch is under way at a time. What comes up meanwhile goes with the next one; applied rows
+// go with one of the next few.
 import { unreachable } from "../base/assert.ts";
 import { logIndex, type LogIndex, type NodeId, type Term } from "../base/ids.ts";
 import type { CommandOutcome } from "../machine/command.ts";
