@@ -223,7 +223,7 @@ export class AuditTrail {
       process.nextTick(resolve);
     });
     try {
-      await this.#watched(() => this.#writer.open());
+      if (!this.#writer.isOpen) await this.#watched(() => this.#writer.open());
       while (!this.#waiting.isEmpty) await this.#writeGroup();
       this.#setDisk("whole");
       return "whole";
@@ -245,7 +245,8 @@ export class AuditTrail {
     this.#waiting.written(group.length);
     // A sink may keep them for long, and must keep nothing that lies beside them.
     for (const sink of this.#parts.sinks) sink.offer(ownBytes(bytes), group.length);
-    await this.#watched(() => this.#tidyUp());
+    const isTidy = this.#surplus.length === 0 && this.#missed === 0 && !this.#writer.isFull;
+    if (!isTidy) await this.#watched(() => this.#tidyUp());
   }
 
   /** Nobody waits for long for a disk that hangs, whatever it was asked for. */

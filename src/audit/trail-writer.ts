@@ -24,6 +24,14 @@ export class TrailWriter {
     this.#bytes = fileBytes;
   }
 
+  get isOpen(): boolean {
+    return this.#file !== undefined;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= this.#parts.fileBytes;
+  }
+
   /**
    * Resolves when the lines are on the disk. After a rejection the same lines can be tried again.
    */
@@ -42,7 +50,7 @@ export class TrailWriter {
 
   /** Begins a new file if this one is full. Whether it did. */
   async roll(): Promise<boolean> {
-    if (this.#bytes < this.#parts.fileBytes) return false;
+    if (!this.isFull) return false;
     await this.close();
     this.#number += 1;
     this.#bytes = 0;
