@@ -212,6 +212,8 @@ describe("RaftDriver", () => {
 
     assert.equal(await onDiskAfter(2, 4), 2, "the very first do not wait");
     assert.equal(await onDiskAfter(4, 40), 2);
+    node.driver.dropPurged(logIndex(40));
+    assert.equal(node.store.log.start.index, 2, "the log stays as far as the disk lacks its rows");
     assert.equal(await onDiskAfter(40, 41), 40);
   });
 

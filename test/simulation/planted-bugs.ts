@@ -107,12 +107,6 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "if (index === undefined) return",
   },
   {
-    name: "batch of the log alone counts as one of the state",
-    file: driver,
-    find: "const applied = hasState ? this.applied : this.#flushedApplied;",
-    replace: "const applied = this.applied;",
-  },
-  {
     name: "read by lease",
     file: readIndex,
     find: "node === state.self ? role.reads.round : (role.progress.get(node)?.ackedRound ?? 0),",
