@@ -224,8 +224,18 @@ export class SimDisk {
     return this.#head.head;
   }
 
+  /** What is there under this key counts as written from now on. */
+  accept(key: Uint8Array): void {
+    this.#undamaged.delete(keyText(key));
+  }
+
   /** Who counts, as far as the state that is durably here knows. */
   configuration(): Configuration | undefined {
+    return this.applied()?.configuration;
+  }
+
+  /** How far the state was written. */
+  applied(): ReturnType<typeof decodeApplied> | undefined {
     const generation = this.#written(generationText);
     const text = keyText(
       appliedKey(
@@ -235,9 +245,7 @@ export class SimDisk {
       ),
     );
     const value = this.#written(text);
-    return value === undefined
-      ? undefined
-      : decodeApplied(value.subarray(frameHeader)).configuration;
+    return value === undefined ? undefined : decodeApplied(value.subarray(frameHeader));
   }
 
   /** Whether the entry with these bytes is durably here, or in the state that is. */

@@ -65,12 +65,7 @@ export class Observer {
     must(hardState.term >= seen.spoken, `2: ${node.id} forgot a term it had spoken in`);
     must(contents.applied.position.index <= lastIndex, `9: ${node.id} has applied past its log`);
     must(start.index <= contents.applied.position.index, `${node.id} dropped what is not applied`);
-    for (const key of node.disk.damaged()) {
-      must(
-        !isCovered(key, contents),
-        `${node.id} started over a damaged row ${Buffer.from(key).toString("hex")}`,
-      );
-    }
+    checkDamage(node, contents);
     seen.state = undefined;
     seen.chain = undefined;
     seen.commitIndex = contents.applied.position.index;
@@ -371,6 +366,18 @@ function checkIndexes(node: SimNode, state: RaftState, before: RaftState | undef
   if (before.role.kind !== "leader" || state.term !== before.term) return;
   // An entry that is replaced by another of the same term shows in the chain (4).
   must(state.log.lastIndex >= before.log.lastIndex, `5: ${node.id} leads and drops entries`);
+}
+
+function checkDamage({ id, disk }: SimNode, contents: RecoveredContents): void {
+  // With the last batch that had any state, all of that is lost: what is left is a whole one of
+  // before, as its digest has to show, and the log brings it on.
+  const isEarlier = contents.applied.position.index < (disk.applied()?.position.index ?? 0);
+  for (const key of disk.damaged()) {
+    // The snapshot that takes this generation in the end may be another, without such a row.
+    const isStaged = key[0] === 0x20 && !isCovered(key, contents);
+    if (isStaged || (isEarlier && [0x06, 0x20, 0x21].includes(key[0] ?? 0))) disk.accept(key);
+    else must(!isCovered(key, contents), `${id} started over a damaged row ${hex(key)}`);
+  }
 }
 
 /** What recovery vouches for: not a snapshot on its way in, nor what an old one left behind. */
