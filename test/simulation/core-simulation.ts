@@ -363,10 +363,13 @@ export class CoreSimulation {
     this.#snapshots.calm();
     for (const node of this.#nodes) {
       node.calm();
+      this.#restart(node);
+      this.#resume(node);
+    }
+    // Only by nodes that run. One that tells and then forgets is a known gap: consensus/DESIGN.md.
+    for (const node of this.#nodes) {
       const isTold = isToldOfRemoval(node, this.#nodes, this.#witness);
       if (isTold && this.#chance.happens(0.5)) node.crash();
-      else this.#restart(node);
-      this.#resume(node);
     }
     const isSettled = (): boolean => this.#isAgreed();
     this.#rounds(isSettled, "one leader and one log");

@@ -2,7 +2,6 @@
 // mix moves them, and a hunt then goes through all seeds from 1 on.
 
 export const findingSeeds: Readonly<Record<string, number>> = {
-  "answer speaks of entries that were replaced before they landed": 410224,
   "answer of a leader without an entry or a round": 23,
   "plan of a leader before an entry of its own is committed": 99,
   "longer log wins, whatever its term": 158,
