@@ -367,10 +367,8 @@ export class CoreSimulation {
       this.#resume(node);
     }
     // Only by nodes that run. One that tells and then forgets is a known gap: consensus/DESIGN.md.
-    for (const node of this.#nodes) {
-      const isTold = isToldOfRemoval(node, this.#nodes, this.#witness);
-      if (isTold && this.#chance.happens(0.5)) node.crash();
-    }
+    const told = this.#nodes.filter((node) => isToldOfRemoval(node, this.#nodes, this.#witness));
+    for (const node of told) if (this.#chance.happens(0.5)) node.crash();
     const isSettled = (): boolean => this.#isAgreed();
     this.#rounds(isSettled, "one leader and one log");
     const leader = this.#leader();
