@@ -43,6 +43,8 @@ export function tlsOptions(
   return {
     key,
     cert,
+    // Whose certificate counts is in the records: the public authorities need not be read.
+    ca: [],
     minVersion: oldest,
     // Naming the suites of 1.2 alone would switch 1.3 off.
     ciphers:

@@ -39,7 +39,7 @@ export function objectionToTexts(texts: CertificateTexts): string | undefined {
     if (texts.ca !== undefined && certificatesIn(texts.ca).length === 0) {
       return "there is no authority in the file of authorities";
     }
-    createSecureContext(texts);
+    createSecureContext({ cert: texts.cert, key: texts.key, ca: texts.ca ?? [] });
     return undefined;
   } catch (error) {
     return sentenceOf(error);
