@@ -134,6 +134,12 @@ function build(root) {
   });
   copyGenerated(root);
   sweep(root);
+  step(root, {
+    doing: "Bundling",
+    failure: "The programs could not be bundled.",
+    program: process.execPath,
+    words: ["scripts/bundle.mjs"],
+  });
   writeFileSync(buildStamp(root), digest);
 }
 
@@ -156,7 +162,7 @@ function buildDigest(root) {
       (path) => /\.(ts|json)$/.test(path) || path.includes("src/generated/"),
     ),
   );
-  const settings = ["tsconfig.json", "package.json", "package-lock.json"];
+  const settings = ["tsconfig.json", "package.json", "package-lock.json", "scripts/bundle.mjs"];
   return digestOf(root, [...sources, ...settings.map((name) => join(root, name))]);
 }
 

@@ -14,3 +14,8 @@ export function packageFolder(): string {
   }
   return folder;
 }
+
+/** The file of a program that is started as a process, by its place in src/ without an ending. */
+export function compiledProgram(place: string): string {
+  return join(packageFolder(), "dist/src", `${place}.js`);
+}

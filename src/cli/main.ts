@@ -1,5 +1,5 @@
 #!/usr/bin/env node
 // The `holdfast` command.
-import { runProgram } from "./program.ts";
+import { runProgram } from "#bundled/cli/program";
 
 process.exitCode = await runProgram(process.argv.slice(2));

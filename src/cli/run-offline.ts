@@ -1,8 +1,8 @@
 // Starts the program that works on files: the command line itself does not know how data is kept.
 import { spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import type { Command } from "commander";
 import { offlineExitCodes, type OfflineOrder } from "../base/offline-order.ts";
+import { compiledProgram } from "../base/package-folder.ts";
 import type { GlobalOptions } from "./run-command.ts";
 
 /** It did not do what it was asked to, and has said why. */
@@ -16,7 +16,7 @@ export class OfflineFailure extends Error {
   }
 }
 
-const program = fileURLToPath(new URL("../server/offline/main.js", import.meta.url));
+const program = compiledProgram("server/offline/main");
 
 /** Resolves when it is done; it speaks to the terminal itself. Throws `OfflineFailure`. */
 export async function runOffline(command: Command, order: OfflineOrder): Promise<void> {

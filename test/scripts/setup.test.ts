@@ -43,6 +43,11 @@ const generator = `
   fs.writeFileSync("src/generated/internal.js", "");
 `;
 
+const bundler = `
+  import fs from "node:fs";
+  fs.appendFileSync("steps", "bundle\\n");
+`;
+
 describe("setUp", () => {
   let project: string;
 
@@ -51,6 +56,7 @@ describe("setUp", () => {
     write("npm.js", npm);
     write("compiler.cjs", compiler);
     write("scripts/generate-types.mjs", generator);
+    write("scripts/bundle.mjs", bundler);
     write("package.json", "{}");
     write("tsconfig.json", "{}");
     write("src/one.ts", "");
@@ -65,8 +71,11 @@ describe("setUp", () => {
   });
 
   it("does each step once, in order, and then nothing", () => {
-    assert.match(setUp().stdout, /^Installing .*\d s\nGenerating .*\d s\nBuilding … .*\d s\n$/);
-    assert.equal(steps(), "npm ci\ngenerate\ntsc\n");
+    assert.match(
+      setUp().stdout,
+      /^Installing .*\d s\nGenerating .*\d s\nBuilding … .*\d s\nBundling .*\d s\n$/,
+    );
+    assert.equal(steps(), "npm ci\ngenerate\ntsc\nbundle\n");
 
     assert.deepEqual(setUp(), { status: 0, stdout: "", stderr: "" });
     assert.equal(steps(), "");
@@ -87,14 +96,14 @@ describe("setUp", () => {
       () => {
         write("src/one.ts", "1");
       },
-      "tsc\n",
+      "tsc\nbundle\n",
     ],
     [
       "a new source",
       () => {
         write("src/three.ts", "");
       },
-      "tsc\n",
+      "tsc\nbundle\n",
     ],
     [
       "a contract",
@@ -108,14 +117,14 @@ describe("setUp", () => {
       () => {
         lock("1.0.1");
       },
-      "npm ci\ngenerate\ntsc\n",
+      "npm ci\ngenerate\ntsc\nbundle\n",
     ],
     [
       "a missing dist/",
       () => {
         remove("dist");
       },
-      "tsc\n",
+      "tsc\nbundle\n",
     ],
     [
       "a missing node_modules/",

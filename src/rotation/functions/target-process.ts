@@ -1,7 +1,7 @@
 // Sessions with a target, each held by another process: a target that is broken or hostile can hold
 // a driver for good, end it, or have it take all the memory there is. That must not be the node's.
 import { fork, type ChildProcess } from "node:child_process";
-import { fileURLToPath } from "node:url";
+import { compiledProgram } from "../../base/package-folder.ts";
 import type { DatabaseEngine, PasswordChange, Session, TwinChange } from "./database-engine.ts";
 import type { Login } from "./login.ts";
 import { RotationError, type RotationFailure } from "./rotation-function.ts";
@@ -18,7 +18,7 @@ export type TargetAnswer =
   | { readonly untried: readonly string[] }
   | { readonly failure: RotationFailure; readonly problem: string };
 
-const program = fileURLToPath(new URL("target-process-main.js", import.meta.url));
+const program = compiledProgram("rotation/functions/target-process-main");
 
 /** A step follows the other at once, and most of what a process costs is its start. */
 const restMs = 5_000;
