@@ -100,6 +100,8 @@ export async function openDatabase(path: string): Promise<Database> {
     compression: false,
     // A start reads what was in it once more: a larger one costs less to empty, but holds that up.
     writeBufferSize: 32 * 1024 * 1024,
+    // Each block is written by a system call of its own. A read touches only its part of one.
+    blockSize: 32 * 1024,
     cacheSize: 32 * 1024 * 1024,
     // Each table that is open, of up to 2 MiB, is mapped into memory: not all of a large store.
     maxOpenFiles: 250,
