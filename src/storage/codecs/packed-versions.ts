@@ -34,6 +34,8 @@ export class PackedVersions implements Versions {
   readonly bytes: Buffer;
   /** The one that was asked for last. */
   #recent: Version | undefined;
+  /** Looked for in vain last: a write asks several times whether its own is new. */
+  #absent: VersionId | undefined;
   #keyRefs: readonly string[] | undefined;
 
   constructor(bytes: Uint8Array, size: number) {
@@ -108,8 +110,11 @@ export class PackedVersions implements Versions {
   /** Only fields in which the bytes of the id stand are decoded. They may be those of another. */
   #find(id: VersionId): { version: VersionRecord; start: number; end: number } | undefined {
     const { bytes } = this;
-    let mention = bytes.indexOf(id);
-    if (mention === -1) return undefined;
+    let mention = id === this.#absent ? -1 : bytes.indexOf(id);
+    if (mention === -1) {
+      this.#absent = id;
+      return undefined;
+    }
     const reader = protobuf.Reader.create(bytes);
     while (mention !== -1 && reader.pos < bytes.length) {
       const start = reader.pos;
