@@ -1,6 +1,6 @@
 // The one door to the codecs made from proto/holdfast/internal. 64-bit fields are plain numbers
 // here: every one of ours is a counter, and ids.ts refuses one that is not a safe integer.
-import "./protobuf-numbers.ts";
+import "./protobuf-settings.ts";
 import protobuf, { type Writer } from "protobufjs/minimal.js";
 import { holdfast } from "../../generated/internal.js";
 

@@ -1,5 +1,5 @@
 // Where the bytes of a record get their type: a table, and the message that its records are.
-import "./protobuf-numbers.ts";
+import "./protobuf-settings.ts";
 import { fromWire, toWire } from "../../base/message-shape.ts";
 import { closedKeyVersions } from "../../machine/data-keys.ts";
 import { messageShapes } from "../../generated/record-shapes.ts";

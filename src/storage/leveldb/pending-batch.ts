@@ -1,4 +1,5 @@
 // The next batch as it grows: of several changes to one key, the last one counts.
+import { latin1Text } from "../../base/bytes.ts";
 import type { Change } from "./database.ts";
 
 export class PendingBatch {
@@ -17,12 +18,7 @@ export class PendingBatch {
   }
 }
 
-// What `Buffer.toString("latin1")` calls, without making a Buffer of each key first.
-const { latin1Slice } = Buffer.prototype as unknown as {
-  readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
-};
-
 /** Bytes as a map key: one character a byte. */
 export function keyText(key: Uint8Array): string {
-  return latin1Slice.call(key, 0, key.length);
+  return latin1Text(key, 0, key.length);
 }
