@@ -31,121 +31,139 @@ export type MessageShapes = Readonly<Record<string, Readonly<Record<string, Fiel
 /** A message whose shape is only known by name. */
 export type Message = Readonly<Record<string, unknown>>;
 
-interface Conversion {
-  readonly membersOf: (message: string) => readonly Member[];
-  readonly scalar: (shape: "plain" | "long" | "time" | "bytes", value: unknown) => unknown;
-  readonly wrappedList: (elements: FieldShape, value: unknown) => unknown;
+type ScalarShape = Extract<FieldShape, string>;
+type Convert = (value: unknown) => unknown;
+
+/** What differs between the two ways. */
+interface Direction {
+  readonly scalars: Readonly<Record<ScalarShape, Convert>>;
+  readonly wrapped: (convertList: Convert) => Convert;
   /** What becomes of a list or a map that the message does not have. */
   readonly absent: "kept" | "missing";
+  /** By table of shapes. */
+  readonly made: WeakMap<MessageShapes, Conversion>;
 }
 
-type Member = readonly [name: string, shape: FieldShape];
+const outward: Direction = {
+  scalars: { plain: same, long: String, time: timeToWire, bytes: same },
+  wrapped: (convertList) => (value) => ({ values: convertList(value) }),
+  absent: "missing",
+  made: new WeakMap(),
+};
 
-/** Both ways, made once for each table of shapes: most calls convert two messages. */
-interface Conversions {
-  readonly toWire: Conversion;
-  readonly fromWire: Conversion;
-}
-
-const made = new WeakMap<MessageShapes, Conversions>();
-
-function conversionsOf(shapes: MessageShapes): Conversions {
-  const known = made.get(shapes);
-  if (known !== undefined) return known;
-  const members = new Map(
-    Object.entries(shapes).map(([message, shape]) => [message, Object.entries(shape)]),
-  );
-  const membersOf = (message: string): readonly Member[] => members.get(message) ?? [];
-  const toWire: Conversion = {
-    membersOf,
-    scalar: scalarToWire,
-    wrappedList: (elements, value) => ({ values: convertList(toWire, elements, value) }),
-    absent: "missing",
-  };
-  const fromWire: Conversion = {
-    membersOf,
-    scalar: scalarFromWire,
-    wrappedList: (elements, value) =>
-      convertList(fromWire, elements, (value as Message)["values"] ?? []),
-    absent: "kept",
-  };
-  const conversions = { toWire, fromWire };
-  made.set(shapes, conversions);
-  return conversions;
-}
+const inward: Direction = {
+  scalars: { plain: same, long: Number, time: timeFromWire, bytes: viewOf },
+  wrapped: (convertList) => (value) => convertList((value as Message)["values"]),
+  absent: "kept",
+  made: new WeakMap(),
+};
 
 /**
  * What the codec writes for a message of ours. Members that are `undefined` are left out; a map may
  * be a `Map` or an object.
  */
 export function toWire(shapes: MessageShapes, name: string, message: object): Message {
-  return convertMessage(conversionsOf(shapes).toWire, name, message as Message);
+  return conversionOf(shapes, outward).message(name, message as Message);
 }
 
 /** What our code reads from a message of the codec. Absent members are missing, never undefined. */
 export function fromWire(shapes: MessageShapes, name: string, message: object): Message {
-  return convertMessage(conversionsOf(shapes).fromWire, name, message as Message);
+  return conversionOf(shapes, inward).message(name, message as Message);
 }
 
-function convertMessage(conversion: Conversion, name: string, message: Message): Message {
-  const converted: Record<string, unknown> = {};
-  for (const [member, shape] of conversion.membersOf(name)) {
-    const value = convert(conversion, shape, message[member]);
-    if (value !== undefined) converted[member] = value;
+function conversionOf(shapes: MessageShapes, direction: Direction): Conversion {
+  const known = direction.made.get(shapes);
+  if (known !== undefined) return known;
+  const conversion = new Conversion(shapes, direction);
+  direction.made.set(shapes, conversion);
+  return conversion;
+}
+
+interface Member {
+  readonly name: string;
+  readonly convert: Convert;
+}
+
+/** Shapes are looked at once, and become functions: most calls convert two messages. */
+class Conversion {
+  readonly #shapes: MessageShapes;
+  readonly #direction: Direction;
+  readonly #members = new Map<string, readonly Member[]>();
+
+  constructor(shapes: MessageShapes, direction: Direction) {
+    this.#shapes = shapes;
+    this.#direction = direction;
   }
-  return converted;
-}
 
-function convert(conversion: Conversion, shape: FieldShape, value: unknown): unknown {
-  if (typeof shape === "object" && "list" in shape) {
-    return convertPlainList(conversion, shape, value);
+  message(type: string, message: Message): Message {
+    const converted: Record<string, unknown> = {};
+    for (const { name, convert } of this.#members.get(type) ?? this.#compile(type)) {
+      const value = convert(message[name]);
+      if (value !== undefined) converted[name] = value;
+    }
+    return converted;
   }
-  if (typeof shape === "object" && "map" in shape) return convertMap(conversion, shape.map, value);
-  if (value === undefined || value === null) return undefined;
-  if (typeof shape === "string") return conversion.scalar(shape, value);
-  if ("message" in shape) return convertMessage(conversion, shape.message, value as Message);
-  return conversion.wrappedList(shape.wrappedList, value);
+
+  #compile(type: string): readonly Member[] {
+    const shapes = Object.entries(this.#shapes[type] ?? {});
+    const members = shapes.map(([name, shape]) => ({ name, convert: this.#field(shape) }));
+    this.#members.set(type, members);
+    return members;
+  }
+
+  #field(shape: FieldShape): Convert {
+    const { scalars, wrapped } = this.#direction;
+    if (typeof shape === "string") return ifPresent(scalars[shape]);
+    if ("list" in shape) return this.#plainList(shape);
+    if ("map" in shape) return this.#map(shape.map);
+    if ("wrappedList" in shape) return ifPresent(wrapped(this.#list(shape.wrappedList)));
+    return ifPresent((value) => this.message(shape.message, value as Message));
+  }
+
+  #plainList({ list: elements, empty }: PlainList): Convert {
+    const convertList = this.#list(elements);
+    if (empty === "kept" && this.#direction.absent === "kept") return convertList;
+    return ifPresent((value) => {
+      const list = convertList(value);
+      return list.length === 0 ? undefined : list;
+    });
+  }
+
+  #list(elements: FieldShape): (value: unknown) => unknown[] {
+    const convert = this.#field(elements);
+    return (value) => ((value ?? []) as readonly unknown[]).map(convert);
+  }
+
+  #map(items: FieldShape): Convert {
+    const convert = this.#field(items);
+    const convertMap: Convert = (value) => {
+      const rows = value instanceof Map ? [...value] : Object.entries((value ?? {}) as Message);
+      return Object.fromEntries(rows.map(([key, item]: [string, unknown]) => [key, convert(item)]));
+    };
+    return this.#direction.absent === "kept" ? convertMap : ifPresent(convertMap);
+  }
 }
 
-function convertPlainList(conversion: Conversion, shape: PlainList, value: unknown): unknown {
-  const list = convertList(conversion, shape.list, value ?? []);
-  if (list.length > 0) return list;
-  return shape.empty === "kept" && conversion.absent === "kept" ? list : undefined;
+function ifPresent(convert: Convert): Convert {
+  return (value) => (value === undefined || value === null ? undefined : convert(value));
 }
 
-function convertMap(conversion: Conversion, items: FieldShape, value: unknown): unknown {
-  if (value === undefined && conversion.absent === "missing") return undefined;
-  const rows = value instanceof Map ? [...value] : Object.entries((value ?? {}) as Message);
-  return Object.fromEntries(
-    rows.map(([key, item]: [string, unknown]) => [key, convert(conversion, items, item)]),
-  );
+function same(value: unknown): unknown {
+  return value;
 }
 
-function convertList(conversion: Conversion, elements: FieldShape, value: unknown): unknown[] {
-  return (value as readonly unknown[]).map((element) => convert(conversion, elements, element));
-}
-
-function scalarToWire(shape: "plain" | "long" | "time" | "bytes", value: unknown): unknown {
-  if (shape === "long") return String(value);
-  if (shape !== "time") return value;
+function timeToWire(value: unknown): unknown {
   const ms = Number(value);
   const seconds = Math.floor(ms / 1000);
   return { seconds: String(seconds), nanos: Math.round((ms - seconds * 1000) * 1_000_000) };
 }
 
-function scalarFromWire(shape: "plain" | "long" | "time" | "bytes", value: unknown): unknown {
-  switch (shape) {
-    case "plain":
-      return value;
-    case "long":
-      return Number(value);
-    case "time": {
-      const { seconds, nanos } = value as { seconds?: unknown; nanos?: unknown };
-      return Number(seconds ?? 0) * 1000 + Math.floor(Number(nanos ?? 0) / 1_000_000);
-    }
-    case "bytes": {
-      const bytes = value as Uint8Array;
-      return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    }
-  }
+function timeFromWire(value: unknown): number {
+  const { seconds, nanos } = value as { seconds?: unknown; nanos?: unknown };
+  return Number(seconds ?? 0) * 1000 + Math.floor(Number(nanos ?? 0) / 1_000_000);
+}
+
+function viewOf(value: unknown): Uint8Array {
+  const bytes = value as Uint8Array;
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
