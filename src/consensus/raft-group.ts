@@ -67,6 +67,8 @@ export interface BarrierOptions extends WaitOptions {
    * its own is committed, or another barrier is passed. Elsewhere it makes no difference.
    */
   readonly isProvenLater?: boolean;
+  /** Many secrets will be read behind it: fewer of such callers go on in one turn. */
+  readonly isForPage?: boolean;
 }
 
 export type Leadership =

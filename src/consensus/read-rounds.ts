@@ -72,11 +72,11 @@ export class ReadRounds {
    * Resolves to the index that is applied then. Rejects with `no_leader`, `timed_out`, or
    * `overloaded` when too many wait already.
    */
-  wait(deadlineMs: number): Promise<LogIndex> {
+  wait(deadlineMs: number, passage: Passage = "read"): Promise<LogIndex> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw refuseCall("no_leader", {});
       if (this.#isFull) throw refuseCall("overloaded", { full: "reads" });
-      this.#next.push({ passage: "read", deadlineMs, resolve, reject });
+      this.#next.push({ passage, deadlineMs, resolve, reject });
       this.#schedule();
     });
   }
@@ -85,11 +85,11 @@ export class ReadRounds {
   barrier(
     node: Progress,
     proposals: Pick<Proposals, "isStuck">,
-    { deadlineMs, isProvenLater }: BarrierOptions,
+    { deadlineMs, isProvenLater, isForPage }: BarrierOptions,
   ): Promise<LogIndex> {
     const mayProveLater = isProvenLater === true && !proposals.isStuck && !this.#isClosed;
     const index = mayProveLater ? committedByLeader(node.state) : undefined;
-    if (index === undefined) return this.wait(deadlineMs);
+    if (index === undefined) return this.wait(deadlineMs, isForPage === true ? "page" : "read");
     return new Promise((resolve, reject) => {
       if (this.#isFull) throw refuseCall("overloaded", { full: "reads" });
       const writer = { passage: "write", deadlineMs, resolve, reject } as const;

@@ -2,9 +2,9 @@
 // who have waited for one barrier would otherwise all go on at once, ahead of every heartbeat.
 
 /** What a caller does next, in reads: some ten milliseconds for all of one turn. */
-const work = { read: 1, write: 8, turn: 256 } as const;
+const work = { read: 1, write: 8, page: 16, turn: 256 } as const;
 
-export type Passage = "read" | "write";
+export type Passage = "read" | "write" | "page";
 
 export class Turnstile {
   readonly #atEndOfTurn: (callback: () => void) => void;

@@ -71,6 +71,21 @@ describe("ReadRounds", () => {
     assert.ok(crowd.slice(512).every(({ came }) => came === "no_leader"));
   });
 
+  it("lets fewer go on in one turn who read whole pages", async () => {
+    const node = { state: settledLeader(), applied: logIndex(5) };
+    const options = { deadlineMs: 10_000, isForPage: true };
+    const crowd = Array.from({ length: 20 }, () =>
+      reads.barrier(node, { isStuck: false }, options),
+    );
+    endTurn();
+
+    reads.ready(firstReadId, logIndex(5), logIndex(5));
+    reads.applied(logIndex(6));
+    endTurn();
+
+    assert.equal((await Promise.all(crowd)).indexOf(logIndex(6)), 16);
+  });
+
   it("asks nobody for who proves later that this node leads, once an entry of its own is there", async () => {
     const later = { deadlineMs: 10_000, isProvenLater: true };
     const flowing = { isStuck: false };
