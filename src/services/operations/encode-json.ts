@@ -50,6 +50,36 @@ function encodeScalar(value: unknown, kind: ScalarKind): string {
   }
 }
 
+/** More than any number or date takes, with the signs around it. */
+const scalarBytesMost = 32;
+/** Of one UTF-16 unit, as `\u0001`; base64 takes less for a byte. */
+const escapeBytes = 6;
+
+/** No less than the UTF-8 of what `encodeMembers` writes, found without writing anything. */
+export function membersBytesMost(value: Structure, members: Members): number {
+  let bytes = scalarBytesMost;
+  for (const { name, awsName, shape } of namedMembers(members)) {
+    const content = value[name];
+    if (content !== undefined) bytes += awsName.length + valueBytesMost(content, shape);
+  }
+  return bytes;
+}
+
+function valueBytesMost(value: unknown, shape: Shape): number {
+  if (shape.kind === "structure") return membersBytesMost(value as Structure, shape.members);
+  let bytes = scalarBytesMost;
+  if (shape.kind === "list") {
+    for (const item of value as readonly unknown[]) bytes += valueBytesMost(item, shape.item);
+  } else if (shape.kind === "map") {
+    for (const [key, item] of value as ReadonlyMap<string, unknown>) {
+      bytes += escapeBytes * key.length + valueBytesMost(item, shape.value);
+    }
+  } else if (typeof value === "string" || value instanceof Uint8Array) {
+    bytes += escapeBytes * value.length;
+  }
+  return bytes;
+}
+
 function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("base64");
 }

@@ -3,13 +3,8 @@
 import { describeRefusal, refuseCall, RefusedError, type RefusalCode } from "../../base/errors.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { lookUpBehindBarrier } from "./find-secret.ts";
-import {
-  requireAllowed,
-  requireAllowedNow,
-  type Handler,
-  type OperationCall,
-} from "../operation-call.ts";
-import { encodeResponse } from "../operations/codec.ts";
+import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import { AnswerRoom } from "../operations/answer-room.ts";
 import type { RequestOf, ResponseOf } from "../operations/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../page-token.ts";
 import { readVersion } from "./read-version.ts";
@@ -20,15 +15,10 @@ import { WorkSlices } from "../work-slices.ts";
 
 const mostValues = 20;
 
-/**
- * The values of one answer, as JSON, which is the longer of the two encodings. With the token
- * beside them they stay below 3 MiB: a gRPC client takes 4 MiB unless told otherwise.
- */
-const answerLimitBytes = 3 * 1024 * 1024 - 16 * 1024;
-
 /** AWS: BatchGetSecretValue. Fewer values than were asked for come with a token for the rest. */
 export const batchGetSecretValue: Handler<"BatchGetSecretValue"> = async (call, request) => {
-  await requireAllowedNow(call, "BatchGetSecretValue", undefined);
+  await call.parts.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
+  requireAllowed(call, "BatchGetSecretValue", undefined);
   const isSearch = (request.filters ?? []).length > 0;
   if (isSearch) requireAllowed(call, "ListSecrets", undefined);
 
@@ -125,13 +115,12 @@ async function answered(
 ): Promise<BatchResponse> {
   const secretValues: ResponseOf<"GetSecretValue">[] = [];
   const errors: BatchError[] = [];
-  let bytes = 0;
+  const room = new AnswerRoom("BatchGetSecretValue");
   let last: SelectedItem | undefined;
   for (const item of items) {
     if (slices.isOver()) await slices.rest();
     const entry = read(call, item);
-    bytes += lengthOf(entry);
-    if (bytes > answerLimitBytes && last !== undefined) {
+    if (!room.takes(entry) && last !== undefined) {
       wipe(entry);
       return { secretValues, errors, nextToken: sealPosition(call, listing, last.place) };
     }
@@ -172,12 +161,6 @@ export const errorCodes: ReadonlyMap<RefusalCode, string> = new Map<RefusalCode,
   ["decryption_failed", "DecryptionFailure"],
   ["kms_access_denied", "AccessDeniedException"],
 ]);
-
-function lengthOf(entry: BatchResponse): number {
-  const json = encodeResponse("BatchGetSecretValue", entry);
-  json.fill(0);
-  return json.length;
-}
 
 function wipe({ secretValues = [] }: BatchResponse): void {
   for (const { secretBinary } of secretValues) secretBinary?.fill(0);

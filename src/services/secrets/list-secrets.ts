@@ -10,10 +10,10 @@ import {
 } from "../../secrets/queries/list-secret-version-ids.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { findSecret } from "./find-secret.ts";
-import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
+import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { shownPlacement } from "./replication.ts";
 import type { RequestOf, ResponseOf } from "../operations/operations.ts";
-import { encodeResponse } from "../operations/codec.ts";
+import { AnswerRoom } from "../operations/answer-room.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeFilters } from "./request-filters.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
@@ -23,18 +23,13 @@ import { WorkSlices } from "../work-slices.ts";
 
 const standardPageSize = 100;
 
-/**
- * The secrets of one page, as JSON, which is the longer of the two encodings. With the token beside
- * them they stay below 3 MiB: a gRPC client takes 4 MiB unless told otherwise.
- */
-const pageLimitBytes = 3 * 1024 * 1024 - 16 * 1024;
-
 /** What lists call the default key. */
 const defaultKeyShown = "DefaultEncryptionKey";
 
 /** AWS: ListSecrets. A page may be empty and still have a token: the search goes on from there. */
 export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
-  await requireAllowedNow(call, "ListSecrets", undefined);
+  await call.parts.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
+  requireAllowed(call, "ListSecrets", undefined);
   const search = searchOf(request);
 
   const listing = { operation: "ListSecrets", query: search } as const;
@@ -95,16 +90,10 @@ function shownKeyOf(
   return keyId === keyring.defaultKeyId ? defaultKeyShown : keyArn(parts.identity, keyId);
 }
 
-/** As many as the page has room for. One alone is never too much: the model bounds its texts. */
+/** As many as the page has room for. */
 function fitting(entries: readonly ListedSecret[]): readonly ListedSecret[] {
-  const bytesOf = (secretList: readonly ListedSecret[]): number =>
-    encodeResponse("ListSecrets", { secretList }).length;
-  if (bytesOf(entries) <= pageLimitBytes) return entries;
-  let bytes = 0;
-  const tooMany = entries.findIndex((entry) => {
-    bytes += bytesOf([entry]);
-    return bytes > pageLimitBytes;
-  });
+  const room = new AnswerRoom("ListSecrets");
+  const tooMany = entries.findIndex((entry) => !room.takes({ secretList: [entry] }));
   return tooMany === -1 ? entries : entries.slice(0, tooMany);
 }
 

@@ -10,6 +10,7 @@ import {
   encodeRequest,
   encodeResponse,
 } from "../../../src/services/operations/codec.ts";
+import { membersBytesMost } from "../../../src/services/operations/encode-json.ts";
 import { secretOperationNames, operations } from "../../../src/services/operations/operations.ts";
 import { valuesOfMembers } from "./shape-values.ts";
 
@@ -27,6 +28,16 @@ describe("codec", () => {
           assert.deepEqual(decodeResponse(name, encodeResponse(name, response)), response);
         }),
         { numRuns: 50, seed: 2 },
+      );
+    });
+
+    it(`estimates no ${name} answer shorter than it is`, () => {
+      const { output } = operations[name];
+      fc.assert(
+        fc.property(valuesOfMembers(output), (response) => {
+          assert.ok(membersBytesMost(response, output) >= encodeResponse(name, response).length);
+        }),
+        { numRuns: 20, seed: 3 },
       );
     });
   }
