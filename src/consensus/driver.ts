@@ -131,6 +131,11 @@ export class RaftDriver {
     return this.#applier.applied;
   }
 
+  /** Up to where a start would find the state. */
+  get appliedDurably(): LogIndex {
+    return this.#flushedApplied;
+  }
+
   give(input: Input): void {
     if (input.kind === "tick" && !this.#isStopped) this.#watchDisk();
     if (this.#isStopped) return;

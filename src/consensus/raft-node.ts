@@ -196,10 +196,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     });
   }
 
-  /**
-   * Throws `CorruptionError` or `IdentityMismatchError` of the data, `NodeRemovedError` of a node
-   * that knows it was removed, or the error of the listener.
-   */
+  /** Throws `CorruptionError` or `IdentityMismatchError` of the data, or the listener's error. */
   static async start(parts: RaftNodeParts): Promise<RaftNode> {
     const { directory } = parts.storage;
     const onFatal = endForGood(directory, parts.onFatal);
@@ -303,6 +300,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     const listener = await listenForPeers({
       identity: storage.identity,
       standingOf: (node) => engine.standingOf(node),
+      votersOnDisk: () => engine.votersOnDisk(this.#driver.appliedDurably),
       onGreeting: (node, greeting) => {
         engine.onGreeting(node, greeting);
       },

@@ -2,7 +2,7 @@
 // may speak to it, what its leader sees to, and that it stops when it was removed.
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
-import type { NodeId } from "../../base/ids.ts";
+import { logIndex, type LogIndex, type NodeId } from "../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { ChangeMembership } from "../../machine/membership.ts";
@@ -12,6 +12,7 @@ import type { Input } from "../../raft/input.ts";
 import { knownLeader, type RaftState } from "../../raft/state.ts";
 import type { NodeStore } from "../../storage/node-store.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
+import { Dismissals } from "./dismissals.ts";
 import { admit, type AdmissionParts, type JoinAttempt } from "./join-admission.ts";
 import { mintJoinToken } from "./join-token.ts";
 import { MembershipChanges } from "./membership-changes.ts";
@@ -57,19 +58,15 @@ export interface EngineParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-/**
- * A node that finds itself removed stays for so many election timeouts: the others may need its
- * word once more to learn that the removal is committed. Whoever knows tells it to stop earlier.
- */
-const lingerTimeouts = 5;
-
 export class MembershipEngine {
   readonly links: PeerLinks;
   readonly changes: MembershipChanges;
   readonly #parts: EngineParts;
   readonly #upkeep: MembershipUpkeep;
+  readonly #dismissals = new Dismissals();
   #membersVersion = -1;
-  #parkAtMs: number | undefined;
+  /** No entry after this one has changed the members. */
+  #membersIndex = logIndex(0);
 
   constructor(parts: EngineParts) {
     this.#parts = parts;
@@ -90,8 +87,8 @@ export class MembershipEngine {
       onRefused: (peer) => {
         parts.give({ kind: "peer_gone", peer });
       },
-      onRemoved: () => {
-        this.#park();
+      onRemoved: (dismissal) => {
+        if (this.#dismissals.take(dismissal, view.configuration()) === "go") this.#park();
       },
     });
     this.changes = new MembershipChanges({
@@ -116,25 +113,21 @@ export class MembershipEngine {
     });
   }
 
-  /** Before anything is sent: the ways to the others. Throws `NodeRemovedError`. */
+  /** Before anything is sent: the ways to the others. A removed node starts like any other. */
   start(): void {
-    const { nodeId } = this.#parts.identity;
-    if (this.#view.removedNode(nodeId) !== undefined) throw new NodeRemovedError(nodeId);
     this.onApplied();
   }
 
   /** Something was applied, or a snapshot has become the state. */
   onApplied(): void {
-    const { membersVersion } = this.#parts.store.state;
+    const { membersVersion, appliedIndex } = this.#parts.store.state;
     if (membersVersion === this.#membersVersion) return;
     this.#membersVersion = membersVersion;
+    this.#membersIndex = appliedIndex;
     this.links.refresh();
-    const isRemoved = this.#view.removedNode(this.#parts.identity.nodeId) !== undefined;
-    if (isRemoved) this.#parkAtMs ??= this.#nowMs + lingerTimeouts * this.#parts.electionTimeoutMs;
   }
 
   onTick(): void {
-    if (this.#parkAtMs !== undefined && this.#nowMs >= this.#parkAtMs) this.#park();
     this.#upkeep.onTick();
   }
 
@@ -149,6 +142,11 @@ export class MembershipEngine {
     const state = this.#parts.state();
     // Who follows a leader will hear of every member from it, and need not take anybody's word.
     return isLinked || !hearsLeader(state) || knownLeader(state) === node ? "known" : "stranger";
+  }
+
+  /** Nothing while a crash would make this node forget a change of the members. */
+  votersOnDisk(appliedDurably: LogIndex): ReadonlySet<NodeId> | undefined {
+    return appliedDurably >= this.#membersIndex ? this.#view.configuration().voters : undefined;
   }
 
   admit(attempt: JoinAttempt): Promise<JoinReply> {

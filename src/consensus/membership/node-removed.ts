@@ -1,8 +1,8 @@
 // How a node learns that it is no member any more.
 
 /**
- * The node was removed from its region and its id is burned: it must stop, and starting it again
- * finds the same. Its data can be deleted.
+ * The node was removed from its region and its id is burned: it must stop, and if it is started
+ * again it is told the same. Its data can be deleted.
  */
 export class NodeRemovedError extends Error {
   override readonly name = "NodeRemovedError";

@@ -13,12 +13,13 @@ import {
   type ServiceError,
 } from "@grpc/grpc-js";
 import type { EndSignal } from "../../base/call-end.ts";
-import type { NodeId, Term } from "../../base/ids.ts";
+import { nodeId, type NodeId, type Term } from "../../base/ids.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { addressesTo } from "../../storage/codecs/member-fields.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { SnapshotMeta } from "../../storage/snapshots/snapshot-meta.ts";
+import type { Dismissal } from "../membership/dismissals.ts";
 import {
   peerMessageBytesMax,
   peerProtocol,
@@ -76,7 +77,7 @@ export interface PeerLinkParts {
   /** Nobody listens there: the peer's process has ended, or is not up yet. */
   readonly onRefused?: (peer: NodeId) => void;
   /** The peer says that this node was removed from the region. */
-  readonly onRemoved?: () => void;
+  readonly onRemoved?: (dismissal: Dismissal) => void;
 }
 
 const PeerClientConstructor = makeGenericClientConstructor(peerService, "Peer");
@@ -203,7 +204,7 @@ export class PeerLink {
     stream.on("data", ({ hello: greeting, removed }: PeerReply) => {
       if (this.#stream !== stream) return;
       if (removed) {
-        this.#parts.onRemoved?.();
+        this.#parts.onRemoved?.(dismissalFrom(this.#parts.peer, removed));
         this.#break(stream);
         return;
       }
@@ -250,6 +251,12 @@ export class PeerLink {
       this.#connect();
     }, reconnectMs);
   }
+}
+
+/** An earlier release names no voters, and speaks for all of them. */
+function dismissalFrom(from: NodeId, { voters }: Fields<"Removed">): Dismissal {
+  const named = (voters ?? []).map(nodeId);
+  return { from, voters: new Set(named.length > 0 ? named : [from]) };
 }
 
 /** grpc-js tells the reason for a connection that did not come about in its sentence alone. */

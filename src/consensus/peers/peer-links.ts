@@ -7,6 +7,7 @@ import type { StateView } from "../../machine/state-view.ts";
 import { members } from "../../raft/configuration.ts";
 import type { AddressBook } from "../../storage/state/member-rows.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
+import type { Dismissal } from "../membership/dismissals.ts";
 import type { PeerGreeting } from "./peer-greeting.ts";
 import { clientCredentials, type PeerCertificates } from "./peer-identity.ts";
 import { PeerLink } from "./peer-link.ts";
@@ -26,7 +27,7 @@ export interface PeerLinksParts {
   readonly onBook: (book: AddressBook) => void;
   readonly onBroken: (peer: NodeId) => void;
   readonly onRefused: (peer: NodeId) => void;
-  readonly onRemoved: () => void;
+  readonly onRemoved: (dismissal: Dismissal) => void;
 }
 
 /**

@@ -53,6 +53,8 @@ export interface PeerListenerParts {
   readonly identity: NodeIdentity;
   /** What a node is to this one, now. Its certificate outlives its removal. */
   readonly standingOf: (node: NodeId) => CallerStanding;
+  /** What a removed node is told. Nothing: it is only turned away, and will call again. */
+  readonly votersOnDisk: () => ReadonlySet<NodeId> | undefined;
   /** A node that may speak has greeted, and said where it is reached. */
   readonly onGreeting: (node: NodeId, greeting: PeerGreeting | undefined) => void;
   readonly certificates: PeerCertificates;
@@ -197,7 +199,8 @@ function exchange(
   const turnAway: TurnAway = {
     refuse,
     tellRemoved: (node) => {
-      call.write({ removed: {} });
+      const voters = parts.votersOnDisk();
+      if (voters !== undefined) call.write({ removed: { voters: [...voters] } });
       refuse(`node "${node}" was removed from this region`);
     },
   };
@@ -256,7 +259,10 @@ function takeMessage(
   try {
     if (frame.report) {
       const report = decodeReport(frame.report);
-      if (parts.standingOf(from) === "member") parts.onReport(from, report);
+      const standing = parts.standingOf(from);
+      if (standing === "member") parts.onReport(from, report);
+      // One that knows of its removal does not stand: reports are all that comes from it.
+      if (standing === "removed") tellRemoved(from);
       return;
     }
     if (!frame.message) throw new MalformedBytesError("Cannot read a frame: it holds no message");
