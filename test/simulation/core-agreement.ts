@@ -1,9 +1,9 @@
 // What a group comes to once its faults have ended: one leader, one log, applied by every member.
-import { isVoter, members, type Configuration } from "../../src/raft/configuration.ts";
-import type { NodeId } from "../../src/base/ids.ts";
+import { Dismissals } from "../../src/consensus/membership/dismissals.ts";
 import { isJoint } from "../../src/raft/membership-change.ts";
 import { knownLeader } from "../../src/raft/state.ts";
 import type { ModelNode } from "./model-node.ts";
+import type { Witness } from "./witness.ts";
 
 /** Whether nothing is left to do: no entry, no hand-over, no half of a change of members. */
 export function isAgreed(leader: ModelNode, everybody: readonly ModelNode[]): boolean {
@@ -22,16 +22,18 @@ export function isAgreed(leader: ModelNode, everybody: readonly ModelNode[]): bo
 }
 
 /**
- * Removed, and told so by a voter that has applied it: then a node stops for good. The voters that
- * have not applied it learn of it from that one, when they ask it for a vote.
+ * Whether a node may have stopped for good, had it called everybody: as membership-engine.ts, who
+ * has the removal on its disk tells it. One that is down may have done so before it crashed.
  */
-export function isToldOfRemoval(
-  { id }: ModelNode,
+export function isDismissed(
+  node: ModelNode,
   nodes: readonly ModelNode[],
-  known: { readonly configuration: Configuration; wasMember(node: NodeId): boolean },
+  witness: Witness,
 ): boolean {
-  if (members(known.configuration).has(id) || !known.wasMember(id)) return false;
-  return nodes.some(
-    (other) => isVoter(known.configuration, other.id) && !members(other.configuration).has(id),
-  );
+  const dismissals = new Dismissals();
+  return nodes.some(({ id: from, disk }) => {
+    if (!witness.isRemovedAt(node.id, disk.applied)) return false;
+    const { voters } = disk.configuration;
+    return dismissals.take({ from, voters }, node.configuration) === "go";
+  });
 }

@@ -7,7 +7,7 @@ import type { Input } from "../../src/raft/input.ts";
 import { mayChangeMembership } from "../../src/raft/membership.ts";
 import type { RaftSettings } from "../../src/raft/state.ts";
 import { Chance } from "./chance.ts";
-import { isAgreed, isToldOfRemoval } from "./core-agreement.ts";
+import { isAgreed, isDismissed } from "./core-agreement.ts";
 import { isolate, partition } from "./core-cuts.ts";
 import { Operators } from "./core-operators.ts";
 import { nobody, payloadOf } from "./model-membership.ts";
@@ -361,14 +361,13 @@ export class CoreSimulation {
   #settle(): void {
     this.#heal();
     this.#snapshots.calm();
+    const dismissed = this.#nodes.filter((node) => isDismissed(node, this.#nodes, this.#witness));
     for (const node of this.#nodes) {
       node.calm();
-      this.#restart(node);
+      if (dismissed.includes(node) && this.#chance.happens(0.5)) node.crash();
+      else this.#restart(node);
       this.#resume(node);
     }
-    // Only by nodes that run. One that tells and then forgets is a known gap: consensus/DESIGN.md.
-    const told = this.#nodes.filter((node) => isToldOfRemoval(node, this.#nodes, this.#witness));
-    for (const node of told) if (this.#chance.happens(0.5)) node.crash();
     const isSettled = (): boolean => this.#isAgreed();
     this.#rounds(isSettled, "one leader and one log");
     const leader = this.#leader();

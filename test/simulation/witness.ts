@@ -44,6 +44,12 @@ export class Witness {
     return this.#configurationAt(this.committed.length);
   }
 
+  /** Whether a state that has applied so many entries has burned the id. */
+  isRemovedAt(node: NodeId, applied: number): boolean {
+    const last = this.#configurations.findLastIndex((each) => members(each).has(node));
+    return last !== -1 && last < applied;
+  }
+
   wasMember(node: NodeId): boolean {
     return this.#everMembers.has(node);
   }
