@@ -2,11 +2,14 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import type { NodeId } from "../../../src/base/ids.ts";
+import { systemClock } from "../../../src/base/clock.ts";
+import { logIndex, type NodeId } from "../../../src/base/ids.ts";
 import { NodeRemovedError } from "../../../src/consensus/membership/node-removed.ts";
 import type { RaftNode } from "../../../src/consensus/raft-node.ts";
+import { votersOnly } from "../../../src/raft/configuration.ts";
 import { NodeStore } from "../../../src/storage/node-store.ts";
-import { RunningRegion, soon } from "../running-region.ts";
+import { applyEntry } from "../../../src/storage/state/apply-entry.ts";
+import { identityOf, RunningRegion, soon } from "../running-region.ts";
 import { write } from "./membership-steps.ts";
 
 // eslint-disable-next-line @typescript-eslint/unbound-method -- it is called with its store
@@ -48,6 +51,18 @@ describe("a removed node", () => {
     await Promise.all(stopping);
   }
 
+  /** Whether news of the last commit still reaches a removed node is luck: here it has. */
+  async function applyWholeLog(node: NodeId): Promise<void> {
+    const place = { directory: region.folderOf(node), identity: identityOf(node) };
+    const options = { ...place, founders: votersOnly([]), now: systemClock.now() };
+    await using store = await NodeStore.open(options, (error) => region.fatal.push(error));
+    const { state, log } = store;
+    while (state.appliedIndex < log.lastIndex) {
+      applyEntry(state, log.entry(logIndex(state.appliedIndex + 1)));
+    }
+    await store.flush({ hardState: store.recoveredHardState, commitIndex: log.lastIndex });
+  }
+
   it("stays, also over a restart, for the only voter left, which crashes and forgets", async () => {
     region = await RunningRegion.start(["n1", "n2"]);
     const survivor = await region.leader();
@@ -61,7 +76,9 @@ describe("a removed node", () => {
     await crash([survivor.id, removed]);
     const forgetful = await region.startNode(survivor.id);
     assert.ok(forgetful.view.configuration().outgoingVoters.has(removed));
-    await region.startNode(removed);
+    await applyWholeLog(removed);
+    const knowing = await region.startNode(removed);
+    assert.ok(knowing.view.removedNode(removed));
 
     assert.ok((await region.until(() => region.fatal[0])) instanceof NodeRemovedError);
     await region.stopNode(removed);
