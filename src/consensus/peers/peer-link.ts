@@ -255,7 +255,7 @@ export class PeerLink {
 
 /** An earlier release names no voters, and speaks for all of them. */
 function dismissalFrom(from: NodeId, { voters }: Fields<"Removed">): Dismissal {
-  const named = (voters ?? []).map(nodeId);
+  const named = (voters ?? []).filter((voter) => voter !== "").map(nodeId);
   return { from, voters: new Set(named.length > 0 ? named : [from]) };
 }
 

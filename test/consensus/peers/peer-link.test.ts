@@ -11,6 +11,7 @@ import {
 import { Server, type ServerDuplexStream } from "@grpc/grpc-js";
 import { afterEach, before, beforeEach, describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
+import type { Dismissal } from "../../../src/consensus/membership/dismissals.ts";
 import {
   clientCredentials,
   nodeUri,
@@ -71,6 +72,7 @@ describe("PeerLink", function () {
   const sockets: Socket[] = [];
   let streams: Happenings<Stream>;
   let broken: Happenings<NodeId>;
+  let dismissals: Happenings<Dismissal>;
   let refused: Happenings<NodeId>;
 
   before(async () => {
@@ -82,6 +84,7 @@ describe("PeerLink", function () {
   beforeEach(() => {
     streams = new Happenings();
     broken = new Happenings();
+    dismissals = new Happenings();
     refused = new Happenings();
   });
 
@@ -120,6 +123,9 @@ describe("PeerLink", function () {
       incarnation: "one",
       onBroken: (peer) => {
         broken.happen(peer);
+      },
+      onRemoved: (dismissal) => {
+        dismissals.happen(dismissal);
       },
       onRefused: (peer) => {
         refused.happen(peer);
@@ -167,6 +173,16 @@ describe("PeerLink", function () {
 
     assert.equal(lost, n2);
     assert.notEqual(second, first);
+  });
+
+  it("takes a peer that dismisses it and names no voter for the only one", async () => {
+    linkTo(await listen(theirs));
+
+    for (const removed of [{}, { voters: [""] }]) {
+      (await streams.next()).write({ removed });
+
+      assert.deepEqual(await dismissals.next(), { from: n2, voters: new Set([n2]) });
+    }
   });
 
   it("finds its peer again after that was away", async () => {
