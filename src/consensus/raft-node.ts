@@ -22,6 +22,7 @@ import { AppliedListeners } from "./applied-listeners.ts";
 import { DataUpkeep } from "./data-upkeep.ts";
 import { RaftDriver } from "./driver.ts";
 import { endForGood } from "./end-for-good.ts";
+import { LeaderNews } from "./leader-news.ts";
 import type { CompactionLimits } from "./compaction.ts";
 import { forwardToLeader, type ForwardParts } from "./peers/forward.ts";
 import { encodeMessage } from "./peers/peer-codec.ts";
@@ -109,6 +110,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   readonly #watch: SelfWatch;
   readonly #incarnation: string;
   readonly #proposals = new Proposals(proposalLimits);
+  readonly #leaderNews = new LeaderNews(() => knownLeader(this.#driver.state));
   readonly #reads: ReadRounds;
   readonly #snapshots: SnapshotSender;
   /** The stream whose snapshot is taken: a newer one takes the place of an older one. */
@@ -119,6 +121,9 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   #closeListener: (() => void) | undefined;
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #appliedListeners = new AppliedListeners();
+  readonly #give: RaftDriver["give"] = (input) => {
+    this.#driver.give(input);
+  };
   readonly onApplied: RaftGroup["onApplied"] = (told) => this.#appliedListeners.add(told);
   readonly stateTime = (): EpochMs => this.#clock.now();
   readonly leadership = (): Leadership => leadershipOf(this.#driver.state);
@@ -138,9 +143,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       proposals: this.#proposals,
       clock: this.#clock,
       state: () => this.#driver.state,
-      give: (input) => {
-        this.#driver.give(input);
-      },
+      give: this.#give,
       atEndOfTurn: setImmediate,
       objectionTo: (command) =>
         this.#watch.refuses(command) ? refuseCall("low_space", {}) : undefined,
@@ -177,7 +180,10 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         if (answer.kind === "read_failed") this.#reads.failed(answer.readId);
         else this.#reads.ready(answer.readId, answer.index, this.#driver.applied);
       },
-      onLeadership: parts.onProgress,
+      onLeadership: () => {
+        this.#leaderNews.tell();
+        parts.onProgress();
+      },
       sendSnapshot: this.#sendSnapshot.bind(this),
       compaction: parts.compaction,
       onSynced: parts.onSynced,
@@ -258,7 +264,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         leader: () => knownLeader(this.#driver.state),
         linkTo: (peer) => this.#engine.links.get(peer),
         monotonicMs: () => this.#parts.clock.monotonicMs(),
-        pause: (ms) => pause(ms),
+        pause: (ms, tried) => this.#leaderNews.pause(ms, tried),
       },
       request,
     );
@@ -272,9 +278,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     const { clock, timing } = this.#parts;
     return resign({
       state: () => this.#driver.state,
-      give: (input) => {
-        this.#driver.give(input);
-      },
+      give: this.#give,
       monotonicMs: () => clock.monotonicMs(),
       patienceMs: 2 * timing.tickMs * timing.electionTicks,
     });
@@ -301,9 +305,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       identity: storage.identity,
       standingOf: (node) => engine.standingOf(node),
       votersOnDisk: () => engine.votersOnDisk(this.#driver.appliedDurably),
-      onGreeting: (node, greeting) => {
-        engine.onGreeting(node, greeting);
-      },
+      onGreeting: engine.onGreeting.bind(engine),
       onJoin: (attempt) => engine.admit(attempt),
       certificates,
       incarnation: this.#incarnation,
@@ -314,9 +316,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       onMessage: (from, message) => {
         this.#driver.give({ kind: "message", from, message });
       },
-      onReport: (from, report) => {
-        this.#watch.take(from, report);
-      },
+      onReport: this.#watch.take.bind(this.#watch),
       snapshotReceiver: () => this.#snapshotReceiver(),
       onForwarded: this.#parts.onForwarded,
       onRefused: this.#parts.onPeerRefused,
@@ -449,9 +449,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       promotion: promotion ?? promotionSettings,
       state: () => this.#driver.state,
       isLeading: () => this.leadership().kind === "leader",
-      give: (input) => {
-        this.#driver.give(input);
-      },
+      give: this.#give,
       readBarrier: (options) => this.readBarrier(options),
       propose: (command, options) => this.propose(command, options),
       proposeChange: (command, options) => this.#proposer.proposeChange(command, options),

@@ -20,7 +20,8 @@ export interface ForwardParts {
   readonly leader: () => NodeId | undefined;
   readonly linkTo: (peer: NodeId) => ForwardLink | undefined;
   readonly monotonicMs: () => number;
-  readonly pause: (ms: number) => Promise<void>;
+  /** Ends early when another node than `tried` is known to lead. */
+  readonly pause: (ms: number, tried: NodeId | undefined) => Promise<void>;
 }
 
 /** Between two looks for a leader that can be reached. */
@@ -39,9 +40,10 @@ export async function forwardToLeader(
     const remainingMs = request.deadlineMs - parts.monotonicMs();
     if (remainingMs <= 0) throw refuseCall("no_leader", {});
     if (request.signal?.aborted === true) throw refuseCall("timed_out", {});
+    const tried = parts.leader();
     const answer = await tryOnce(parts, request, remainingMs);
     if (answer !== undefined) return answer;
-    await parts.pause(pauseMs);
+    await parts.pause(pauseMs, tried);
   }
 }
 
