@@ -154,6 +154,8 @@ export class ModelNode {
   apply(most = Infinity): void {
     for (let done = 0; done < most && this.#canApply; done += 1) this.#applyNext();
     if (this.#isCalm || !this.#parts.chance.happens(this.#parts.faults.rowLag)) this.#saveRows();
+    // The driver does it after a batch of rows alone, too.
+    if (this.#isCalm) this.#beginLog();
   }
 
   /** After how many effects the node crashes, if it does. */
