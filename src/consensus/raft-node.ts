@@ -182,6 +182,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       },
       onLeadership: () => {
         this.#leaderNews.tell();
+        this.#reads.onLeadership();
         parts.onProgress();
       },
       sendSnapshot: this.#sendSnapshot.bind(this),

@@ -116,6 +116,12 @@ export class ReadRounds {
     this.#next = [...round.readers, ...this.#next];
   }
 
+  /** Who leads has changed: nobody waits for an answer of the former leader, or for a tick. */
+  onLeadership(): void {
+    if (this.#round !== undefined) this.failed(this.#round.readId);
+    this.#schedule();
+  }
+
   applied(index: LogIndex): void {
     this.#applied = index;
     const done = this.#applying.filter((waiting) => waiting.index <= index);

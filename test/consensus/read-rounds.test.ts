@@ -86,6 +86,19 @@ describe("ReadRounds", () => {
     assert.equal((await Promise.all(crowd)).indexOf(logIndex(6)), 16);
   });
 
+  it("asks a new leader at once, and takes no answer of the former", async () => {
+    const reader = wait();
+    endTurn();
+
+    reads.onLeadership();
+    endTurn();
+    reads.ready(firstReadId, logIndex(5), logIndex(5));
+    reads.ready(firstReadId + 1, logIndex(6), logIndex(6));
+    await new Promise(setImmediate);
+
+    assert.equal(reader.index, 6);
+  });
+
   it("asks nobody for who proves later that this node leads, once an entry of its own is there", async () => {
     const later = { deadlineMs: 10_000, isProvenLater: true };
     const flowing = { isStuck: false };

@@ -309,7 +309,9 @@ export class SimNode {
         this.#around.isToldRead(this, answer.readId, answer.index);
         reads.ready(answer.readId, answer.index, driver.applied);
       },
-      onLeadership: () => undefined,
+      onLeadership: () => {
+        reads.onLeadership();
+      },
       sendSnapshot: (to, term) => {
         this.#sendSnapshot(to, term);
       },
