@@ -10,7 +10,7 @@ const layers = [
   // Code made from proto/: types of the public contract, codecs of the internal one.
   ["generated"],
   ["raft", "secrets", "access", "keys", "crypto", "audit", "observability"],
-  ["machine"],
+  ["machine", "http2"],
   ["storage"],
   ["consensus"],
   ["services"],

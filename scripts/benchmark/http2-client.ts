@@ -4,7 +4,7 @@
 import { connect as connectPlain } from "node:net";
 import type { Duplex } from "node:stream";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
-import { FrameReader, preface } from "../../src/server/http2/frame-reader.ts";
+import { FrameReader, preface } from "../../src/http2/frame-reader.ts";
 import {
   ConnectionError,
   errorCode,
@@ -12,11 +12,11 @@ import {
   flag,
   frameBytesMost,
   frameType,
-} from "../../src/server/http2/frames.ts";
-import { HeaderDecoder } from "../../src/server/http2/header-decoder.ts";
-import { windowBytes } from "../../src/server/http2/http2-stream.ts";
-import { Outbox } from "../../src/server/http2/outbox.ts";
-import { initialWindow, setting, settingOf } from "../../src/server/http2/settings.ts";
+} from "../../src/http2/frames.ts";
+import { HeaderDecoder } from "../../src/http2/header-decoder.ts";
+import { windowBytes } from "../../src/http2/http2-stream.ts";
+import { Outbox } from "../../src/http2/outbox.ts";
+import { initialWindow, setting, settingOf } from "../../src/http2/settings.ts";
 
 export interface GrpcAnswer {
   /** 0 is success; nothing when the connection broke or time ran out. */

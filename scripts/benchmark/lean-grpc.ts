@@ -1,7 +1,7 @@
 // A gRPC client for the benchmark: constant headers, and messages of protobuf that are texts put
 // together. That of grpc-js takes more time for a call than the server does: it would be measured.
-import { headerBlock } from "../../src/server/http2/header-block.ts";
-import { messageHeadBytes } from "../../src/server/http2/message-reader.ts";
+import { headerBlock } from "../../src/http2/header-block.ts";
+import { messageHeadBytes } from "../../src/http2/message-reader.ts";
 import { Http2Client, type ClientOptions, type GrpcAnswer } from "./http2-client.ts";
 
 export interface GrpcAccess {

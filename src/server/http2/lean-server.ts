@@ -12,11 +12,11 @@ import type { OnLimit } from "../../observability/limit-names.ts";
 import type { CallGuard } from "../grpc/guarded-calls.ts";
 import { servedUnary, type ServedUnary } from "../grpc/unary.ts";
 import { unknownMethod } from "../grpc/unknown-methods.ts";
-import { GrpcCall, answerWithoutCall } from "./grpc-call.ts";
-import { Http2Connection } from "./http2-connection.ts";
-import type { Http2Stream } from "./http2-stream.ts";
-import type { RequestHead } from "./request-head.ts";
-import { serveCall, type ServedMethod } from "./served-calls.ts";
+import { GrpcCall, answerWithoutCall } from "../../http2/grpc-call.ts";
+import { Http2Connection } from "../../http2/http2-connection.ts";
+import type { Http2Stream } from "../../http2/http2-stream.ts";
+import type { RequestHead } from "../../http2/request-head.ts";
+import { serveCall, type ServedMethod } from "../../http2/served-calls.ts";
 import { UnaryAnswering } from "./unary-answering.ts";
 
 /** How often connections are looked at on which nothing happens. */

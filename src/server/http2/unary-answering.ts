@@ -7,7 +7,7 @@ import type { Message } from "../../base/message-shape.ts";
 import type { CallGuard, CallHead } from "../grpc/guarded-calls.ts";
 import { RefusedMessage } from "../grpc/strict-decoding.ts";
 import { answerUnary, type ServedUnary, type UnaryOutcome } from "../grpc/unary.ts";
-import type { GrpcCall } from "./grpc-call.ts";
+import type { GrpcCall } from "../../http2/grpc-call.ts";
 
 export interface UnaryServing {
   readonly guard: CallGuard;

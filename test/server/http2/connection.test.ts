@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { describe, it } from "mocha";
-import { Http2Connection } from "../../../src/server/http2/http2-connection.ts";
+import { Http2Connection } from "../../../src/http2/http2-connection.ts";
 import { frame } from "../../fuzz/wire-inputs.ts";
 import { join, type Bytes } from "../../fuzz/byte-mutator.ts";
 import { called, FarEnd, greeting, number32, opened, servePlain } from "./far-end.ts";

@@ -1,10 +1,10 @@
 // One connection of HTTP/2, as a server has it (RFC 9113): what each frame means, what is refused,
 // and how it ends. DESIGN.md says which limit meets which attack.
 import type { Duplex } from "node:stream";
-import { LruCache } from "../../base/lru-cache.ts";
-import { TokenBuckets } from "../../base/token-buckets.ts";
-import type { LimitName, OnLimit } from "../../observability/limit-names.ts";
-import { callsPerConnection } from "../grpc/call-limits.ts";
+import { LruCache } from "../base/lru-cache.ts";
+import { TokenBuckets } from "../base/token-buckets.ts";
+import type { LimitName, OnLimit } from "../observability/limit-names.ts";
+import { callsPerConnection } from "../server/grpc/call-limits.ts";
 import { ConnectionTime } from "./connection-time.ts";
 import { FrameReader } from "./frame-reader.ts";
 import {

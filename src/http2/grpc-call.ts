@@ -7,8 +7,8 @@ import {
   type ServerMethodDefinition,
 } from "@grpc/grpc-js";
 import { gunzip, inflate } from "node:zlib";
-import { assert } from "../../base/assert.ts";
-import { messageBytes } from "../grpc/call-limits.ts";
+import { assert } from "../base/assert.ts";
+import { messageBytes } from "../server/grpc/call-limits.ts";
 import { headerBlock } from "./header-block.ts";
 import type { Field } from "./header-decoder.ts";
 import type { Http2Stream, StreamListener } from "./http2-stream.ts";

@@ -1,5 +1,5 @@
 // What both ends of a connection tell each other at its beginning (RFC 9113 6.5).
-import { callsPerConnection } from "../grpc/call-limits.ts";
+import { callsPerConnection } from "../server/grpc/call-limits.ts";
 import { ConnectionError, errorCode, frameBytesMost, windowMost } from "./frames.ts";
 import { fieldBytesMost } from "./header-decoder.ts";
 
