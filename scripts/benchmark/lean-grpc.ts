@@ -1,11 +1,25 @@
 // A gRPC client for the benchmark: constant headers, and messages of protobuf that are texts put
 // together. That of grpc-js takes more time for a call than the server does: it would be measured.
-import { headerBlock } from "../../src/http2/header-block.ts";
+import { connect as connectPlain } from "node:net";
+import { connect as connectTls, type ConnectionOptions } from "node:tls";
+import { hostAndPort } from "../../src/base/host-and-port.ts";
+import { callHead, type CallRequest } from "../../src/http2/client-call.ts";
+import { Http2Client, type ClientLimits } from "../../src/http2/http2-client.ts";
 import { messageHeadBytes } from "../../src/http2/message-reader.ts";
-import { Http2Client, type ClientOptions, type GrpcAnswer } from "./http2-client.ts";
+
+/** No server waits for its answers to be taken. */
+const limits: ClientLimits = { messageBytes: 2 ** 30, windowBytes: 2 ** 30 };
+
+export interface GrpcAnswer {
+  /** 0 is success; nothing when the connection broke or time ran out. */
+  readonly status: number | undefined;
+  /** Of the message, with its head. */
+  readonly bodyBytes: number;
+}
 
 export interface GrpcAccess {
-  readonly tls: ClientOptions["tls"];
+  /** The authority that the server's certificate is from, and what it is shown of the client. */
+  readonly tls: Pick<ConnectionOptions, "ca" | "cert" | "key"> | undefined;
   readonly token?: string;
 }
 
@@ -25,16 +39,30 @@ export class LeanGrpc {
   }
 
   /** `path`: of the method, such as `/package.Service/Method`. `message`: of ASCII. */
-  async call(path: string, message: string): Promise<GrpcAnswer> {
+  call(path: string, message: string): Promise<GrpcAnswer> {
     const head = this.#heads.get(path) ?? this.#prepareHead(path);
     const body = Buffer.allocUnsafe(messageHeadBytes + message.length);
     body[0] = 0;
     body.writeUInt32BE(message.length, 1);
     body.write(message, messageHeadBytes, "latin1");
-    for (;;) {
-      const answer = await this.#connected().call(head, body);
-      if (answer !== "not_taken") return answer;
-    }
+    return new Promise((resolve) => {
+      let bodyBytes = 0;
+      const request: CallRequest = {
+        head,
+        body,
+        shape: "unary",
+        deadlineMs: performance.now() + this.#timeoutMs,
+        onMessage: ({ length }) => {
+          bodyBytes += messageHeadBytes + length;
+        },
+        onEnd: (ending) => {
+          if (ending.kind === "not_taken") this.#connected().call(request);
+          else
+            resolve({ status: ending.kind === "answered" ? ending.status : undefined, bodyBytes });
+        },
+      };
+      this.#connected().call(request);
+    });
   }
 
   close(): void {
@@ -43,15 +71,8 @@ export class LeanGrpc {
 
   #prepareHead(path: string): Buffer {
     const { tls, token } = this.#access;
-    const head = headerBlock([
-      [":method", "POST"],
-      [":scheme", tls === undefined ? "http" : "https"],
-      [":path", path],
-      [":authority", this.#endpoint],
-      ["content-type", "application/grpc"],
-      ["te", "trailers"],
-      ...(token === undefined ? [] : [["authorization", `Bearer ${token}`] as const]),
-    ]);
+    const url = new URL(`${tls === undefined ? "http" : "https"}://${this.#endpoint}${path}`);
+    const head = callHead(url, token === undefined ? [] : [["authorization", `Bearer ${token}`]]);
     this.#heads.set(path, head);
     return head;
   }
@@ -59,9 +80,13 @@ export class LeanGrpc {
   /** Connects with the first call, and again after the connection has ended. */
   #connected(): Http2Client {
     if (this.#connection?.isOpen === true) return this.#connection;
-    const [host = "", port] = this.#endpoint.split(":");
-    const target = { host, port: Number(port), tls: this.#access.tls };
-    this.#connection = new Http2Client({ ...target, timeoutMs: this.#timeoutMs });
+    const { tls } = this.#access;
+    const target = hostAndPort(this.#endpoint);
+    const socket =
+      tls === undefined
+        ? connectPlain(target)
+        : connectTls({ ...target, ...tls, ALPNProtocols: ["h2"] });
+    this.#connection = new Http2Client(socket.setNoDelay(true), limits);
     return this.#connection;
   }
 }

@@ -1,14 +1,22 @@
 // What time does to a connection of HTTP/2: it falls silent, it grows too old, and when it is over
 // the far end is given a while to hang up.
 
-const keepAliveMs = 60_000;
-const keepAliveAnswerMs = 20_000;
+export interface KeepAlive {
+  /** A far end that has said nothing for so long is asked whether it is there. */
+  readonly silentMs: number;
+  /** It is gone when it then says nothing for so long. */
+  readonly answerMs: number;
+  /** Each of the two may be noticed so much later. */
+  readonly lookEveryMs: number;
+}
+
 /** For calls under way when the connection has become too old. */
 const graceMs = 30_000;
 /** For the far end to read the last of what was said, and to hang up. */
 const farewellMs = { whenSaid: 2_000, most: 30_000 } as const;
 
 export class ConnectionTime {
+  readonly #keepAlive: KeepAlive;
   readonly #ageMs: number;
   readonly #bornMs = performance.now();
   #hasSpoken = false;
@@ -18,7 +26,8 @@ export class ConnectionTime {
   #overMs: number | undefined;
 
   /** `ageMs`: when it is too old. */
-  constructor(ageMs: number) {
+  constructor(keepAlive: KeepAlive, ageMs: number) {
+    this.#keepAlive = keepAlive;
     this.#ageMs = ageMs;
   }
 
@@ -56,9 +65,9 @@ export class ConnectionTime {
       this.#pingedMs = undefined;
     }
     if (this.#pingedMs !== undefined) {
-      return nowMs - this.#pingedMs >= keepAliveAnswerMs ? "gone" : "none";
+      return nowMs - this.#pingedMs >= this.#keepAlive.answerMs ? "gone" : "none";
     }
-    if (nowMs - this.#heardMs < keepAliveMs) return "none";
+    if (nowMs - this.#heardMs < this.#keepAlive.silentMs) return "none";
     this.#pingedMs = nowMs;
     return "silent";
   }

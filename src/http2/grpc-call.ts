@@ -8,7 +8,6 @@ import {
 } from "@grpc/grpc-js";
 import { gunzip, inflate } from "node:zlib";
 import { assert } from "../base/assert.ts";
-import { messageBytes } from "../server/grpc/call-limits.ts";
 import { headerBlock } from "./header-block.ts";
 import type { Field } from "./header-decoder.ts";
 import type { Http2Stream, StreamListener } from "./http2-stream.ts";
@@ -57,6 +56,8 @@ export interface GrpcCallOptions {
   /** The address and the port, with a colon between. */
   readonly peer: string;
   readonly method: Codecs;
+  /** What one message may weigh. */
+  readonly messageBytes: { readonly received: number; readonly sent: number };
   /** What is made of a status before it leaves, also of one that nobody else has seen. */
   readonly completed?: (status: CallStatus) => CallStatus;
 }
@@ -68,6 +69,7 @@ export class GrpcCall implements Call, StreamListener {
   readonly #body = new MessageReader();
   #listener: Listener | undefined;
   #isReading = false;
+  #isDelivering = false;
   #isEndTold = false;
   #hasHeaders = false;
   #isAnswered = false;
@@ -182,14 +184,26 @@ export class GrpcCall implements Call, StreamListener {
     });
   }
 
-  /** Nothing of the body is looked at before somebody wants to read it. */
+  /** In a loop: a listener asks for the next message while it is told of one, of thousands. */
   #deliver(): void {
-    if (!this.#isReading || this.#isOver || this.#isAnswered) return;
+    if (this.#isDelivering) return;
+    this.#isDelivering = true;
+    try {
+      while (this.#deliverNext());
+    } finally {
+      this.#isDelivering = false;
+    }
+  }
+
+  /** Whether there was one. Nothing of the body is looked at before somebody wants to read it. */
+  #deliverNext(): boolean {
+    if (!this.#isReading || this.#isOver || this.#isAnswered) return false;
+    const { messageBytes } = this.#options;
     const promised = this.#body.promised ?? 0;
     if (promised > messageBytes.received) {
       const sizes = `${promised} vs ${messageBytes.received}`;
       this.#refuse(code.RESOURCE_EXHAUSTED, `Received message larger than max (${sizes})`);
-      return;
+      return false;
     }
     const message = this.#body.take();
     if (message !== undefined) {
@@ -201,10 +215,12 @@ export class GrpcCall implements Call, StreamListener {
       this.#isEndTold = true;
       this.#listener?.onReceiveHalfClose();
     }
+    return message !== undefined;
   }
 
   #pass({ isCompressed, bytes }: FramedMessage): void {
     const { encoding } = this.#head;
+    const { messageBytes } = this.#options;
     if (!isCompressed || encoding === "identity") this.#receive(bytes);
     else if (encoding === "gzip" || encoding === "deflate") {
       decompress[encoding](bytes, { maxOutputLength: messageBytes.received }, (error, plain) => {
@@ -222,7 +238,7 @@ export class GrpcCall implements Call, StreamListener {
       this.#refuse(code.INTERNAL, "Failed to decompress message");
       return;
     }
-    const most = messageBytes.received;
+    const most = this.#options.messageBytes.received;
     const details = `Received message that decompresses to a size larger than ${most}`;
     this.#refuse(code.RESOURCE_EXHAUSTED, details);
   }
@@ -244,6 +260,7 @@ export class GrpcCall implements Call, StreamListener {
   #framed(message: unknown): Buffer | undefined {
     const bytes = this.#serialized(message);
     if (bytes === undefined) return undefined;
+    const { messageBytes } = this.#options;
     if (bytes.length > messageBytes.sent) {
       const sizes = `${bytes.length + messageHeadBytes} vs. ${messageBytes.sent}`;
       this.#refuse(code.RESOURCE_EXHAUSTED, `Sent message larger than max (${sizes})`);

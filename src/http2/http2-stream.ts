@@ -2,7 +2,6 @@
 // still come.
 import {
   errorCode,
-  firstWindow,
   flag,
   frameBytesMost,
   frameType,
@@ -12,20 +11,26 @@ import {
 import type { Outbox } from "./outbox.ts";
 
 /** What the streams of a connection share. */
-export interface Shared {
+export interface Shared extends StreamEvents {
   readonly outbox: Outbox;
+  /** What each of them takes of a body that nobody reads. */
+  readonly windowBytes: number;
   /** What the far end takes yet, of all streams together. */
   sendWindow: number;
   /** What is kept of requests that have not come whole, and of answers that were not taken. */
   heldBytes: number;
+}
+
+/** What a connection hears of its streams. */
+export interface StreamEvents {
   /** Told of each frame of a body that was sent: the far end may say something to it. */
-  readonly onBodySent: () => void;
-  /** Told when the last word was said. */
-  readonly onAnswered: (stream: Http2Stream) => void;
+  readonly onBodySent?: () => void;
+  /** Told when the last word of an answer was said. */
+  readonly onAnswered?: (stream: Http2Stream) => void;
   readonly onBroken: (stream: Http2Stream, code: ErrorCode) => void;
 }
 
-/** Who serves the request of a stream. */
+/** Who serves the request of a stream, or waits for its answer. */
 export interface StreamListener {
   /** To be given back with `release`. */
   onBody(bytes: Buffer): void;
@@ -38,7 +43,9 @@ interface BodyPiece {
   readonly kind: "body";
   readonly bytes: Buffer;
   sentBytes: number;
-  readonly onTaken: () => void;
+  /** Of its last frame. */
+  readonly flags: number;
+  readonly onTaken: (() => void) | undefined;
 }
 
 interface HeadersPiece {
@@ -57,7 +64,7 @@ export class Http2Stream {
   readonly #shared: Shared;
   readonly #pieces: Piece[] = [];
   #sendWindow: number;
-  #receiveWindow = firstWindow;
+  #receiveWindow: number;
   /** Its part of what the connection holds. */
   #heldBytes = 0;
   /** Since when the next piece has waited for the far end. */
@@ -67,7 +74,13 @@ export class Http2Stream {
   constructor(id: number, sendWindow: number, shared: Shared) {
     this.id = id;
     this.#sendWindow = sendWindow;
+    this.#receiveWindow = shared.windowBytes;
     this.#shared = shared;
+  }
+
+  /** Whether something waits for the far end to take it. */
+  get isSending(): boolean {
+    return this.#pieces.length > 0;
   }
 
   sendHeaders(block: Buffer, place: HeadersPiece["place"]): void {
@@ -77,7 +90,18 @@ export class Http2Stream {
   /** `onTaken`: all of it is on its way; until then the sender had better not make more. */
   sendBody(bytes: Buffer, onTaken: () => void): void {
     this.#hold(bytes.length);
-    this.#send({ kind: "body", bytes, sentBytes: 0, onTaken });
+    this.#send({ kind: "body", bytes, sentBytes: 0, flags: 0, onTaken });
+  }
+
+  /** A request ends with its body, where an answer ends with headers. */
+  sendLastBody(bytes: Buffer): void {
+    this.#hold(bytes.length);
+    this.#send({ kind: "body", bytes, sentBytes: 0, flags: flag.endStream, onTaken: undefined });
+  }
+
+  /** What has been sent does not wait for more. */
+  flush(): void {
+    this.#shared.outbox.flush();
   }
 
   /** Ends it without an answer. */
@@ -123,9 +147,10 @@ export class Http2Stream {
 
   /** Whoever reads has not enough yet: the far end may send more. */
   wantMore(): void {
-    const bytes = firstWindow - this.#receiveWindow;
-    if (this.#isOver || this.hasBodyEnded || 2 * bytes < firstWindow) return;
-    this.#receiveWindow = firstWindow;
+    const whole = this.#shared.windowBytes;
+    const bytes = whole - this.#receiveWindow;
+    if (this.#isOver || this.hasBodyEnded || 2 * bytes < whole) return;
+    this.#receiveWindow = whole;
     this.#shared.outbox.frame(frameType.windowUpdate, 0, this.id, windowBytes(bytes));
   }
 
@@ -164,7 +189,7 @@ export class Http2Stream {
     this.#pieces.shift();
     const flags = place === "last" ? flag.endStream : 0;
     this.#shared.outbox.headers(flags, this.id, block);
-    if (place === "last") this.#shared.onAnswered(this);
+    if (place === "last") this.#shared.onAnswered?.(this);
     return true;
   }
 
@@ -174,15 +199,16 @@ export class Http2Stream {
     const length = Math.min(bytes.length - sentBytes, window);
     if (length <= 0) return false;
     const part = length === bytes.length ? bytes : bytes.subarray(sentBytes, sentBytes + length);
-    this.#shared.outbox.frame(frameType.body, 0, this.id, part);
+    const isWhole = sentBytes + length === bytes.length;
+    this.#shared.outbox.frame(frameType.body, isWhole ? piece.flags : 0, this.id, part);
     this.#sendWindow -= length;
     this.#shared.sendWindow -= length;
-    this.#shared.onBodySent();
+    this.#shared.onBodySent?.();
     piece.sentBytes += length;
-    if (piece.sentBytes === bytes.length) {
+    if (isWhole) {
       this.#pieces.shift();
       this.#hold(-bytes.length);
-      piece.onTaken();
+      piece.onTaken?.();
     }
     return true;
   }

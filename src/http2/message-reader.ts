@@ -1,4 +1,5 @@
-// Messages of gRPC out of the body of a request, however it was cut up on its way.
+// Messages of gRPC out of the body of a stream, however it was cut up on its way. A message is a
+// view of what came, and is never written over: whoever takes it may keep it.
 
 /** Whether it is compressed, and its length. */
 export const messageHeadBytes = 5;
@@ -7,6 +8,15 @@ const nothing = Buffer.alloc(0);
 export interface FramedMessage {
   readonly isCompressed: boolean;
   readonly bytes: Buffer;
+}
+
+/** A message with its head, as it stands in a body. */
+export function withHead(message: Uint8Array): Buffer {
+  const framed = Buffer.allocUnsafe(messageHeadBytes + message.length);
+  framed[0] = 0;
+  framed.writeUInt32BE(message.length, 1);
+  framed.set(message, messageHeadBytes);
+  return framed;
 }
 
 export class MessageReader {
@@ -46,10 +56,15 @@ export class MessageReader {
     return { isCompressed, bytes: this.#held.subarray(start, this.#start) };
   }
 
-  /** To where there is room for twice as much: many small parts are copied few times. */
+  /**
+   * To where there is room for twice as much: many small parts are copied few times. But for no
+   * more than the message that they belong to, since whoever keeps that keeps all of its room.
+   */
   #move(more: number): void {
     const length = this.#end - this.#start;
-    const roomier = Buffer.allocUnsafe(2 * (length + more));
+    const needed = length + more;
+    const whole = messageHeadBytes + (this.promised ?? Infinity);
+    const roomier = Buffer.allocUnsafe(needed > whole ? 2 * needed : Math.min(2 * needed, whole));
     this.#held.copy(roomier, 0, this.#start, this.#end);
     this.#held = roomier;
     this.#start = 0;

@@ -10,13 +10,16 @@ const nothing = Buffer.alloc(0);
 
 export class Outbox {
   readonly #socket: Duplex;
+  readonly #onRoom: () => void;
   #frames: Buffer = nothing;
   #length = 0;
   /** What the last write held: the next is likely to need as much room. */
   #lastLength = 0;
 
-  constructor(socket: Duplex) {
-    this.#socket = socket;
+  /** `onRoom`: it may have been full, and is not any more. */
+  constructor(socket: Duplex, onRoom: () => void) {
+    this.#socket = socket.on("drain", onRoom);
+    this.#onRoom = onRoom;
   }
 
   get isFull(): boolean {
@@ -50,11 +53,14 @@ export class Outbox {
   /** Does not wait for more. */
   readonly flush = (): void => {
     if (this.#length === 0) return;
+    const wasFull = this.isFull;
     const frames = this.#frames.subarray(0, this.#length);
     this.#frames = nothing;
     this.#lastLength = Math.min(this.#length, guessedBytesMost);
     this.#length = 0;
-    if (this.#socket.writable) this.#socket.write(frames);
+    const isTaken = this.#socket.writable && this.#socket.write(frames);
+    // A socket that takes all at once has nothing to drain, and says nothing.
+    if (isTaken && wasFull) process.nextTick(this.#onRoom);
   };
 
   #reserve(bytes: number): number {

@@ -1,9 +1,8 @@
 // What both ends of a connection tell each other at its beginning (RFC 9113 6.5).
-import { callsPerConnection } from "../server/grpc/call-limits.ts";
 import { ConnectionError, errorCode, frameBytesMost, windowMost } from "./frames.ts";
 import { fieldBytesMost } from "./header-decoder.ts";
 
-export const setting = {
+const setting = {
   push: 2,
   streams: 3,
   window: 4,
@@ -13,40 +12,51 @@ export const setting = {
 
 const settingBytes = 6;
 
-/** What is not in it is as the standard has it. */
-export const ownSettings: Buffer = Buffer.concat([
-  settingOf(setting.streams, callsPerConnection),
-  settingOf(setting.fieldBytes, fieldBytesMost),
-]);
+/** What one end takes, as far as it says so. Nothing else changes what is sent to it. */
+export interface Settings {
+  /** At a time. */
+  readonly streams: number | undefined;
+  /** Of each stream, at first. */
+  readonly windowBytes: number | undefined;
+}
 
-export function settingOf(name: number, value: number): Buffer {
+/** What is not in it is as the standard has it. */
+export function ownSettings({ streams, windowBytes }: Record<keyof Settings, number>): Buffer {
+  return Buffer.concat([
+    streams === 0 ? settingOf(setting.push, 0) : settingOf(setting.streams, streams),
+    settingOf(setting.window, windowBytes),
+    settingOf(setting.fieldBytes, fieldBytesMost),
+  ]);
+}
+
+function settingOf(name: number, value: number): Buffer {
   const bytes = Buffer.alloc(settingBytes);
   bytes.writeUInt16BE(name);
   bytes.writeUInt32BE(value, 2);
   return bytes;
 }
 
-/**
- * How much the far end takes of a stream at first, if it says so. Nothing else that it may say
- * changes what is sent to it. Throws a `ConnectionError` for what nobody may say.
- */
-export function initialWindow(settings: Buffer): number | undefined {
+/** Throws a `ConnectionError` for what nobody may say. */
+export function parseSettings(settings: Buffer): Settings {
   if (settings.length % settingBytes !== 0) {
     throw new ConnectionError(errorCode.frameSize, "a setting is cut off");
   }
-  let window: number | undefined;
+  const said = new Map<number, number>();
   for (let at = 0; at < settings.length; at += settingBytes) {
     const name = settings.readUInt16BE(at);
     const value = settings.readUInt32BE(at + 2);
-    const isWrong =
-      (name === setting.push && value > 1) ||
-      (name === setting.frameBytes && (value < frameBytesMost || value >= 2 ** 24));
-    if (isWrong) throw new ConnectionError(errorCode.protocol, "a setting has no such value");
-    if (name !== setting.window) continue;
-    if (value > windowMost) {
-      throw new ConnectionError(errorCode.flowControl, "a window is wider than any may be");
-    }
-    window = value;
+    requirePossible(name, value);
+    said.set(name, value);
   }
-  return window;
+  return { streams: said.get(setting.streams), windowBytes: said.get(setting.window) };
+}
+
+function requirePossible(name: number, value: number): void {
+  const isWrong =
+    (name === setting.push && value > 1) ||
+    (name === setting.frameBytes && (value < frameBytesMost || value >= 2 ** 24));
+  if (isWrong) throw new ConnectionError(errorCode.protocol, "a setting has no such value");
+  if (name === setting.window && value > windowMost) {
+    throw new ConnectionError(errorCode.flowControl, "a window is wider than any may be");
+  }
 }

@@ -1,5 +1,7 @@
 // Counts the limits that gRPC keeps by itself, and tells nobody of: messages that are too long, and
 // connections on which no more calls can begin.
+import { firstWindow } from "../../http2/frames.ts";
+import type { PortLimits } from "../../http2/port-limits.ts";
 import type { OnLimit } from "../../observability/limit-names.ts";
 import type { BareStatus } from "./bare-status.ts";
 
@@ -13,6 +15,16 @@ export const messageBytes = {
   /** What a client takes that was told nothing else: a page of a hundred secrets ends below it. */
   sent: 4 * 1024 * 1024,
 } as const;
+
+/** Of a connection that anybody may have made. */
+export const callerLimits: PortLimits = {
+  streams: callsPerConnection,
+  windowBytes: firstWindow,
+  heldBytes: 10 * 1024 * 1024,
+  brokenStreams: { capacity: 1_000, perSecond: 33 },
+  idleFrames: { capacity: 1_000, perSecond: 100 },
+  keepAlive: { silentMs: 60_000, answerMs: 20_000, lookEveryMs: 1_000 },
+};
 
 export class CallLimits {
   readonly #onLimit: OnLimit;

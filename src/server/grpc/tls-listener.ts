@@ -2,6 +2,7 @@
 // two minutes for a handshake: it is given connections that have been counted and speak TLS.
 import type { AddressInfo, Server, Socket } from "node:net";
 import { createServer, type TLSSocket } from "node:tls";
+import { hostAndPort } from "../../base/host-and-port.ts";
 import {
   limitConnections,
   tlsOptions,
@@ -91,11 +92,4 @@ function closeServer(server: Server): Promise<void> {
       else reject(error);
     });
   });
-}
-
-/** An IPv6 host is written in brackets. */
-function hostAndPort(address: string): { readonly host: string; readonly port: number } {
-  const colon = address.lastIndexOf(":");
-  const host = address.slice(0, colon).replace(/^\[(.*)\]$/, "$1");
-  return { host, port: Number(address.slice(colon + 1)) };
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { describe, it } from "mocha";
 import { Http2Connection } from "../../../src/http2/http2-connection.ts";
+import { callerLimits } from "../../../src/server/grpc/call-limits.ts";
 import { frame } from "../../fuzz/wire-inputs.ts";
 import { join, type Bytes } from "../../fuzz/byte-mutator.ts";
 import { called, FarEnd, greeting, number32, opened, servePlain } from "./far-end.ts";
@@ -124,6 +125,7 @@ function unheard() {
     accept: (stream) => {
       stream.sendBody(Buffer.of(1), () => undefined);
     },
+    limits: callerLimits,
     ageMs: hourMs,
   });
   const written = (): Buffer => {

@@ -1,0 +1,177 @@
+// What each frame says, and what none may say, whichever end of a connection reads it (RFC 9113 6).
+import { FrameReader } from "./frame-reader.ts";
+import { ConnectionError, errorCode, flag, frameType, windowMost } from "./frames.ts";
+import { fieldBytesMost } from "./header-decoder.ts";
+import { parseSettings, type Settings } from "./settings.ts";
+
+const blockBytesMost = fieldBytesMost;
+const blockPartsMost = 8;
+
+/** One end of a connection. It may throw a `ConnectionError` at whatever it is told. */
+export interface FrameListener {
+  /** A whole block, however many frames it came in. */
+  onHeaders(flags: number, id: number, block: Buffer): void;
+  /** Told before the connection ends for it. */
+  onHeadersTooLong?(): void;
+  /** `frameBytes` has the padding in it. */
+  onBody(flags: number, id: number, content: Buffer, frameBytes: number): void;
+  /** Stream 0 stands for all of them together. */
+  onWindow(id: number, bytes: number): void;
+  onReset(id: number, code: number): void;
+  onSettings(settings: Settings): void;
+  onPing(content: Buffer): void;
+  /** No stream after `lastId` was begun, or will be. */
+  onGoAway?(lastId: number): void;
+  /** Told first of each frame that neither is part of a call nor ends one. */
+  onIdleFrame?(): void;
+}
+
+export class FrameParser {
+  readonly #listener: FrameListener;
+  readonly #reader: FrameReader;
+  #hasSettings = false;
+  #isStopped = false;
+  /** A header block of which more has to come; nothing else may come before. */
+  #block: { readonly id: number; readonly flags: number; readonly parts: Buffer[] } | undefined;
+
+  /** `from`: who is listened to. */
+  constructor(listener: FrameListener, from: "client" | "server") {
+    this.#listener = listener;
+    this.#reader = new FrameReader(this.#take.bind(this), from);
+  }
+
+  /** Throws a `ConnectionError` for what is not HTTP/2, and what the listener throws. */
+  read(bytes: Buffer): void {
+    this.#reader.read(bytes);
+  }
+
+  /** The listener is told nothing more, not even the rest of what is being read. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #take(type: number, flags: number, id: number, content: Buffer): void {
+    if (this.#isStopped) return;
+    this.#requireTurnOf(type);
+    if (type === frameType.body) this.#takeBody(flags, id, content);
+    else if (type === frameType.headers) this.#takeHeaders(flags, id, content);
+    else if (type === frameType.continuation) this.#takeContinuation(flags, id, content);
+    else if (type === frameType.reset) this.#takeReset(id, content);
+    else this.#takeIdle(type, flags, id, content);
+  }
+
+  #requireTurnOf(type: number): void {
+    if (this.#block !== undefined && type !== frameType.continuation) {
+      throw wrong("a header block is not finished");
+    }
+    if (!this.#hasSettings && type !== frameType.settings) {
+      throw wrong("the first frame has no settings");
+    }
+  }
+
+  #takeBody(flags: number, id: number, frame: Buffer): void {
+    if (id === 0) throw misplaced();
+    this.#listener.onBody(flags, id, withoutPadding(frame, flags), frame.length);
+  }
+
+  #takeHeaders(flags: number, id: number, content: Buffer): void {
+    if (id % 2 === 0) throw wrong("a client opens streams with odd numbers");
+    const block = withoutPriority(withoutPadding(content, flags), flags);
+    if ((flags & flag.endHeaders) === 0) this.#block = { id, flags, parts: [block] };
+    else this.#listener.onHeaders(flags, id, block);
+  }
+
+  #takeContinuation(flags: number, id: number, content: Buffer): void {
+    const block = this.#block;
+    if (block?.id !== id) throw wrong("there is no header block to go on with");
+    block.parts.push(content);
+    const bytes = block.parts.reduce((sum, { length }) => sum + length, 0);
+    if (bytes > blockBytesMost || block.parts.length > blockPartsMost) {
+      this.#listener.onHeadersTooLong?.();
+      throw new ConnectionError(errorCode.enhanceYourCalm, "a header block is too long");
+    }
+    if ((flags & flag.endHeaders) === 0) return;
+    this.#block = undefined;
+    this.#listener.onHeaders(block.flags, id, Buffer.concat(block.parts));
+  }
+
+  #takeReset(id: number, content: Buffer): void {
+    requireLength(content, 4);
+    if (id === 0) throw misplaced();
+    this.#listener.onReset(id, content.readUInt32BE());
+  }
+
+  #takeIdle(type: number, flags: number, id: number, content: Buffer): void {
+    this.#listener.onIdleFrame?.();
+    switch (type) {
+      case frameType.windowUpdate:
+        requireLength(content, 4);
+        this.#listener.onWindow(id, content.readUInt32BE() & windowMost);
+        return;
+      case frameType.settings:
+        this.#takeSettings(flags, id, content);
+        return;
+      case frameType.ping:
+        this.#takePing(flags, id, content);
+        return;
+      case frameType.goAway:
+        this.#takeGoAway(id, content);
+        return;
+      case frameType.priority:
+        requireLength(content, 5);
+        if (id === 0) throw misplaced();
+        return;
+      case frameType.pushPromise:
+        throw wrong("nobody has asked for promises");
+      default:
+      // What nobody knows is for nobody (RFC 9113 4.1).
+    }
+  }
+
+  #takeSettings(flags: number, id: number, content: Buffer): void {
+    const isAnswer = (flags & flag.acknowledged) !== 0;
+    if (isAnswer) requireLength(content, 0);
+    if (id !== 0) throw misplaced();
+    this.#hasSettings = true;
+    if (!isAnswer) this.#listener.onSettings(parseSettings(content));
+  }
+
+  #takePing(flags: number, id: number, content: Buffer): void {
+    requireLength(content, 8);
+    if (id !== 0) throw misplaced();
+    if ((flags & flag.acknowledged) === 0) this.#listener.onPing(content);
+  }
+
+  #takeGoAway(id: number, content: Buffer): void {
+    if (id !== 0) throw misplaced();
+    // A reason may follow.
+    requireLength(content.subarray(0, 8), 8);
+    this.#listener.onGoAway?.(content.readUInt32BE() & 0x7fff_ffff);
+  }
+}
+
+export function wrong(reason: string): ConnectionError {
+  return new ConnectionError(errorCode.protocol, reason);
+}
+
+export function misplaced(): ConnectionError {
+  return wrong("a frame is for a stream that it cannot be for");
+}
+
+function requireLength(content: Buffer, length: number): void {
+  if (content.length === length) return;
+  throw new ConnectionError(errorCode.frameSize, "a frame has a length that it cannot have");
+}
+
+function withoutPadding(content: Buffer, flags: number): Buffer {
+  if ((flags & flag.padded) === 0) return content;
+  const padding = content[0];
+  if (padding === undefined || padding >= content.length) throw wrong("a frame is all padding");
+  return content.subarray(1, content.length - padding);
+}
+
+function withoutPriority(content: Buffer, flags: number): Buffer {
+  if ((flags & flag.prioritized) === 0) return content;
+  if (content.length < 5) throw wrong("a frame ends in its priority");
+  return content.subarray(5);
+}
