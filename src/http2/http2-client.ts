@@ -94,6 +94,12 @@ export class Http2Client implements FrameListener {
     return call;
   }
 
+  /** Takes no more calls, and closes once those under way have ended. */
+  retire(): void {
+    this.#isOpen = false;
+    this.#closeIfDone();
+  }
+
   close(cause?: Error): void {
     this.#isOpen = false;
     this.#frames.stop();
@@ -138,11 +144,10 @@ export class Http2Client implements FrameListener {
   }
 
   onGoAway(lastId: number): void {
-    this.#isOpen = false;
+    this.retire();
     for (const call of this.#calls()) {
       if ((call.stream?.id ?? Infinity) > lastId) call.end({ kind: "not_taken" });
     }
-    this.#closeIfDone();
   }
 
   #read(bytes: Buffer): void {
@@ -184,7 +189,7 @@ export class Http2Client implements FrameListener {
   #begin(call: ClientCall): void {
     call.begin(this.#streams.open(this.#nextId));
     this.#nextId += 2;
-    if (this.#nextId > streamIdMost) this.#isOpen = false;
+    if (this.#nextId > streamIdMost) this.retire();
   }
 
   #forget(call: ClientCall): void {

@@ -9,7 +9,7 @@ import { addressesFrom, addressesTo, nodeFrom } from "../../storage/codecs/membe
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { refusalFrom } from "../peers/forward.ts";
 import { anyNodeCredentials, type PeerCertificates } from "../peers/peer-identity.ts";
-import { answerOf, peerClient } from "../peers/peer-link.ts";
+import { answerOf, peerClient } from "../peers/peer-channel.ts";
 import type { JoinReply } from "../peers/peer-service.ts";
 import { namedAuthorities } from "./join-token.ts";
 

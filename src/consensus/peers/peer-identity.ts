@@ -1,18 +1,13 @@
 // Who is at the other end of a connection between nodes. The certificate names one node of one
 // cluster in one URI; the host name of the connection means nothing, and Node's own check of it is
 // not relied on.
-import {
-  credentials,
-  ServerCredentials,
-  type ChannelCredentials,
-  type ServerDuplexStream,
-  type ServerUnaryCall,
-} from "@grpc/grpc-js";
+import { credentials, type ChannelCredentials } from "@grpc/grpc-js";
 import {
   createSecureContext,
   type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
+  type TLSSocket,
 } from "node:tls";
 import { nodeId, type NodeId } from "../../base/ids.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
@@ -47,35 +42,27 @@ function nodeOfCertificate(
   return /^[A-Za-z0-9._-]+$/.test(name) ? nodeId(name) : undefined;
 }
 
-export function serverCredentials(certificates: PeerCertificates): ServerCredentials {
-  return new PeerServerCredentials(certificates);
-}
-
-/** Those that are in use now, at each handshake. Connections that are open go on with theirs. */
-class PeerServerCredentials extends ServerCredentials {
-  constructor(certificates: PeerCertificates) {
-    super({ requestCert: true, rejectUnauthorized: true }, contextOptions(certificates));
-    certificates.onReplaced?.(() => {
-      this.updateSecureContextOptions(contextOptions(certificates));
-    });
-  }
-
-  _equals(other: ServerCredentials): boolean {
-    return other === this;
-  }
-}
-
-function contextOptions({ ca, cert, key }: PeerCertificates): SecureContextOptions {
+/** Of both ends. */
+export function contextOptions({ ca, cert, key }: PeerCertificates): SecureContextOptions {
   return { ca, cert, key, minVersion: "TLSv1.3" };
 }
 
-/** Credentials that open a connection to one node and to nobody else. */
-export function clientCredentials(
+/** What a caller shows of itself, and whom it trusts; as options of a connection of TLS. */
+export interface PeerTrust {
+  readonly secureContext: SecureContext;
+  readonly checkServerIdentity: (host: string, certificate: PeerCertificate) => Error | undefined;
+}
+
+/** TLS allows no address as a server's name, and no name means anything here. */
+export const peerServerName = "holdfast-peer";
+
+/** Opens a connection to one node and to nobody else. */
+export function trustInNode(
   certificates: PeerCertificates,
   identity: NodeIdentity,
   expected: NodeId,
-): ChannelCredentials {
-  return credentialsFor(certificates, identity, (found) =>
+): PeerTrust {
+  return trustUnless(certificates, identity, (found) =>
     found === expected
       ? undefined
       : `Cannot trust this peer: its certificate is not that of node "${expected}"`,
@@ -87,28 +74,38 @@ export function anyNodeCredentials(
   certificates: PeerCertificates,
   identity: NodeIdentity,
 ): ChannelCredentials {
-  return credentialsFor(certificates, identity, (found) =>
+  const trust = trustUnless(certificates, identity, (found) =>
     found === undefined
       ? "Cannot trust this peer: its certificate is not that of a node of this cluster"
       : undefined,
   );
+  return credentialsOf(trust);
 }
 
-function credentialsFor(
+/** For a channel of grpc-js. */
+export function credentialsOf({
+  secureContext,
+  checkServerIdentity,
+}: PeerTrust): ChannelCredentials {
+  return credentials.createFromSecureContext(secureContext, { checkServerIdentity });
+}
+
+function trustUnless(
   certificates: PeerCertificates,
   identity: NodeIdentity,
   objectionTo: (found: NodeId | undefined) => string | undefined,
-): ChannelCredentials {
-  return credentials.createFromSecureContext(contextInUse(certificates), {
+): PeerTrust {
+  return {
+    secureContext: contextInUse(certificates),
     checkServerIdentity: (_host: string, certificate: PeerCertificate) => {
       const objection = objectionTo(nodeOfCertificate(identity, certificate.subjectaltname));
       return objection === undefined ? undefined : new Error(objection);
     },
-  });
+  };
 }
 
 /**
- * A channel keeps its context for life, and Node looks into it at each connection: what it finds
+ * A link keeps its context for life, and Node looks into it at each connection: what it finds
  * there is made of the certificates that are in use by then.
  */
 function contextInUse(certificates: PeerCertificates): SecureContext {
@@ -126,11 +123,7 @@ function contextInUse(certificates: PeerCertificates): SecureContext {
   };
 }
 
-/** The node that makes this call, by its certificate; nothing, if it is none of this cluster. */
-export function callerOf(
-  identity: NodeIdentity,
-  call: ServerDuplexStream<unknown, unknown> | ServerUnaryCall<unknown, unknown>,
-): NodeId | undefined {
-  const certificate = call.getAuthContext().sslPeerCertificate;
-  return nodeOfCertificate(identity, certificate?.subjectaltname);
+/** The node that has connected, by its certificate; nothing, if it is none of this cluster. */
+export function callerOf(identity: NodeIdentity, socket: TLSSocket): NodeId | undefined {
+  return nodeOfCertificate(identity, socket.getPeerCertificate().subjectaltname);
 }

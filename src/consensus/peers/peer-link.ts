@@ -1,18 +1,7 @@
 // The way to one peer: a connection of its own, one stream for Raft messages, made again whenever
 // it breaks. Messages are dropped rather than kept when it is down or full: Raft sends anew, and
 // what it would send by then is better.
-import {
-  connectivityState,
-  Metadata,
-  makeGenericClientConstructor,
-  type CallOptions,
-  type ChannelCredentials,
-  type ChannelOptions,
-  type ClientDuplexStream,
-  type requestCallback,
-  type ServiceError,
-} from "@grpc/grpc-js";
-import type { EndSignal } from "../../base/call-end.ts";
+import { Metadata, type ClientDuplexStream } from "@grpc/grpc-js";
 import { nodeId, type NodeId, type Term } from "../../base/ids.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
@@ -20,15 +9,16 @@ import { addressesTo } from "../../storage/codecs/member-fields.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { SnapshotMeta } from "../../storage/snapshots/snapshot-meta.ts";
 import type { Dismissal } from "../membership/dismissals.ts";
+import { peerClient } from "./peer-channel.ts";
+import { PeerConnection, type ExchangeStream, type Patience } from "./peer-connection.ts";
+import { credentialsOf, type PeerTrust } from "./peer-identity.ts";
 import {
-  peerMessageBytesMax,
   peerProtocol,
   peerService,
   type HandOverReply,
   type HandOverRequest,
   type JoinReply,
   type JoinRequest,
-  type PeerClient,
   type PeerFrame,
   type PeerReply,
   type SnapshotFrame,
@@ -39,33 +29,16 @@ import { encodeOffer } from "../snapshots/snapshot-codec.ts";
 const queueBytesMax = 16 * 1024 * 1024;
 /** A peer that takes the connection and does not greet is as good as none. */
 const greetingMs = 2_000;
-/** As long as this for a connection that hangs again and again: each leaves a socket behind. */
+/** As long as this for a connection that hangs again and again: its way may only be slow. */
 const connectingMsMax = 16_000;
 const reconnectMs = 100;
-
-const channelOptions: ChannelOptions = {
-  // Far shorter than an election: grpc-js waits up to two minutes by itself.
-  "grpc.initial_reconnect_backoff_ms": 50,
-  "grpc.max_reconnect_backoff_ms": 250,
-  "grpc.keepalive_time_ms": 1_000,
-  "grpc.keepalive_timeout_ms": 1_000,
-  "grpc.keepalive_permit_without_calls": 1,
-  "grpc.use_local_subchannel_pool": 1,
-  "grpc.enable_retries": 0,
-  "grpc.enable_http_proxy": 0,
-  // TLS allows no address as a server's name, and no name means anything here.
-  "grpc.ssl_target_name_override": "holdfast-peer",
-  "grpc.service_config_disable_resolution": 1,
-  "grpc.max_receive_message_length": peerMessageBytesMax,
-  "grpc.max_send_message_length": peerMessageBytesMax,
-};
 
 export interface PeerLinkParts {
   readonly identity: NodeIdentity;
   readonly peer: NodeId;
   /** `host:port`. */
   readonly address: string;
-  readonly credentials: ChannelCredentials;
+  readonly trust: PeerTrust;
   /** Fresh for every start of this process. */
   readonly incarnation: string;
   /** Where this node is reached, for the peer to know. */
@@ -80,33 +53,11 @@ export interface PeerLinkParts {
   readonly onRemoved?: (dismissal: Dismissal) => void;
 }
 
-const PeerClientConstructor = makeGenericClientConstructor(peerService, "Peer");
-
-/** A connection to the Peer service of one node. */
-export function peerClient(address: string, credentials: ChannelCredentials): PeerClient {
-  const client = new PeerClientConstructor(address, credentials, channelOptions);
-  return client as unknown as PeerClient;
-}
-
-/** The answer of one call. Rejects with its `ServiceError`. */
-export function answerOf<Reply>(
-  deadlineMs: number,
-  call: (options: CallOptions, answer: requestCallback<Reply>) => void,
-): Promise<Reply> {
-  return new Promise((resolve, reject) => {
-    const answer = (error: ServiceError | null, reply?: Reply): void => {
-      if (error === null && reply !== undefined) resolve(reply);
-      else reject(error ?? new Error("Cannot read the leader's answer: it is empty"));
-    };
-    call({ deadline: Date.now() + deadlineMs }, answer);
-  });
-}
-
 export class PeerLink {
   readonly #parts: PeerLinkParts;
-  #client: PeerClient;
+  readonly #connection: PeerConnection;
   readonly #hello: Fields<"Hello">;
-  #stream: ClientDuplexStream<PeerFrame, PeerReply> | undefined;
+  #stream: ExchangeStream | undefined;
   #isGreeted = false;
   #isClosed = false;
   #queuedBytes = 0;
@@ -125,7 +76,7 @@ export class PeerLink {
       addresses: parts.ownAddresses && addressesTo(parts.ownAddresses),
       featureLevel: parts.featureLevel,
     };
-    this.#client = this.#connection();
+    this.#connection = new PeerConnection(parts.address, parts.trust);
     this.#connect();
   }
 
@@ -142,37 +93,24 @@ export class PeerLink {
       return;
     }
     this.#queuedBytes += sizeBytes;
-    stream.write(frame, () => {
+    stream.send(frame, () => {
       if (this.#stream === stream) this.#queuedBytes -= sizeBytes;
     });
   }
 
-  /**
-   * One request for the leader, who is told when the signal aborts. Rejects with the `ServiceError`
-   * of the call.
-   */
-  forward(
-    request: HandOverRequest,
-    { deadlineMs, signal }: { readonly deadlineMs: number; readonly signal: EndSignal | undefined },
-  ): Promise<HandOverReply> {
-    return answerOf(deadlineMs, (options, answer) => {
-      const call = this.#client.HandOver(request, new Metadata(), options, answer);
-      signal?.addEventListener("abort", () => {
-        call.cancel();
-      });
-    });
+  /** One request for the leader. Rejects with a `PeerCallError`. */
+  forward(request: HandOverRequest, patience: Patience): Promise<HandOverReply> {
+    return this.#connection.ask(peerService.HandOver, request, patience);
   }
 
-  /** A newcomer's request, forwarded. Rejects with the `ServiceError` of the call. */
+  /** A newcomer's request, forwarded. Rejects with a `PeerCallError`. */
   join(request: JoinRequest, deadlineMs: number): Promise<JoinReply> {
-    return answerOf(deadlineMs, (options, answer) => {
-      this.#client.Join(request, new Metadata(), options, answer);
-    });
+    return this.#connection.ask(peerService.Join, request, { deadlineMs, signal: undefined });
   }
 
   /** A stream for one snapshot, on a connection of its own that ends with it. */
   openSnapshot(term: Term, meta: SnapshotMeta): ClientDuplexStream<SnapshotFrame, SnapshotReply> {
-    const client = this.#connection();
+    const client = peerClient(this.#parts.address, credentialsOf(this.#parts.trust));
     const stream = client.SendSnapshot(new Metadata());
     stream.on("close", () => {
       client.close();
@@ -185,61 +123,56 @@ export class PeerLink {
     this.#isClosed = true;
     clearTimeout(this.#retry);
     if (this.#stream !== undefined) this.#break(this.#stream);
-    this.#client.close();
-  }
-
-  #connection(): PeerClient {
-    const { address, credentials } = this.#parts;
-    return peerClient(address, credentials);
+    this.#connection.close();
   }
 
   #connect(): void {
-    const stream = this.#client.Exchange(new Metadata());
+    const stream = this.#connection.exchange(
+      { hello: this.#hello },
+      {
+        onReply: (reply) => {
+          this.#take(stream, reply);
+        },
+        onRefused: () => this.#parts.onRefused?.(this.#parts.peer),
+        onEnd: () => {
+          this.#break(stream);
+        },
+      },
+    );
     this.#stream = stream;
     this.#queuedBytes = 0;
     this.#tooLate = setTimeout(() => {
-      this.#replaceHangingConnection();
+      this.#dropHangingConnection();
       this.#break(stream);
     }, this.#patienceMs);
-    stream.on("data", ({ hello: greeting, removed }: PeerReply) => {
-      if (this.#stream !== stream) return;
-      if (removed) {
-        this.#parts.onRemoved?.(dismissalFrom(this.#parts.peer, removed));
-        this.#break(stream);
-        return;
-      }
-      if (greeting?.protocol !== peerProtocol) {
-        this.#break(stream);
-        return;
-      }
-      clearTimeout(this.#tooLate);
-      this.#patienceMs = greetingMs;
-      this.#isGreeted = true;
-    });
-    // A cancelled or broken stream reports itself as an error: the link only has to make a new one.
-    stream.on("error", (error) => {
-      if (this.#stream === stream && isRefusal(error)) this.#parts.onRefused?.(this.#parts.peer);
+  }
+
+  #take(stream: ExchangeStream, { hello: greeting, removed }: PeerReply): void {
+    if (removed) {
+      this.#parts.onRemoved?.(dismissalFrom(this.#parts.peer, removed));
       this.#break(stream);
-    });
-    stream.on("end", () => {
+      return;
+    }
+    if (greeting?.protocol !== peerProtocol) {
       this.#break(stream);
-    });
-    stream.write({ hello: this.#hello });
+      return;
+    }
+    clearTimeout(this.#tooLate);
+    this.#patienceMs = greetingMs;
+    this.#isGreeted = true;
   }
 
   /**
-   * grpc-js gives a connection no deadline to come about: one that is taken and never answered, or
-   * whose packets were lost with the peer's machine, would be waited for until TCP gives up.
+   * One that is taken and never answered, or whose packets were lost with the peer's machine, would
+   * be waited for until TCP gives up.
    */
-  #replaceHangingConnection(): void {
-    const state = this.#client.getChannel().getConnectivityState(false);
-    if (state !== connectivityState.CONNECTING) return;
-    this.#client.close();
-    this.#client = this.#connection();
+  #dropHangingConnection(): void {
+    if (!this.#connection.isConnecting) return;
+    this.#connection.drop();
     this.#patienceMs = Math.min(2 * this.#patienceMs, connectingMsMax);
   }
 
-  #break(stream: ClientDuplexStream<PeerFrame, PeerReply>): void {
+  #break(stream: ExchangeStream): void {
     if (this.#stream !== stream) return;
     this.#stream = undefined;
     this.#isGreeted = false;
@@ -257,9 +190,4 @@ export class PeerLink {
 function dismissalFrom(from: NodeId, { voters }: Fields<"Removed">): Dismissal {
   const named = (voters ?? []).filter((voter) => voter !== "").map(nodeId);
   return { from, voters: new Set(named.length > 0 ? named : [from]) };
-}
-
-/** grpc-js tells the reason for a connection that did not come about in its sentence alone. */
-function isRefusal(error: Error): boolean {
-  return error.message.includes("ECONNREFUSED");
 }

@@ -9,7 +9,7 @@ import type { AddressBook } from "../../storage/state/member-rows.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { Dismissal } from "../membership/dismissals.ts";
 import type { PeerGreeting } from "./peer-greeting.ts";
-import { clientCredentials, type PeerCertificates } from "./peer-identity.ts";
+import { trustInNode, type PeerCertificates } from "./peer-identity.ts";
 import { PeerLink } from "./peer-link.ts";
 
 export interface PeerLinksParts {
@@ -140,7 +140,7 @@ export class PeerLinks {
       ...this.#parts,
       peer,
       address,
-      credentials: clientCredentials(certificates, identity, peer),
+      trust: trustInNode(certificates, identity, peer),
     });
   }
 

@@ -1,14 +1,8 @@
 // Where the other nodes of the region call: mutual TLS, a greeting, then Raft messages in order. A
 // caller that is not who it says, or says what is not understood, loses its connection and nothing
 // else happens.
-import {
-  Server,
-  ServerInterceptingCall,
-  status,
-  type sendUnaryData,
-  type ServerDuplexStream,
-  type ServerInterceptor,
-} from "@grpc/grpc-js";
+import { status, type sendUnaryData } from "@grpc/grpc-js";
+import { CallEnd } from "../../base/call-end.ts";
 import { RefusedError, type Refusal } from "../../base/errors.ts";
 import { InvariantViolation } from "../../base/assert.ts";
 import { nodeId, type NodeId } from "../../base/ids.ts";
@@ -17,7 +11,6 @@ import type { Message } from "../../raft/input.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { addressesFrom } from "../../storage/codecs/member-fields.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
-import type { NodeIdentity } from "../../storage/recovery.ts";
 import { decodeMessage } from "./peer-codec.ts";
 import {
   greetingFrom,
@@ -29,11 +22,10 @@ import {
   type PeerGreeting,
 } from "./peer-greeting.ts";
 import type { JoinAttempt } from "../membership/join-admission.ts";
-import { callerOf, serverCredentials, type PeerCertificates } from "./peer-identity.ts";
+import { openPeerPort, type PeerPort, type PeerPortParts } from "./peer-port.ts";
 import {
-  peerMessageBytesMax,
   peerProtocol,
-  peerService,
+  type ExchangeCall,
   type HandOverReply,
   type HandOverRequest,
   type JoinReply,
@@ -45,22 +37,17 @@ import {
 import type { ForwardedAnswer, ReceivedRequest } from "../raft-group.ts";
 import { decodeReport, type PeerReport } from "./report-codec.ts";
 import { PeerSpeakers } from "./peer-speakers.ts";
-import { widenWindow } from "./peer-window.ts";
 import { receiveSnapshot } from "../snapshots/snapshot-listener.ts";
 import type { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
 
-export interface PeerListenerParts {
-  readonly identity: NodeIdentity;
+export interface PeerListenerParts extends PeerPortParts {
   /** What a node is to this one, now. Its certificate outlives its removal. */
   readonly standingOf: (node: NodeId) => CallerStanding;
   /** What a removed node is told. Nothing: it is only turned away, and will call again. */
   readonly votersOnDisk: () => ReadonlySet<NodeId> | undefined;
   /** A node that may speak has greeted, and said where it is reached. */
   readonly onGreeting: (node: NodeId, greeting: PeerGreeting | undefined) => void;
-  readonly certificates: PeerCertificates;
   readonly incarnation: string;
-  /** `host:port`. */
-  readonly address: string;
   readonly monotonicMs: () => number;
   readonly onMessage: (from: NodeId, message: Message) => void;
   /** A member tells how it fares. */
@@ -72,67 +59,32 @@ export interface PeerListenerParts {
   readonly onJoin: (request: JoinAttempt) => Promise<JoinReply>;
   /** A peer that was turned away, for the log. */
   readonly onRefused: (reason: string) => void;
-  /** A message was longer than one may be. */
-  readonly onTooLong?: (() => void) | undefined;
   readonly onInternalError: (error: unknown) => void;
 }
 
-/** gRPC keeps the limit of length by itself: what it answers passes nobody but its own call. */
-function watchingCalls(
-  { onTooLong }: Pick<PeerListenerParts, "onTooLong">,
-  onCall: () => void,
-): ServerInterceptor {
-  return (_method, call) => {
-    onCall();
-    widenWindow(call);
-    const send = call.sendStatus.bind(call);
-    call.sendStatus = (answered) => {
-      if (answered.details.startsWith("Received message larger")) onTooLong?.();
-      send(answered);
-    };
-    return new ServerInterceptingCall(call);
-  };
+/** Listens until `close` of what it returns. Rejects when the address cannot be had. */
+export function listenForPeers(parts: PeerListenerParts): Promise<PeerPort> {
+  const speakers = new PeerSpeakers();
+  return openPeerPort(parts, (caller) => handlersFor(parts, caller, speakers));
 }
 
-/** Listens until `close` of what it returns. Rejects when the address cannot be had. */
-export async function listenForPeers(
+function handlersFor(
   parts: PeerListenerParts,
-): Promise<{ readonly close: () => void }> {
-  let isClosed = false;
-  const close = (): void => {
-    isClosed = true;
-    server.forceShutdown();
-  };
-  const server = new Server({
-    "grpc.max_receive_message_length": peerMessageBytesMax,
-    "grpc.max_send_message_length": peerMessageBytesMax,
-    "grpc-node.max_session_memory": 64,
-    // Channelz stays on: without it `forceShutdown` of grpc-js ends no connection.
-    "grpc.keepalive_time_ms": 1_000,
-    "grpc.keepalive_timeout_ms": 1_000,
-    interceptors: [
-      watchingCalls(parts, () => {
-        // grpc-js does not end a connection that is still shaking hands: its peer would go on
-        // talking to a node that has gone, and never call the next one at this address.
-        if (isClosed) setImmediate(close);
-      }),
-    ],
-  });
-  const speakers = new PeerSpeakers();
-  const handlers: PeerHandlers = {
+  caller: NodeId | undefined,
+  speakers: PeerSpeakers,
+): PeerHandlers {
+  return {
     Exchange: (call) => {
-      exchange(parts, call, speakers);
+      exchange(parts, caller, call, speakers);
     },
     SendSnapshot: (call) => {
-      receiveSnapshot(parts, call);
+      receiveSnapshot(parts, caller, call);
     },
     HandOver: (call, callback) => {
-      const caller = callerOf(parts.identity, call);
-      const gone = new AbortController();
+      const signal = new CallEnd();
       call.once("cancelled", () => {
-        gone.abort();
+        signal.abort();
       });
-      const { signal } = gone;
       const answered =
         caller === undefined
           ? notANode
@@ -141,19 +93,11 @@ export async function listenForPeers(
       answer(parts, callback, answered);
     },
     Join: (call, callback) => {
-      const attempt = joinAttempt(parts, callerOf(parts.identity, call), call.request);
+      const attempt = joinAttempt(parts, caller, call.request);
       const answered = typeof attempt === "string" ? attempt : () => answerJoin(parts, attempt);
       answer(parts, callback, answered);
     },
   };
-  server.addService(peerService, handlers);
-  await new Promise<void>((resolve, reject) => {
-    server.bindAsync(parts.address, serverCredentials(parts.certificates), (error) => {
-      if (error === null) resolve();
-      else reject(error);
-    });
-  });
-  return { close };
 }
 
 /** Answers one call, or turns it away with a reason. */
@@ -181,44 +125,55 @@ function answer<Reply>(
 
 function exchange(
   parts: PeerListenerParts,
-  call: ServerDuplexStream<PeerFrame, PeerReply>,
+  caller: NodeId | undefined,
+  call: ExchangeCall,
   speakers: PeerSpeakers,
 ): void {
-  const caller = callerOf(parts.identity, call);
-  let isGreeted = false;
+  /** From its greeting on. */
+  let speaker: ReturnType<PeerSpeakers["begin"]>;
+  const reply = (message: PeerReply): void => {
+    call.sendMessage(message, () => undefined);
+  };
+  // Nothing more is read of a call that has its status.
   const refuse = (reason: string): void => {
     parts.onRefused(reason);
-    call.removeAllListeners("data");
-    call.emit("error", { code: status.PERMISSION_DENIED, details: reason });
+    call.sendStatus({ code: status.PERMISSION_DENIED, details: reason });
   };
-  // The stream ends as its caller likes; a broken one is its caller's to make again.
-  call.on("error", () => undefined);
-  call.on("end", () => {
-    call.end();
-  });
   const turnAway: TurnAway = {
     refuse,
     tellRemoved: (node) => {
       const voters = parts.votersOnDisk();
-      if (voters !== undefined) call.write({ removed: { voters: [...voters] } });
+      if (voters !== undefined) reply({ removed: { voters: [...voters] } });
       refuse(`node "${node}" was removed from this region`);
     },
   };
-  call.on("data", (frame: PeerFrame) => {
+  const take = (frame: PeerFrame): void => {
     if (caller === undefined) {
       refuse(notANode);
-    } else if (isGreeted) {
+    } else if (speaker !== undefined) {
       takeMessage(parts, caller, frame, turnAway);
     } else if (takeGreeting(parts, caller, frame, turnAway)) {
-      const speaker = speakers.begin(caller, frame.hello?.incarnation ?? "");
+      speaker = speakers.begin(caller, frame.hello?.incarnation ?? "");
       if (speaker === undefined) {
         refuse(`node "${caller}" runs twice: another process speaks in its name`);
         return;
       }
-      for (const end of ["cancelled", "end", "close"]) call.once(end, speaker.end);
-      isGreeted = true;
-      call.write({ hello: { protocol: peerProtocol, incarnation: parts.incarnation } });
+      reply({ hello: { protocol: peerProtocol, incarnation: parts.incarnation } });
     }
+  };
+  call.start({
+    onReceiveMetadata: () => {
+      call.startRead();
+    },
+    onReceiveMessage: (frame: PeerFrame) => {
+      take(frame);
+      call.startRead();
+    },
+    // The stream ends as its caller likes; a broken one is its caller's to make again.
+    onReceiveHalfClose: () => {
+      call.sendStatus({ code: status.OK, details: "OK" });
+    },
+    onCancel: () => speaker?.end(),
   });
 }
 

@@ -1,13 +1,12 @@
 // The Peer service of peer.proto as grpc-js wants it, over the static codecs.
 import type {
-  Channel,
   ClientDuplexStream,
   ClientUnaryCall,
   handleBidiStreamingCall,
   handleUnaryCall,
   MethodDefinition,
   requestCallback,
-  UntypedServiceImplementation,
+  ServerInterceptingCallInterface,
   CallOptions,
   Metadata,
 } from "@grpc/grpc-js";
@@ -63,8 +62,14 @@ export const peerService = {
   ),
 };
 
-export interface PeerHandlers extends UntypedServiceImplementation {
-  Exchange: handleBidiStreamingCall<PeerFrame, PeerReply>;
+/** The bare call, of `PeerFrame`s and `PeerReply`s: a stream of Node costs more than a message. */
+export type ExchangeCall = Pick<
+  ServerInterceptingCallInterface,
+  "start" | "startRead" | "sendMessage" | "sendStatus"
+>;
+
+export interface PeerHandlers {
+  Exchange: (call: ExchangeCall) => void;
   SendSnapshot: handleBidiStreamingCall<SnapshotFrame, SnapshotReply>;
   HandOver: handleUnaryCall<HandOverRequest, HandOverReply>;
   Join: handleUnaryCall<JoinRequest, JoinReply>;
@@ -72,7 +77,6 @@ export interface PeerHandlers extends UntypedServiceImplementation {
 
 /** The client that `makeGenericClientConstructor` makes of `peerService`. */
 export interface PeerClient {
-  getChannel(): Pick<Channel, "getConnectivityState">;
   Exchange(metadata: Metadata): ClientDuplexStream<PeerFrame, PeerReply>;
   SendSnapshot(metadata: Metadata): ClientDuplexStream<SnapshotFrame, SnapshotReply>;
   HandOver(

@@ -2,16 +2,19 @@
 // what it brought is durable. A sender that is not who it says loses its stream and nothing else
 // happens.
 import { status, type ServerDuplexStream } from "@grpc/grpc-js";
+import type { NodeId } from "../../base/ids.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { notANode, objectionToCaller, objectionToGreeting } from "../peers/peer-greeting.ts";
-import { callerOf } from "../peers/peer-identity.ts";
 import type { PeerListenerParts } from "../peers/peer-listener.ts";
 import type { SnapshotFrame, SnapshotReply } from "../peers/peer-service.ts";
 
 type Call = ServerDuplexStream<SnapshotFrame, SnapshotReply>;
 
-export function receiveSnapshot(parts: PeerListenerParts, call: Call): void {
-  const caller = callerOf(parts.identity, call);
+export function receiveSnapshot(
+  parts: PeerListenerParts,
+  caller: NodeId | undefined,
+  call: Call,
+): void {
   const objection = objectionToCaller(parts.standingOf, caller, ["member", "known"]);
   // The stream ends as its caller likes.
   call.on("error", () => undefined);
@@ -22,7 +25,7 @@ export function receiveSnapshot(parts: PeerListenerParts, call: Call): void {
   const receiver = parts.snapshotReceiver();
   const take = async (): Promise<void> => {
     for await (const frame of call as AsyncIterable<SnapshotFrame>) {
-      const strange = frame.offer ? objectionToOffer(parts, call, frame) : undefined;
+      const strange = frame.offer ? objectionToOffer(parts, caller, frame) : undefined;
       if (strange !== undefined) {
         refuse(parts, call, strange);
         return;
@@ -53,10 +56,9 @@ function endAfter(parts: PeerListenerParts, call: Call, error: unknown): void {
 
 function objectionToOffer(
   parts: PeerListenerParts,
-  call: Call,
+  caller: NodeId | undefined,
   frame: SnapshotFrame,
 ): string | undefined {
-  const caller = callerOf(parts.identity, call);
   if (caller === undefined) return notANode;
   return objectionToGreeting(parts.identity, caller, frame.offer?.hello);
 }

@@ -1,4 +1,4 @@
-// A link against a peer that is a real server and behaves as the test says.
+// A link against a peer that is a server of grpc-js and behaves as the test says.
 import { strict as assert } from "node:assert";
 import { once } from "node:events";
 import {
@@ -13,9 +13,8 @@ import { afterEach, before, beforeEach, describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
 import type { Dismissal } from "../../../src/consensus/membership/dismissals.ts";
 import {
-  clientCredentials,
+  trustInNode,
   nodeUri,
-  serverCredentials,
   type PeerCertificates,
 } from "../../../src/consensus/peers/peer-identity.ts";
 import { PeerLink } from "../../../src/consensus/peers/peer-link.ts";
@@ -26,6 +25,7 @@ import {
 } from "../../../src/consensus/peers/peer-service.ts";
 import { peerAuthority, type PeerAuthority } from "../../support/peer-certificates.ts";
 import { identityOf } from "../running-region.ts";
+import { serverCredentials } from "./grpc-js-peer.ts";
 
 const n1 = nodeId("n1");
 const n2 = nodeId("n2");
@@ -119,7 +119,7 @@ describe("PeerLink", function () {
       identity: identityOf(n1),
       peer: n2,
       address: `127.0.0.1:${port}`,
-      credentials: clientCredentials(own, identityOf(n1), n2),
+      trust: trustInNode(own, identityOf(n1), n2),
       incarnation: "one",
       onBroken: (peer) => {
         broken.happen(peer);

@@ -4,7 +4,7 @@ import { connect } from "node:http2";
 import { describe, it } from "mocha";
 import { nodeId } from "../../../src/base/ids.ts";
 import { peerService } from "../../../src/consensus/peers/peer-service.ts";
-import { peerWindowBytes } from "../../../src/consensus/peers/peer-window.ts";
+import { peerLimits } from "../../../src/consensus/peers/peer-limits.ts";
 import { RunningRegion } from "../running-region.ts";
 
 describe("a peer's connection", () => {
@@ -19,8 +19,8 @@ describe("a peer's connection", () => {
       const call = session.request({ ...head, "content-type": "application/grpc" });
       await once(call.end().resume(), "close");
 
-      assert.equal(session.remoteSettings.initialWindowSize, peerWindowBytes);
-      assert.equal(session.state.remoteWindowSize, peerWindowBytes);
+      assert.equal(session.remoteSettings.initialWindowSize, peerLimits.windowBytes);
+      assert.equal(session.state.remoteWindowSize, peerLimits.windowBytes);
     } finally {
       session.destroy();
     }

@@ -4,13 +4,6 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Agent, request } from "node:https";
 import { connect, type TLSSocket } from "node:tls";
-import {
-  connectivityState,
-  Metadata,
-  Server,
-  type sendUnaryData,
-  type ServerUnaryCall,
-} from "@grpc/grpc-js";
 import { after, afterEach, before, describe, it } from "mocha";
 import {
   createAuthority,
@@ -22,12 +15,9 @@ import {
 } from "../../../cluster/local/certificates.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { nodeId } from "../../../src/base/ids.ts";
-import {
-  callerOf,
-  clientCredentials,
-  serverCredentials,
-} from "../../../src/consensus/peers/peer-identity.ts";
-import { answerOf, peerClient } from "../../../src/consensus/peers/peer-link.ts";
+import { PeerConnection } from "../../../src/consensus/peers/peer-connection.ts";
+import { trustInNode } from "../../../src/consensus/peers/peer-identity.ts";
+import { openPeerPort, type PeerPort } from "../../../src/consensus/peers/peer-port.ts";
 import { peerService, type HandOverReply } from "../../../src/consensus/peers/peer-service.ts";
 import {
   nodeCertificates,
@@ -63,7 +53,7 @@ describe("certificates that are replaced while the node runs", function () {
   let folders: readonly TemporaryFolder[];
   let certificates: NodeCertificates | undefined;
   let https: HttpsListener | undefined;
-  const peers: Server[] = [];
+  const peers: PeerPort[] = [];
 
   before(async () => {
     [old, next] = await Promise.all([issuer("old"), issuer("next")]);
@@ -72,7 +62,7 @@ describe("certificates that are replaced while the node runs", function () {
 
   afterEach(async () => {
     certificates?.close();
-    for (const server of peers.splice(0)) server.forceShutdown();
+    for (const server of peers.splice(0)) server.close();
     await https?.close(0);
     https = undefined;
   });
@@ -155,14 +145,12 @@ describe("certificates that are replaced while the node runs", function () {
     certificates = await certificatesOf("n1", old);
     const other = await certificatesOf("n2", old, 1);
     const port = await listenAsPeer(certificates);
-    const channel = peerClient(
+    const channel = new PeerConnection(
       `127.0.0.1:${port}`,
-      clientCredentials(other.peer, identityOf(nodeId("n2")), nodeId("n1")),
+      trustInNode(other.peer, identityOf(nodeId("n2")), nodeId("n1")),
     );
     const ask = (): Promise<HandOverReply> =>
-      answerOf(5_000, (options, answer) => {
-        channel.HandOver({}, new Metadata({ waitForReady: true }), options, answer);
-      });
+      channel.ask(peerService.HandOver, {}, { deadlineMs: 5_000, signal: undefined });
     assert.equal(textOf(await ask()), "n2");
 
     written(folder(0), { ca: next.pem, ...(await peerLeaf(next, "n1")) });
@@ -173,10 +161,8 @@ describe("certificates that are replaced while the node runs", function () {
     other.close();
 
     // The process of the peer begins again, and the channel makes a new connection.
-    for (const server of peers.splice(0)) server.forceShutdown();
-    while (channel.getChannel().getConnectivityState(false) === connectivityState.READY) {
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+    for (const server of peers.splice(0)) server.close();
+    await assert.rejects(ask(), { code: 14 });
     await listenAsPeer(certificates, port);
     assert.equal(textOf(await ask()), "n2");
     channel.close();
@@ -190,33 +176,28 @@ describe("certificates that are replaced while the node runs", function () {
 
     certificates.look();
 
-    const channel = peerClient(
+    const channel = new PeerConnection(
       `127.0.0.1:${port}`,
-      clientCredentials({ ...stranger, ca: next.pem }, identityOf(nodeId("n2")), nodeId("n1")),
+      trustInNode({ ...stranger, ca: next.pem }, identityOf(nodeId("n2")), nodeId("n1")),
     );
-    const asked = answerOf(2_000, (options, answer) => {
-      channel.HandOver({}, new Metadata(), options, answer);
-    });
+    const asked = channel.ask(peerService.HandOver, {}, { deadlineMs: 2_000, signal: undefined });
     await assert.rejects(asked, { code: 14 });
     channel.close();
   });
 
   async function listenAsPeer({ peer }: NodeCertificates, port = 0): Promise<number> {
-    const server = new Server();
-    peers.push(server);
-    server.addService(peerService, {
+    const identity = identityOf(nodeId("n1"));
+    const parts = { identity, certificates: peer, address: `127.0.0.1:${port}` };
+    const server = await openPeerPort(parts, (caller) => ({
       Exchange: () => undefined,
-      HandOver: (call: ServerUnaryCall<unknown, unknown>, answer: sendUnaryData<HandOverReply>) => {
-        const caller = callerOf(identityOf(nodeId("n1")), call) ?? "nobody";
-        answer(null, { body: Buffer.from(caller) });
+      SendSnapshot: () => undefined,
+      Join: () => undefined,
+      HandOver: (_call, answer) => {
+        answer(null, { body: Buffer.from(caller ?? "nobody") });
       },
-    });
-    return new Promise((resolve, reject) => {
-      server.bindAsync(`127.0.0.1:${port}`, serverCredentials(peer), (error, bound) => {
-        if (error === null) resolve(bound);
-        else reject(error);
-      });
-    });
+    }));
+    peers.push(server);
+    return server.port;
   }
 });
 

@@ -1,0 +1,191 @@
+// Calls to one peer over our own HTTP/2. A call that finds no connection makes one, but no call is
+// made twice: whether that would do harm only its caller knows.
+import { Socket } from "node:net";
+import { connect } from "node:tls";
+import { status, type MethodDefinition } from "@grpc/grpc-js";
+import type { EndSignal } from "../../base/call-end.ts";
+import { hostAndPort } from "../../base/host-and-port.ts";
+import { callHead, type CallEnding } from "../../http2/client-call.ts";
+import { Http2Client, type ClientLimits } from "../../http2/http2-client.ts";
+import { withHead } from "../../http2/message-reader.ts";
+import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
+import { peerServerName, type PeerTrust } from "./peer-identity.ts";
+import { peerLimits } from "./peer-limits.ts";
+import {
+  peerMessageBytesMax,
+  peerService,
+  type PeerFrame,
+  type PeerReply,
+} from "./peer-service.ts";
+
+/** How long an answer is waited for. The peer is told when either of the two ends the wait. */
+export interface Patience {
+  /** From now. */
+  readonly deadlineMs: number;
+  readonly signal: EndSignal | undefined;
+}
+
+export interface ExchangeListener {
+  readonly onReply: (reply: PeerReply) => void;
+  /** Nobody listens at the address. The end follows. */
+  readonly onRefused: () => void;
+  /** Once, however it ends; nothing is told after it. */
+  readonly onEnd: () => void;
+}
+
+export interface ExchangeStream {
+  /** Only after the first reply. `onTaken`: all of it is on its way. */
+  readonly send: (frame: PeerFrame, onTaken: () => void) => void;
+  readonly cancel: () => void;
+}
+
+const limits: ClientLimits = { ...peerLimits, messageBytes: peerMessageBytesMax };
+
+const statusOfEnding = {
+  not_taken: status.UNAVAILABLE,
+  broken: status.UNAVAILABLE,
+  late: status.DEADLINE_EXCEEDED,
+  cancelled: status.CANCELLED,
+} as const;
+
+/** A call has brought no reply. */
+class PeerCallError extends Error {
+  override readonly name = "PeerCallError";
+  /** A status of gRPC. */
+  readonly code: number;
+
+  constructor(ending: CallEnding) {
+    const code = ending.kind === "answered" ? ending.status : statusOfEnding[ending.kind];
+    super(`Cannot ask a peer: the call has ended with status ${code}`, { cause: ending });
+    this.code = code;
+  }
+}
+
+export class PeerConnection {
+  readonly #address: string;
+  readonly #trust: PeerTrust;
+  /** By the path of their method. */
+  readonly #heads = new Map<string, Buffer>();
+  #client: Http2Client | undefined;
+  #isClosed = false;
+
+  /** `address`: `host:port`. */
+  constructor(address: string, trust: PeerTrust) {
+    this.#address = address;
+    this.#trust = trust;
+  }
+
+  get isConnecting(): boolean {
+    return this.#client?.isConnecting === true;
+  }
+
+  /** Opens a stream for Raft messages. */
+  exchange(first: PeerFrame, listener: ExchangeListener): ExchangeStream {
+    const method = peerService.Exchange;
+    const call = this.#connected().call({
+      head: this.#headOf(method.path),
+      body: withHead(method.requestSerialize(first)),
+      shape: "stream",
+      deadlineMs: Infinity,
+      onMessage: (bytes) => {
+        const reply = replyOrNothing(method, bytes);
+        if (reply === undefined) call.cancel("broken");
+        else listener.onReply(reply);
+      },
+      onEnd: (ending) => {
+        if (ending.kind === "broken" && ending.cause?.code === "ECONNREFUSED") listener.onRefused();
+        listener.onEnd();
+      },
+    });
+    return {
+      send: (frame, onTaken) => {
+        call.send(withHead(method.requestSerialize(frame)), onTaken);
+      },
+      cancel: () => {
+        call.cancel();
+      },
+    };
+  }
+
+  /** The reply of a unary method. Rejects with a `PeerCallError`. */
+  ask<Request, Reply>(
+    method: MethodDefinition<Request, Reply>,
+    request: Request,
+    { deadlineMs, signal }: Patience,
+  ): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw new PeerCallError({ kind: "cancelled" });
+      let reply: Reply | undefined;
+      const cancel = (): void => {
+        call.cancel();
+      };
+      const call = this.#connected().call({
+        head: this.#headOf(method.path),
+        body: withHead(method.requestSerialize(request)),
+        shape: "unary",
+        deadlineMs: performance.now() + deadlineMs,
+        onMessage: (bytes) => {
+          const isFirst = reply === undefined;
+          reply = replyOrNothing(method, bytes);
+          if (!isFirst || reply === undefined) call.cancel("broken");
+        },
+        onEnd: (ending) => {
+          signal?.removeEventListener("abort", cancel);
+          if (ending.kind !== "answered" || ending.status !== 0) reject(new PeerCallError(ending));
+          else if (reply === undefined) reject(new PeerCallError({ kind: "broken" }));
+          else resolve(reply);
+        },
+      });
+      signal?.addEventListener("abort", cancel);
+    });
+  }
+
+  /** Breaks all calls. The next one connects anew. */
+  drop(): void {
+    this.#client?.close();
+  }
+
+  /** Calls under way still get their answers, as from a leader that has just removed itself. */
+  close(): void {
+    this.#isClosed = true;
+    this.#client?.retire();
+  }
+
+  #connected(): Http2Client {
+    if (this.#client?.isOpen !== true) this.#client = new Http2Client(this.#socket(), limits);
+    return this.#client;
+  }
+
+  #socket(): Socket {
+    try {
+      return connect({
+        ...hostAndPort(this.#address),
+        ...this.#trust,
+        rejectUnauthorized: true,
+        servername: peerServerName,
+        ALPNProtocols: ["h2"],
+      }).setNoDelay(true);
+    } catch (error) {
+      // The address is what a peer has said, such as a port that cannot be: nobody is there.
+      return new Socket().destroy(error as Error);
+    }
+  }
+
+  #headOf(path: string): Buffer {
+    const head = this.#heads.get(path) ?? callHead(new URL(`https://${peerServerName}${path}`));
+    this.#heads.set(path, head);
+    return head;
+  }
+}
+
+function replyOrNothing<Request, Reply>(
+  method: MethodDefinition<Request, Reply>,
+  bytes: Buffer,
+): Reply | undefined {
+  try {
+    return method.responseDeserialize(bytes);
+  } catch (error) {
+    if (error instanceof MalformedBytesError) return undefined;
+    throw error;
+  }
+}
