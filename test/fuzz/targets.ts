@@ -1,4 +1,5 @@
 // Every target there is, and how many inputs each gets of a number for all.
+import { answersTarget } from "./answers-target.ts";
 import { forgedTarget } from "./forged-target.ts";
 import { framesTarget } from "./frames-target.ts";
 import { jsonTargets } from "./json-targets.ts";
@@ -12,6 +13,7 @@ export const targets: readonly Target[] = [
   sigv4Target,
   forgedTarget,
   framesTarget,
+  answersTarget,
 ];
 
 /** Tenths; fewer for those that take longest. */
@@ -25,6 +27,7 @@ const shares: Readonly<Record<string, number>> = {
   sigv4: 1.5,
   forged: 2,
   frames: 2,
+  answers: 0.5,
 };
 
 export function inputsFor({ name }: Target, inputs: number): number {
