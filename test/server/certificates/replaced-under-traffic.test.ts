@@ -178,7 +178,12 @@ describe("certificates that are replaced while the node runs", function () {
 
     const channel = new PeerConnection(
       `127.0.0.1:${port}`,
-      trustInNode({ ...stranger, ca: next.pem }, identityOf(nodeId("n2")), nodeId("n1")),
+      // It trusts both, so that only the port can refuse.
+      trustInNode(
+        { ...stranger, ca: `${old.pem}\n${next.pem}` },
+        identityOf(nodeId("n2")),
+        nodeId("n1"),
+      ),
     );
     const asked = channel.ask(peerService.HandOver, {}, { deadlineMs: 2_000, signal: undefined });
     await assert.rejects(asked, { code: 14 });
