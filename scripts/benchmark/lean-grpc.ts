@@ -56,9 +56,9 @@ export class LeanGrpc {
           bodyBytes += messageHeadBytes + length;
         },
         onEnd: (ending) => {
+          const status = ending.kind === "answered" ? ending.status : undefined;
           if (ending.kind === "not_taken") this.#connected().call(request);
-          else
-            resolve({ status: ending.kind === "answered" ? ending.status : undefined, bodyBytes });
+          else resolve({ status, bodyBytes });
         },
       };
       this.#connected().call(request);

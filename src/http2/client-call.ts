@@ -138,8 +138,9 @@ export class ClientCall implements StreamListener {
 
   #next(): Buffer | undefined {
     if (this.#isOver) return undefined;
-    if ((this.#answer.promised ?? 0) > this.#owner.messageBytes)
+    if ((this.#answer.promised ?? 0) > this.#owner.messageBytes) {
       throw wrong("a message is too long");
+    }
     const message = this.#answer.take();
     if (message?.isCompressed === true) throw wrong("nobody has asked for compression");
     return message?.bytes;

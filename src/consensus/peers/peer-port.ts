@@ -61,7 +61,7 @@ export async function openPeerPort(
     connections.serve(socket, acceptingCalls(parts, socket, handlers));
   });
   await once(server.listen(hostAndPort(parts.address)), "listening");
-  // So is one that could not be accepted.
+  // A connection that could not be accepted is no reason to stop.
   server.on("error", () => undefined);
   return {
     port: (server.address() as AddressInfo).port,
