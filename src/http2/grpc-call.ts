@@ -11,7 +11,7 @@ import { assert } from "../base/assert.ts";
 import { headerBlock } from "./header-block.ts";
 import type { Field } from "./header-decoder.ts";
 import type { Http2Stream, StreamListener } from "./http2-stream.ts";
-import { messageHeadBytes, MessageReader, type FramedMessage } from "./message-reader.ts";
+import { messageHeadBytes, withHead, MessageReader, type FramedMessage } from "./message-reader.ts";
 import type { RequestHead } from "./request-head.ts";
 
 type Call = ServerInterceptingCallInterface;
@@ -266,11 +266,7 @@ export class GrpcCall implements Call, StreamListener {
       this.#refuse(code.RESOURCE_EXHAUSTED, `Sent message larger than max (${sizes})`);
       return undefined;
     }
-    const framed = Buffer.allocUnsafe(messageHeadBytes + bytes.length);
-    framed[0] = 0;
-    framed.writeUInt32BE(bytes.length, 1);
-    framed.set(bytes, messageHeadBytes);
-    return framed;
+    return withHead(bytes);
   }
 
   #serialized(message: unknown): Buffer | undefined {
