@@ -22,6 +22,7 @@ export class ConnectionTime {
   #hasSpoken = false;
   #heardMs = this.#bornMs;
   #pingedMs: number | undefined;
+  #lookedMs = this.#bornMs;
   #agedMs: number | undefined;
   #overMs: number | undefined;
 
@@ -59,15 +60,19 @@ export class ConnectionTime {
 
   /** `silent`: it is time to ask whether anybody is there. `gone`: nobody has answered. */
   silenceAt(nowMs: number): "none" | "silent" | "gone" {
+    const { silentMs, answerMs, lookEveryMs } = this.#keepAlive;
+    // Time in which this process stood still does not count yet: the answer may wait to be read.
+    const listenedMs = Math.min(nowMs, this.#lookedMs + lookEveryMs);
+    this.#lookedMs = nowMs;
     if (this.#hasSpoken) {
       this.#hasSpoken = false;
       this.#heardMs = nowMs;
       this.#pingedMs = undefined;
     }
     if (this.#pingedMs !== undefined) {
-      return nowMs - this.#pingedMs >= this.#keepAlive.answerMs ? "gone" : "none";
+      return listenedMs - this.#pingedMs >= answerMs ? "gone" : "none";
     }
-    if (nowMs - this.#heardMs < this.#keepAlive.silentMs) return "none";
+    if (nowMs - this.#heardMs < silentMs) return "none";
     this.#pingedMs = nowMs;
     return "silent";
   }

@@ -77,6 +77,18 @@ describe("a connection of HTTP/2", () => {
     assert.equal(socket.destroyed, true);
   });
 
+  it("reads what has come while it stood still itself, before it hangs up", () => {
+    const { connection, socket } = unheard();
+    const nowMs = wholeMs();
+
+    connection.look(nowMs + 61_000);
+    connection.look(nowMs + 100_000);
+    socket.emit("data", Buffer.from(greeting));
+    connection.look(nowMs + 101_000);
+
+    assert.equal(socket.destroyed, false);
+  });
+
   it("gives calls half a minute when it has become too old, and then hangs up", () => {
     const { connection, written, socket } = unheard();
     socket.emit("data", Buffer.from(join(greeting, opened(1, "Wait"))));
