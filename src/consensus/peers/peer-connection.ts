@@ -1,5 +1,6 @@
 // Calls to one peer over our own HTTP/2. A call that finds no connection makes one, but no call is
 // made twice: whether that would do harm only its caller knows.
+import { lookup } from "node:dns";
 import { Socket } from "node:net";
 import { connect } from "node:tls";
 import { status, type MethodDefinition } from "@grpc/grpc-js";
@@ -11,6 +12,7 @@ import { withHead } from "../../http2/message-reader.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { peerServerName, type PeerTrust } from "./peer-identity.ts";
 import { peerLimits } from "./peer-limits.ts";
+import { isRefusal, oneAtATime } from "./peer-lookup.ts";
 import {
   peerMessageBytesMax,
   peerService,
@@ -66,6 +68,7 @@ export class PeerConnection {
   readonly #trust: PeerTrust;
   /** By the path of their method. */
   readonly #heads = new Map<string, Buffer>();
+  readonly #lookup = oneAtATime(lookup);
   #client: Http2Client | undefined;
   #isClosed = false;
 
@@ -93,7 +96,7 @@ export class PeerConnection {
         else listener.onReply(reply);
       },
       onEnd: (ending) => {
-        if (ending.kind === "broken" && ending.cause?.code === "ECONNREFUSED") listener.onRefused();
+        if (ending.kind === "broken" && isRefusal(ending.cause)) listener.onRefused();
         listener.onEnd();
       },
     });
@@ -161,6 +164,7 @@ export class PeerConnection {
       return connect({
         ...hostAndPort(this.#address),
         ...this.#trust,
+        lookup: this.#lookup,
         rejectUnauthorized: true,
         servername: peerServerName,
         ALPNProtocols: ["h2"],
