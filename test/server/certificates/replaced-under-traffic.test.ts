@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Agent, request } from "node:https";
 import { connect, type TLSSocket } from "node:tls";
+import { Metadata } from "@grpc/grpc-js";
 import { after, afterEach, before, describe, it } from "mocha";
 import {
   createAuthority,
@@ -15,8 +16,9 @@ import {
 } from "../../../cluster/local/certificates.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { nodeId } from "../../../src/base/ids.ts";
+import { answerOf, peerClient } from "../../../src/consensus/peers/peer-channel.ts";
 import { PeerConnection } from "../../../src/consensus/peers/peer-connection.ts";
-import { trustInNode } from "../../../src/consensus/peers/peer-identity.ts";
+import { credentialsOf, trustInNode } from "../../../src/consensus/peers/peer-identity.ts";
 import { openPeerPort, type PeerPort } from "../../../src/consensus/peers/peer-port.ts";
 import { peerService, type HandOverReply } from "../../../src/consensus/peers/peer-service.ts";
 import {
@@ -145,10 +147,9 @@ describe("certificates that are replaced while the node runs", function () {
     certificates = await certificatesOf("n1", old);
     const other = await certificatesOf("n2", old, 1);
     const port = await listenAsPeer(certificates);
-    const channel = new PeerConnection(
-      `127.0.0.1:${port}`,
-      trustInNode(other.peer, identityOf(nodeId("n2")), nodeId("n1")),
-    );
+    const trust = trustInNode(other.peer, identityOf(nodeId("n2")), nodeId("n1"));
+    const channel = new PeerConnection(`127.0.0.1:${port}`, trust);
+    const forSnapshots = peerClient(`127.0.0.1:${port}`, credentialsOf(trust));
     const ask = (): Promise<HandOverReply> =>
       channel.ask(peerService.HandOver, {}, { deadlineMs: 5_000, signal: undefined });
     assert.equal(textOf(await ask()), "n2");
@@ -165,6 +166,11 @@ describe("certificates that are replaced while the node runs", function () {
     await assert.rejects(ask(), { code: 14 });
     await listenAsPeer(certificates, port);
     assert.equal(textOf(await ask()), "n2");
+    const overGrpcJs = await answerOf<HandOverReply>(5_000, (options, answer) => {
+      forSnapshots.HandOver({}, new Metadata(), options, answer);
+    });
+    assert.equal(textOf(overGrpcJs), "n2");
+    forSnapshots.close();
     channel.close();
   });
 
