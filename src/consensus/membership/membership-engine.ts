@@ -58,6 +58,12 @@ export interface EngineParts {
   readonly onFatal: (error: unknown) => void;
 }
 
+/**
+ * Nodes of an earlier release tell of a removal only whoever greets them or stands, and before it
+ * is on their disks: a node that finds itself removed greets again after so many election timeouts.
+ */
+const greetAgainTimeouts = 5;
+
 export class MembershipEngine {
   readonly links: PeerLinks;
   readonly changes: MembershipChanges;
@@ -67,6 +73,7 @@ export class MembershipEngine {
   #membersVersion = -1;
   /** No entry after this one has changed the members. */
   #membersIndex = logIndex(0);
+  #greetAgainMs: number | undefined;
 
   constructor(parts: EngineParts) {
     this.#parts = parts;
@@ -128,6 +135,7 @@ export class MembershipEngine {
   }
 
   onTick(): void {
+    if (this.#view.removedNode(this.#parts.identity.nodeId) !== undefined) this.#askToBeTold();
     this.#upkeep.onTick();
   }
 
@@ -167,6 +175,13 @@ export class MembershipEngine {
 
   get #view() {
     return this.#parts.store.state;
+  }
+
+  #askToBeTold(): void {
+    this.#greetAgainMs ??= this.#nowMs + greetAgainTimeouts * this.#parts.electionTimeoutMs;
+    if (this.#nowMs < this.#greetAgainMs) return;
+    this.#greetAgainMs = undefined;
+    this.links.greetAgain();
   }
 
   get #nowMs(): number {

@@ -119,6 +119,11 @@ export class PeerLink {
     return stream;
   }
 
+  /** Begins with another greeting. What is on the way may be lost. */
+  greetAgain(): void {
+    if (this.#isGreeted && this.#stream !== undefined) this.#break(this.#stream);
+  }
+
   close(): void {
     this.#isClosed = true;
     clearTimeout(this.#retry);
