@@ -322,17 +322,17 @@ describe("a node that scrubs", function () {
     const table = readdirSync(folder).find((name) => name.endsWith(".ldb"));
     assert.ok(table !== undefined);
     const bytes = readFileSync(join(folder, table));
-    // In its index: whether it is read as a file or by LevelDB, it is the table that is at fault.
-    const at = bytes.length - 60;
+    // In the checksum of its index, before the footer: LevelDB itself never looks at that.
+    const at = bytes.length - 49;
     bytes[at] = (bytes[at] ?? 0) ^ 1;
-    writeFileSync(join(folder, table), bytes);
+    writeFileSync(join(folder, table), bytes, { flag: "r+" });
 
     await region.until(() => (region.fatal.length > 0 ? true : undefined));
 
     const [error] = region.fatal;
     assert.ok(error instanceof CorruptionError, String(error));
-    assert.ok(error.where.startsWith(folder), error.where);
-    assert.match(error.message, /the table's (?:block|index) |LevelDB cannot read it/);
+    assert.equal(error.where, join(folder, table));
+    assert.match(error.message, /the table's block at \d+ does not match its checksum/);
   });
 
   it("reads the rows of a large store right after the start, and never serves it again", async () => {
