@@ -171,11 +171,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         this.#watch.onApplied(entry.index);
         this.#proposals.settle(entry.index, entry.term, outcome);
       },
-      onAppliedUpTo: (index) => {
-        this.#engine.onApplied();
-        this.#reads.applied(index);
-        this.#appliedListeners.tell();
-      },
+      onAppliedUpTo: this.#onAppliedUpTo.bind(this),
       onRead: (answer) => {
         if (answer.kind === "read_failed") this.#reads.failed(answer.readId);
         else this.#reads.ready(answer.readId, answer.index, this.#driver.applied);
@@ -194,10 +190,8 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       onSlowDisk: this.#watch.handOver.bind(this.#watch),
       onReplaced: (index) => {
         this.#proposals.forget(index);
-        this.#engine.onApplied();
-        this.#reads.applied(index);
         this.#upkeep.onReplaced();
-        this.#appliedListeners.tell();
+        this.#onAppliedUpTo(index);
       },
       onFatal,
     });
@@ -433,6 +427,12 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       },
       onFatal,
     });
+  }
+
+  #onAppliedUpTo(index: LogIndex): void {
+    this.#engine.onApplied();
+    this.#reads.applied(index);
+    this.#appliedListeners.tell();
   }
 
   #membershipEngine(onFatal: (error: unknown) => void): MembershipEngine {
