@@ -38,14 +38,20 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-// What `Buffer.toString("latin1")` calls, without making a Buffer first.
-const { latin1Slice } = Buffer.prototype as unknown as {
+// What the methods of a Buffer call, without making one first or looking the encoding up.
+const { latin1Slice, latin1Write } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
+  readonly latin1Write: (this: Uint8Array, text: string, at: number) => number;
 };
 
 /** One character for each byte. */
 export function latin1Text(bytes: Uint8Array, start: number, end: number): string {
   return latin1Slice.call(bytes, start, end);
+}
+
+/** One byte for each character, from `at` on. Gives the place behind them. */
+export function writeLatin1(bytes: Uint8Array, text: string, at: number): number {
+  return at + latin1Write.call(bytes, text, at);
 }
 
 export function hex(bytes: Uint8Array): string {
@@ -72,22 +78,28 @@ export function ownBytes(bytes: Uint8Array): Uint8Array {
 }
 
 const slabBytes = 64 * 1024;
-let slab = new ArrayBuffer(0);
-let slabUsed = slabBytes;
 
 /**
- * Zeros that are let go of soon: a piece of memory that others share, which is had in a tenth of
- * the time. Whoever keeps it keeps 64 KiB. Not for secrets.
+ * Gives zeros, as pieces of slabs: those are had in a tenth of the time that memory of their own
+ * takes, and leave the collector nothing to free one by one. No piece is given twice. Whoever keeps
+ * one keeps 64 KiB.
  */
-export function shortLivedBytes(length: number): Uint8Array {
-  if (4 * length > slabBytes) return new Uint8Array(length);
-  if (slabUsed + length >= slabBytes) {
-    slab = new ArrayBuffer(slabBytes);
-    slabUsed = 0;
-  }
-  slabUsed += length;
-  return new Uint8Array(slab, slabUsed - length, length);
+export function slabAllocator(): (length: number) => Uint8Array {
+  let slab = new ArrayBuffer(0);
+  let used = slabBytes;
+  return (length) => {
+    if (4 * length > slabBytes) return new Uint8Array(length);
+    if (used + length >= slabBytes) {
+      slab = new ArrayBuffer(slabBytes);
+      used = 0;
+    }
+    used += length;
+    return new Uint8Array(slab, used - length, length);
+  };
 }
+
+/** Zeros that are let go of soon, in memory that others share. Not for secrets. */
+export const shortLivedBytes: (length: number) => Uint8Array = slabAllocator();
 
 export function concat(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));

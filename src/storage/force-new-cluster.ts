@@ -32,7 +32,8 @@ import {
   positionInNewCluster,
   rowInNewCluster,
 } from "./new-cluster.ts";
-import { keyText, PendingBatch } from "./leveldb/pending-batch.ts";
+import { keyText } from "./codecs/key-text.ts";
+import { PendingBatch } from "./leveldb/pending-batch.ts";
 import type { NodeIdentity, RecoveredData } from "./recovery.ts";
 import type { SnapshotRow } from "./snapshots/snapshot-rows.ts";
 import { withoutRow, withRow } from "./state/state-digest.ts";

@@ -28,10 +28,11 @@
 //   0x30                          a snapshot that is being received: which, and how far
 //
 // Snapshots are received into the next generation and become live by one write.
-import { byteText, textOf, utf8Key } from "../base/bytes.ts";
+import { byteText } from "../base/bytes.ts";
 import { logIndex, type LogIndex, type NodeId } from "../base/ids.ts";
 import { recordKey, type RecordPlace } from "../machine/record-place.ts";
-import { setU32, setU64 } from "./codecs/big-endian.ts";
+import { setU32, setU64 } from "../base/big-endian.ts";
+import { keyBytes, textInKey, u64Text, type KeyText } from "./codecs/key-text.ts";
 import type { KeyRange } from "./leveldb/database.ts";
 
 export const identityKey: Uint8Array = Uint8Array.of(0x01);
@@ -79,7 +80,7 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 export const firstGeneration = 1;
 
 export function entryKey(index: LogIndex): Uint8Array {
-  const key = new Uint8Array(9);
+  const key = Buffer.allocUnsafe(9);
   key[0] = entryTag;
   setU64(key, 1, index);
   return key;
@@ -107,70 +108,53 @@ const kindsByTag = new Map<number | undefined, RowKind>(
 );
 
 /** What kind of row a row key is that of; nothing for a kind of a later release. */
-export function rowKindOf(key: Uint8Array): RowKind | undefined {
-  return kindsByTag.get(key[0]);
+export function rowKindOf(key: KeyText | Uint8Array): RowKind | undefined {
+  return kindsByTag.get(typeof key === "string" ? key.charCodeAt(0) : key[0]);
 }
 
 /** What a state row is called within its generation: the same on every node. */
-function rowKey(kind: RowKind, name: Uint8Array): Uint8Array {
-  const key = new Uint8Array(1 + name.length);
-  key[0] = tags[kind];
-  key.set(name, 1);
-  return key;
+function rowKey(kind: RowKind, name: KeyText = ""): KeyText {
+  return String.fromCharCode(tags[kind]) + name;
 }
 
-/**
- * The key of a state row as `keyText` writes it, without making its bytes: most rows that are asked
- * for are remembered under it.
- */
-export function rowKeyText(kind: RowKind, name = ""): string {
-  return String.fromCharCode(tags[kind]) + byteText(name);
+export function secretRowKey(name: string): KeyText {
+  return rowKey("secret", byteText(name));
 }
 
-export function secretRowKey(name: string): Uint8Array {
-  return rowKey("secret", utf8Key(name));
+export function memberRowKey(node: NodeId): KeyText {
+  return rowKey("member", byteText(node));
 }
 
-export function memberRowKey(node: NodeId): Uint8Array {
-  return rowKey("member", utf8Key(node));
+export function removedRowKey(node: NodeId): KeyText {
+  return rowKey("removed", byteText(node));
 }
 
-export function removedRowKey(node: NodeId): Uint8Array {
-  return rowKey("removed", utf8Key(node));
-}
-
-export function policyRowKey(name: string): Uint8Array {
-  return rowKey("policy", utf8Key(name));
+export function policyRowKey(name: string): KeyText {
+  return rowKey("policy", byteText(name));
 }
 
 /** No name holds a zero byte, so no name and version can be taken for another pair. */
-export function valueRowKey(name: string, versionId: string): Uint8Array {
-  return rowKey("value", utf8Key(`${name}\0${versionId}`));
+export function valueRowKey(name: string, versionId: string): KeyText {
+  return rowKey("value", `${byteText(name)}\0${byteText(versionId)}`);
 }
 
 /** No table's name holds a zero byte; an id may. */
-export function recordRowKey(place: RecordPlace): Uint8Array {
-  return rowKey("record", utf8Key(recordKey(place)));
+export function recordRowKey(place: RecordPlace): KeyText {
+  return rowKey("record", byteText(recordKey(place)));
 }
 
-export function recordIdOfRowKey(key: Uint8Array, table: string): string {
-  return textOf(key.subarray(1 + utf8Key(table).length + 1)) ?? "";
+export function recordIdOfRowKey(key: KeyText): string {
+  return textInKey(key.slice(key.indexOf("\0") + 1)) ?? "";
 }
 
-export function orderRowKey(order: number): Uint8Array {
-  const place = new Uint8Array(8);
-  setU64(place, 0, order);
-  return rowKey("order", place);
+export function orderRowKey(order: number): KeyText {
+  return rowKey("order", u64Text(order));
 }
 
-export function orderOfRowKey(key: Uint8Array): number {
-  return Number(new DataView(key.buffer, key.byteOffset).getBigUint64(1));
-}
-
-export const keyringRowKey: Uint8Array = rowKey("keyring", new Uint8Array());
-export const countersRowKey: Uint8Array = rowKey("counters", new Uint8Array());
-export const joinTokensRowKey: Uint8Array = rowKey("joinTokens", new Uint8Array());
-export const lineageRowKey: Uint8Array = rowKey("lineage", new Uint8Array());
+export const keyringRowKey: KeyText = rowKey("keyring");
+export const countersRowKey: KeyText = rowKey("counters");
+export const joinTokensRowKey: KeyText = rowKey("joinTokens");
+export const lineageRowKey: KeyText = rowKey("lineage");
 
 const generationPrefix = 5;
 
@@ -180,7 +164,8 @@ export function statePrefix(generation: number): Uint8Array {
 }
 
 /** Where a state row stands in the database. */
-export function stateKey(generation: number, row: Uint8Array): Uint8Array {
+export function stateKey(generation: number, row: KeyText | Uint8Array): Uint8Array {
+  if (typeof row === "string") return keyBytes(row, statePrefix(generation));
   const key = withGeneration(stateTag, generation, row.length);
   key.set(row, generationPrefix);
   return key;

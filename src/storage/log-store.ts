@@ -114,11 +114,11 @@ export class LogStore {
 
   /** Puts into `batch` whatever is not written yet. */
   writeTo(batch: PendingBatch): void {
-    for (const [index, entry] of this.#unwritten) {
+    this.#unwritten.forEach((entry, index) => {
       const key = entryKey(logIndex(index));
       if (entry === undefined) batch.del(key);
       else batch.put(key, frame(key, entry.bytes));
-    }
+    });
     this.#unwritten = new Map();
   }
 

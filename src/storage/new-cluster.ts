@@ -6,6 +6,7 @@ import { utf8 } from "../base/bytes.ts";
 import { logIndex, term, type ClusterId } from "../base/ids.ts";
 import type { LogPosition } from "../raft/log-terms.ts";
 import { chainLength } from "./codecs/entry-codec.ts";
+import { keyBytes } from "./codecs/key-text.ts";
 import { lineageRowKey, rowKindOf, type RowKind } from "./keys.ts";
 import { decodeLineage, encodeLineage, type LineageStep } from "./codecs/lineage-row.ts";
 import { decodeKeyring, encodeKeyring } from "./codecs/row-codec.ts";
@@ -42,7 +43,7 @@ export function rowInNewCluster(row: SnapshotRow, step: LineageStep): SnapshotRo
 }
 
 export function lineageWith(before: readonly LineageStep[], step: LineageStep): SnapshotRow {
-  return { key: lineageRowKey, payload: encodeLineage([...before, step]) };
+  return { key: keyBytes(lineageRowKey), payload: encodeLineage([...before, step]) };
 }
 
 /** All rows of a state as they are in the new cluster. Throws `MalformedBytesError`. */

@@ -4,7 +4,8 @@
 import { logIndex, type LogIndex } from "../base/ids.ts";
 import type { RowChange } from "../machine/state-view.ts";
 import { frame, unframe } from "./codecs/frame.ts";
-import { setU64 } from "./codecs/big-endian.ts";
+import { setU64 } from "../base/big-endian.ts";
+import type { KeyText } from "./codecs/key-text.ts";
 import type { RowReader } from "./checked-rows.ts";
 import { keyAfter, remainsTag, valueRowKey } from "./keys.ts";
 import type { Database, KeyRange } from "./leveldb/database.ts";
@@ -57,18 +58,18 @@ export async function forgetRemains(
  * The row keys of the values that go with their secret, or with all others of it. A version that is
  * pruned is none of them: a secret that is written daily would have the log cut short every day.
  */
-export function purgedValues(changes: readonly RowChange[]): readonly Uint8Array[] {
-  const emptied = new Set<string>();
-  for (const change of changes) {
-    if (change.row !== "secret") continue;
-    if (change.record === undefined || change.record.versions.size === 0) emptied.add(change.name);
-  }
-  if (emptied.size === 0) return [];
+export function purgedValues(changes: readonly RowChange[]): readonly KeyText[] {
+  if (!changes.some(isEmptying)) return [];
+  const emptied = new Set(changes.filter(isEmptying).map(({ name }) => name));
   return changes.flatMap((change) => {
     const isPurged =
       change.row === "value" && change.value === undefined && emptied.has(change.name);
     return isPurged ? [valueRowKey(change.name, change.versionId)] : [];
   });
+}
+
+function isEmptying(change: RowChange): change is Extract<RowChange, { row: "secret" }> {
+  return change.row === "secret" && (change.record?.versions.size ?? 0) === 0;
 }
 
 /** What the entry at `removedAt` removed from one key. */

@@ -11,6 +11,7 @@ import { nodeId, type NodeId } from "../../src/base/ids.ts";
 import { compactionLimits } from "../../src/consensus/compaction.ts";
 import type { RaftNode } from "../../src/consensus/raft-node.ts";
 import { usualWatch } from "../../src/consensus/self-watch.ts";
+import { keyBytes } from "../../src/storage/codecs/key-text.ts";
 import { decodeApplied, encodeApplied } from "../../src/storage/codecs/applied-row.ts";
 import { CorruptionError } from "../../src/storage/corruption.ts";
 import { openDatabase } from "../../src/storage/leveldb/database.ts";
@@ -65,7 +66,7 @@ async function createUpTo(region: RunningRegion, index: number): Promise<void> {
 /** A row of a stopped node becomes another, and everything that is written down agrees with it. */
 async function alter(region: RunningRegion, node: NodeId, name: string, to: string): Promise<void> {
   const database = await openDatabase(join(region.folderOf(node), "db"));
-  const row = secretRowKey(name);
+  const row = keyBytes(secretRowKey(name));
   const key = stateKey(firstGeneration, row);
   const appliedAt = appliedKey(firstGeneration);
   const before = unframe(key, database.get(key) ?? new Uint8Array(), "a row");

@@ -20,7 +20,7 @@ import {
 import { decodeApplied } from "../../src/storage/codecs/applied-row.ts";
 import { decodeGeneration } from "../../src/storage/codecs/staging-row.ts";
 import type { Configuration } from "../../src/raft/configuration.ts";
-import { keyText } from "../../src/storage/leveldb/pending-batch.ts";
+import { keyText } from "../../src/storage/codecs/key-text.ts";
 import { logIndex, type LogIndex } from "../../src/base/ids.ts";
 import type { Random } from "./node-random.ts";
 import { must, type Micros, type World } from "./node-world.ts";

@@ -7,6 +7,7 @@ import { before, describe, it } from "mocha";
 import { concat, hex, utf8 } from "../../src/base/bytes.ts";
 import { epochMs, logIndex, nodeId, term } from "../../src/base/ids.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { keyBytes } from "../../src/storage/codecs/key-text.ts";
 import { decodeApplied, encodeApplied } from "../../src/storage/codecs/applied-row.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
 import { eventRowKey, indexRowKey } from "../../src/storage/state/derived-keys.ts";
@@ -188,8 +189,8 @@ const staging: Staging = {
   rowCount: 2 ** 33,
 };
 const chunkRows: readonly SnapshotRow[] = [
-  { key: secretRowKey("prod/db"), payload: utf8("a row") },
-  { key: countersRowKey, payload: new Uint8Array() },
+  { key: keyBytes(secretRowKey("prod/db")), payload: utf8("a row") },
+  { key: keyBytes(countersRowKey), payload: new Uint8Array() },
 ];
 
 const samples: readonly Sample[] = [
@@ -290,14 +291,17 @@ const keys: Readonly<Record<string, Uint8Array>> = {
   record: stateKey(1, recordRowKey({ table: "group", id: "admins" })),
   "index entry": concat([
     derivedPrefix({ generation: 1, make: 2 }),
-    indexRowKey("name", { term: "prod/db", order: 2 ** 33 }),
+    keyBytes(indexRowKey("name", { term: "prod/db", order: 2 ** 33 })),
   ]),
   ...Object.fromEntries(
     indexNames
       .slice(1)
-      .map((index) => [`index ${index}`, indexRowKey(index, { term: "", order: 1 })]),
+      .map((index) => [`index ${index}`, keyBytes(indexRowKey(index, { term: "", order: 1 }))]),
   ),
-  event: concat([derivedPrefix({ generation: 1, make: 2 }), eventRowKey(logIndex(2 ** 33 + 1))]),
+  event: concat([
+    derivedPrefix({ generation: 1, make: 2 }),
+    keyBytes(eventRowKey(logIndex(2 ** 33 + 1))),
+  ]),
   progress: progressKey(1),
 };
 

@@ -10,7 +10,7 @@ import {
   MalformedBytesError,
   type Fields,
 } from "./internal-codec.ts";
-import { tagListFrom, tagsTo, textOr } from "./message-fields.ts";
+import { labelsFrom, labelsTo, tagListFrom, tagsTo, textOr } from "./message-fields.ts";
 
 export function encodeEvents(events: readonly SecretEvent[]): Uint8Array {
   return encodeAs(internal.SecretEventsRow, {
@@ -19,7 +19,7 @@ export function encodeEvents(events: readonly SecretEvent[]): Uint8Array {
       name,
       arn,
       atMs: at,
-      labels: [...labels].map(([label, versionId]) => ({ label, versionId })),
+      labels: labelsTo(labels),
       tags: [...tags],
       formerTags: tagsTo(formerTags),
     })),
@@ -34,9 +34,7 @@ export function decodeEvents(bytes: Uint8Array): readonly SecretEvent[] {
     name: textOr(event.name),
     arn: storedSecretArn(textOr(event.arn)),
     at: epochMs(counterOf(event.atMs, "an event's time")),
-    labels: new Map(
-      (event.labels ?? []).map(({ label, versionId }) => [textOr(label), textOr(versionId)]),
-    ),
+    labels: labelsFrom(event.labels),
     tags: tagListFrom(event.tags),
     ...(formerTags && { formerTags: tagListFrom(formerTags.tags) }),
   }));

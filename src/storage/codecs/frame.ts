@@ -4,7 +4,7 @@
 //
 //   u8 version | u32 crc32(key ‖ payload) | payload
 import { hex, shortLivedBytes } from "../../base/bytes.ts";
-import { setU32, u32At } from "./big-endian.ts";
+import { setU32, u32At } from "../../base/big-endian.ts";
 import { checksumOf } from "./checksum.ts";
 import { CorruptionError } from "../corruption.ts";
 

@@ -4,6 +4,7 @@ import { storedSecretArn } from "../../base/arn.ts";
 import { clusterId, epochMs } from "../../base/ids.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { NoteAccesses } from "../../secrets/commands/note-accesses.ts";
+import type { Labels } from "../../secrets/labels.ts";
 import type {
   NewVersion,
   SealedValue,
@@ -102,6 +103,16 @@ export function tagsFrom(field: Maybe<Fields<"Tags">>): readonly Tag[] | undefin
 
 export function tagListFrom(field: Maybe<readonly Fields<"Tag">[]>): readonly Tag[] {
   return (field ?? []).map((tag) => ({ key: textOr(tag.key), value: textOr(tag.value) }));
+}
+
+export function labelsTo(labels: Labels): Fields<"LabelRow">[] {
+  const rows: Fields<"LabelRow">[] = [];
+  labels.forEach((versionId, label) => rows.push({ label, versionId }));
+  return rows;
+}
+
+export function labelsFrom(rows: Maybe<readonly Fields<"LabelRow">[]>): Labels {
+  return new Map((rows ?? []).map(({ label, versionId }) => [textOr(label), textOr(versionId)]));
 }
 
 export function namedTo(

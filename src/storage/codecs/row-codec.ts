@@ -19,6 +19,8 @@ import {
   bytesOr,
   keyringFrom,
   keyringTo,
+  labelsFrom,
+  labelsTo,
   namedFrom,
   namedTo,
   optionalText,
@@ -64,7 +66,7 @@ function fieldsBeforeVersions(secret: SecretRecord): Fields<"SecretRow"> {
 
 function fieldsAfterVersions(secret: SecretRecord): Fields<"SecretRow"> {
   return {
-    labels: [...secret.labels].map(([label, versionId]) => ({ label, versionId })),
+    labels: labelsTo(secret.labels),
     creationToken: secret.creationToken,
     accessedDay: secret.accessedDay,
     hasResourcePolicy: secret.hasResourcePolicy,
@@ -103,7 +105,7 @@ function secretFrom(bytes: Uint8Array, versions: PackedVersions | undefined): Se
     tags: tagsFrom(row.tags),
     deletion: deletionFrom(row.deletion),
     versions: versions ?? new Map(row.versions.map(versionFrom)),
-    labels: new Map(row.labels.map(({ label, versionId }) => [textOr(label), textOr(versionId)])),
+    labels: labelsFrom(row.labels),
     ...(creationToken !== undefined && { creationToken }),
     ...accessedDayFrom(row.accessedDay),
     ...(row.hasResourcePolicy === true && { hasResourcePolicy: true }),

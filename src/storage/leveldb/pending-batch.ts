@@ -1,5 +1,4 @@
 // The next batch as it grows: of several changes to one key, the last one counts.
-import { latin1Text } from "../../base/bytes.ts";
 import type { Change } from "./database.ts";
 
 export class PendingBatch {
@@ -16,9 +15,4 @@ export class PendingBatch {
   changes(): readonly Change[] {
     return this.#changes;
   }
-}
-
-/** Bytes as a map key: one character a byte. */
-export function keyText(key: Uint8Array): string {
-  return latin1Text(key, 0, key.length);
 }

@@ -1,7 +1,7 @@
 // What this node derives of the state for queries: the search index, and what became of secrets.
 // It goes with the batch of the rows it is derived of, and is no part of the replicated state: it
 // may be dropped and made anew at any time.
-import { textOf, utf8Key } from "../../base/bytes.ts";
+import { textOf } from "../../base/bytes.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
 import type {
   EventPage,
@@ -10,7 +10,8 @@ import type {
   IndexRange,
   RowChange,
 } from "../../machine/state-view.ts";
-import { indexEntriesOf, type IndexEntry } from "../../secrets/queries/index-entries.ts";
+import { indexEntriesOf } from "../../secrets/queries/index-entries.ts";
+import type { SecretEvent } from "../../secrets/secret-event.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { CorruptionError } from "../corruption.ts";
 import type { Database } from "../leveldb/database.ts";
@@ -78,16 +79,19 @@ export class DerivedRows {
     return this.#rows.unlandedCount;
   }
 
-  /** Takes what the entry at an index changed; entries come one after the other. */
-  absorb(changes: readonly DerivedChange[], at: LogIndex): void {
-    const events = changes.filter((change) => change.row === "event").map(({ event }) => event);
+  /** Takes its part of what the entry at an index changed; entries come one after the other. */
+  absorb(changes: readonly RowChange[], at: LogIndex): void {
+    const events: SecretEvent[] = [];
+    for (const change of changes) {
+      if (change.row === "event") events.push(change.event);
+      else if (change.row === "index") this.#absorbIndex(change);
+    }
     if (events.length > 0) this.#rows.set(eventRowKey(at), encodeEvents(events));
     // Whether it had any: a look would cost more than a removal that finds nothing.
     const outdated = at - this.#parts.eventsKept;
     if (outdated > this.#progress.eventsFrom) {
       this.#rows.set(eventRowKey(logIndex(outdated)), undefined);
     }
-    for (const change of changes) if (change.row === "index") this.#absorbIndex(change);
     const { format, make, builtThrough, isComplete, eventsFrom } = this.#progress;
     this.#progress = { format, make, appliedIndex: at, builtThrough, isComplete, eventsFrom };
   }
@@ -142,12 +146,13 @@ export class DerivedRows {
   }
 
   #absorbIndex({ name, order, added, dropped }: IndexChange): void {
-    const set = ({ index, term }: IndexEntry, payload: Uint8Array | undefined): void => {
+    for (const { index, term } of dropped) {
+      this.#rows.set(indexRowKey(index, { term, order }), undefined);
+    }
+    const payload = Buffer.from(name);
+    for (const { index, term } of added) {
       this.#rows.set(indexRowKey(index, { term, order }), payload);
-    };
-    const payload = utf8Key(name);
-    for (const entry of dropped) set(entry, undefined);
-    for (const entry of added) set(entry, payload);
+    }
   }
 }
 

@@ -2,7 +2,7 @@
 // for the view first. LevelDB has snapshots of its own, which must not be used: see database.ts.
 import type { Change, DatabaseView, KeyRange, Row } from "../leveldb/database.ts";
 import { keyAfter } from "../keys.ts";
-import { keyText } from "../leveldb/pending-batch.ts";
+import { keyText } from "../codecs/key-text.ts";
 
 /** What a view may keep, with what a place in its memory costs. */
 const keptBytesMost = 256 * 1024 * 1024;

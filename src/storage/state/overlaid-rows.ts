@@ -1,18 +1,19 @@
 // Rows of the database, under the rows that are applied and on their way there. All keys of them
 // begin alike, and are named here without that beginning.
-import type { Database, KeyRange } from "../leveldb/database.ts";
+import type { Database } from "../leveldb/database.ts";
+import { latin1Text } from "../../base/bytes.ts";
 import { frame, unframe } from "../codecs/frame.ts";
-import { keyText, type PendingBatch } from "../leveldb/pending-batch.ts";
-import type { StoredRow } from "./stored-row.ts";
+import { keyBytes, type KeyText, type KeyTextRange } from "../codecs/key-text.ts";
+import type { PendingBatch } from "../leveldb/pending-batch.ts";
 
 /** A row that is there. */
 export interface FoundRow {
-  readonly key: Uint8Array;
+  readonly key: KeyText;
   readonly payload: Uint8Array;
 }
 
 export interface RowPage {
-  readonly range: KeyRange;
+  readonly range: KeyTextRange;
   readonly limit: number;
   readonly isReverse: boolean;
 }
@@ -27,12 +28,15 @@ export interface OverlaidParts {
   readonly onCorruption: (error: unknown) => void;
 }
 
-const noRows: ReadonlyMap<string, StoredRow> = new Map();
+/** `null`: the row is removed. */
+type Overlay = Map<KeyText, Uint8Array | null>;
+
+const noRows: ReadonlyMap<KeyText, Uint8Array | null> = new Map();
 
 export class OverlaidRows {
   readonly #parts: OverlaidParts;
-  /** By the text of their keys: for the next batch, and in the one that is under way. */
-  #waiting = new Map<string, StoredRow>();
+  /** For the next batch, and in the one that is under way. */
+  #waiting: Overlay = new Map();
   #landing = noRows;
   /** What is checked may read rows itself: its error is told once. */
   #told: unknown;
@@ -46,10 +50,10 @@ export class OverlaidRows {
     return this.#waiting.size + this.#landing.size;
   }
 
-  get(key: Uint8Array): Uint8Array | undefined {
-    const text = keyText(key);
-    const unlanded = this.#waiting.get(text) ?? this.#landing.get(text);
-    if (unlanded !== undefined) return unlanded.payload;
+  get(key: KeyText): Uint8Array | undefined {
+    const overlay = this.#waiting.has(key) ? this.#waiting : this.#landing;
+    const unlanded = overlay.get(key);
+    if (unlanded !== undefined) return unlanded ?? undefined;
     const stored = this.#stored(key);
     return this.checked(() => {
       const framed = this.#parts.database.get(stored);
@@ -58,8 +62,8 @@ export class OverlaidRows {
   }
 
   /** Durable with the next batch. `undefined` removes the row. */
-  set(key: Uint8Array, payload: Uint8Array | undefined): void {
-    this.#waiting.set(keyText(key), { key, payload });
+  set(key: KeyText, payload: Uint8Array | undefined): void {
+    this.#waiting.set(key, payload ?? null);
   }
 
   /** At most so many rows from either end of the range, as of the call. */
@@ -67,28 +71,18 @@ export class OverlaidRows {
     const { database } = this.#parts;
     // Both are taken now, in one turn: no batch can land between them.
     const unlanded = this.#overlayIn(range);
-    const removedCount = unlanded.filter(({ payload }) => payload === undefined).length;
+    const removedCount = [...unlanded.values()].filter((payload) => payload === null).length;
     const page = database.page(
       { gte: this.#stored(range.gte), lt: this.#stored(range.lt) },
       { limit: limit + removedCount, reverse: isReverse },
     );
-    const stored = await page.catch((error: unknown) => this.#fail(error));
-    if (unlanded.length === 0) {
-      return stored.map(([key, framed]) => this.#found(key, framed));
-    }
-    const rows = new Map<string, FoundRow>();
-    for (const [key, framed] of stored) {
-      const row = this.#found(key, framed);
-      rows.set(keyText(row.key), row);
-    }
-    for (const { key, payload } of unlanded) {
-      if (payload === undefined) rows.delete(keyText(key));
-      else rows.set(keyText(key), { key, payload });
-    }
+    const stored = await page.catch((error: unknown) => this.fail(error));
+    const found = stored.map(([key, framed]) => this.#found(key, framed));
+    if (unlanded.size === 0) return found;
+    const rows = found.filter(({ key }) => !unlanded.has(key));
+    for (const [key, payload] of unlanded) if (payload !== null) rows.push({ key, payload });
     const sign = isReverse ? -1 : 1;
-    return [...rows.values()]
-      .sort((one, other) => sign * Buffer.compare(one.key, other.key))
-      .slice(0, limit);
+    return rows.sort((one, other) => (one.key < other.key ? -sign : sign)).slice(0, limit);
   }
 
   /** Puts every row that is not durable yet into `batch`. Returns what to call when it is. */
@@ -97,11 +91,11 @@ export class OverlaidRows {
     const failed = this.#landing;
     this.#landing = failed.size === 0 ? this.#waiting : new Map([...failed, ...this.#waiting]);
     this.#waiting = new Map();
-    for (const { key, payload } of this.#landing.values()) {
+    this.#landing.forEach((payload, key) => {
       const stored = this.#stored(key);
-      if (payload === undefined) batch.del(stored);
+      if (payload === null) batch.del(stored);
       else batch.put(stored, frame(stored, payload));
-    }
+    });
     return () => {
       this.#landing = noRows;
     };
@@ -112,37 +106,36 @@ export class OverlaidRows {
     try {
       return read();
     } catch (error) {
-      return this.#fail(error);
+      return this.fail(error);
     }
   }
 
-  /** Of two with one key, the newer comes later. */
-  #overlayIn({ gte, lt }: KeyRange): readonly StoredRow[] {
-    return [...this.#landing.values(), ...this.#waiting.values()].filter(
-      ({ key }) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0,
-    );
+  /** Tells the node of damage, and throws it on. */
+  fail(error: unknown): never {
+    if (error !== this.#told) this.#parts.onCorruption(error);
+    this.#told = error;
+    throw error;
   }
 
-  #stored(key: Uint8Array): Uint8Array {
-    const { prefix } = this.#parts;
-    const stored = Buffer.allocUnsafe(prefix.length + key.length);
-    stored.set(prefix);
-    stored.set(key, prefix.length);
-    return stored;
+  #overlayIn({ gte, lt }: KeyTextRange): Overlay {
+    const within: Overlay = new Map();
+    // The newer comes later.
+    for (const overlay of [this.#landing, this.#waiting]) {
+      for (const [key, payload] of overlay) if (key >= gte && key < lt) within.set(key, payload);
+    }
+    return within;
+  }
+
+  #stored(key: KeyText): Uint8Array {
+    return keyBytes(key, this.#parts.prefix);
   }
 
   #found(stored: Uint8Array, framed: Uint8Array): FoundRow {
     const payload = this.checked(() => this.#unframe(stored, framed));
-    return { key: stored.subarray(this.#parts.prefix.length), payload };
+    return { key: latin1Text(stored, this.#parts.prefix.length, stored.length), payload };
   }
 
   #unframe(stored: Uint8Array, framed: Uint8Array): Uint8Array {
     return unframe(stored, framed, this.#parts.what);
-  }
-
-  #fail(error: unknown): never {
-    if (error !== this.#told) this.#parts.onCorruption(error);
-    this.#told = error;
-    throw error;
   }
 }

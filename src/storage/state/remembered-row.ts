@@ -1,6 +1,7 @@
 // A state row as it was last read or written: its bytes or what they say, and once somebody asked,
 // what it counts in the digest. None of it changes until the row does.
 import { ownBytes } from "../../base/bytes.ts";
+import type { KeyText } from "../codecs/key-text.ts";
 import { packedSpan } from "../codecs/packed-versions.ts";
 import { rowKindOf } from "../keys.ts";
 import { rowNumber, type StateDigest } from "./state-digest.ts";
@@ -24,7 +25,7 @@ export class RememberedRow {
   #decoded: unknown;
 
   /** `payload` is `undefined` if there is no such row. */
-  constructor(key: Uint8Array, payload: Uint8Array | undefined, written?: WrittenRow) {
+  constructor(key: KeyText, payload: Uint8Array | undefined, written?: WrittenRow) {
     this.isThere = payload !== undefined;
     this.weight = 500 + key.length + (payload === undefined ? 0 : weightOf(key, payload));
     if (written === undefined) {
@@ -36,7 +37,7 @@ export class RememberedRow {
   }
 
   /** What it is in the digest of the state. `key` is the row's own, each time. */
-  number(key: Uint8Array): StateDigest {
+  number(key: KeyText): StateDigest {
     this.#number ??= this.#payload === undefined ? 0n : rowNumber(key, this.#payload);
     return this.#number;
   }
@@ -49,7 +50,7 @@ export class RememberedRow {
 }
 
 /** Sealed values and packed versions stay the bytes that they are. */
-function weightOf(key: Uint8Array, payload: Uint8Array): number {
+function weightOf(key: KeyText, payload: Uint8Array): number {
   const kind = rowKindOf(key);
   if (kind === "value") return payload.length;
   const span = kind === "secret" ? packedSpan(payload) : undefined;

@@ -2,8 +2,9 @@
 // SHA-256(key, value) over all rows, modulo 2^256. A sum because one row's change is one
 // subtraction and one addition, and because the order of rows does not matter. It also catches what
 // no checksum of a row can: a row that is missing.
-import { setU32 } from "../codecs/big-endian.ts";
+import { setU32 } from "../../base/big-endian.ts";
 import { hashParts } from "../codecs/hash-parts.ts";
+import type { KeyText } from "../codecs/key-text.ts";
 
 export type StateDigest = bigint;
 
@@ -38,7 +39,7 @@ export function digestOf(bytes: Uint8Array): StateDigest {
 }
 
 /** What one row counts. */
-export function rowNumber(key: Uint8Array, value: Uint8Array): StateDigest {
+export function rowNumber(key: Uint8Array | KeyText, value: Uint8Array): StateDigest {
   const keyLength = new Uint8Array(4);
   setU32(keyLength, 0, key.length);
   return BigInt(`0x${hashParts([keyLength, key, value])}`);

@@ -2,12 +2,11 @@
 // applied and on their way there, and what is derived of them. The state machine reads it and its
 // changes are written through it.
 import { assert } from "../../base/assert.ts";
-import { concat, textOf } from "../../base/bytes.ts";
+import { textOf } from "../../base/bytes.ts";
 import { epochMs, type LogIndex, type NodeId } from "../../base/ids.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { JoinTokenRecord, MemberRecord, RemovedNode } from "../../machine/member-record.ts";
 import {
-  recordKey,
   type FoundRecord,
   type RecordPlace,
   type RecordRange,
@@ -34,13 +33,19 @@ import { CorruptionError } from "../corruption.ts";
 import type { Database } from "../leveldb/database.ts";
 import { DerivedRows, type DerivedChange } from "./derived-rows.ts";
 import { frame } from "../codecs/frame.ts";
+import { afterAllTexts, u64AtEnd, type KeyText } from "../codecs/key-text.ts";
 import {
   appliedKey,
-  orderOfRowKey,
+  countersRowKey,
+  joinTokensRowKey,
+  keyringRowKey,
+  lineageRowKey,
+  memberRowKey,
   orderRowKey,
+  policyRowKey,
   recordIdOfRowKey,
   recordRowKey,
-  rowKeyText,
+  removedRowKey,
   stateKey,
   statePrefix,
 } from "../keys.ts";
@@ -63,7 +68,6 @@ import { encodeRow, rowKeyOf, type RowOfState } from "./stored-row.ts";
 
 const noCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };
 const lastOrder = Number.MAX_SAFE_INTEGER;
-const zero = Uint8Array.of(0);
 
 export interface RecoveredState {
   readonly generation: number;
@@ -151,7 +155,7 @@ export class StateStore implements QueryView {
 
   secret(name: string, use?: "once"): SecretRecord | undefined {
     if (this.#unsettledSecrets.has(name)) return this.#unsettledSecrets.get(name);
-    return this.#rows.checked(() => this.#remembered.secret(name, use).decoded(decodeStoredSecret));
+    return this.#decoded(this.#remembered.secret(name, use), decodeStoredSecret);
   }
 
   sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined {
@@ -159,35 +163,32 @@ export class StateStore implements QueryView {
   }
 
   resourcePolicy(name: string): string | undefined {
-    return this.#read(rowKeyText("policy", name), decodePolicy);
+    return this.#read(policyRowKey(name), decodePolicy);
   }
 
   keyring(): KeyringRecord | undefined {
-    return this.#read(rowKeyText("keyring"), decodeKeyring);
+    return this.#read(keyringRowKey, decodeKeyring);
   }
 
   record(place: RecordPlace): StoredRecord | undefined {
-    return this.#read(rowKeyText("record", recordKey(place)), decodeRecord);
+    return this.#read(recordRowKey(place), decodeRecord);
   }
 
   async records({ table, prefix, after, limit }: RecordRange): Promise<readonly FoundRecord[]> {
     const first = recordRowKey({ table, id: prefix });
-    const gte = after === undefined ? first : concat([recordRowKey({ table, id: after }), zero]);
-    // No UTF-8 holds this byte: it comes after every id that begins with the prefix.
-    const lt = concat([first, Uint8Array.of(0xff)]);
-    if (Buffer.compare(gte, lt) >= 0) return [];
+    const gte = after === undefined ? first : `${recordRowKey({ table, id: after })}\0`;
+    const lt = first + afterAllTexts;
+    if (gte >= lt) return [];
     const rows = this.#rows;
     const page = await rows.page({ range: { gte, lt }, limit, isReverse: false });
     return page.map(({ key, payload }) => ({
-      id: recordIdOfRowKey(key, table),
+      id: recordIdOfRowKey(key),
       ...rows.checked(() => decodeRecord(payload)),
     }));
   }
 
   counters(): Counters {
-    return (
-      this.#unsettledCounters ?? this.#read(rowKeyText("counters"), decodeCounters) ?? noCounters
-    );
+    return this.#unsettledCounters ?? this.#read(countersRowKey, decodeCounters) ?? noCounters;
   }
 
   configuration(): Configuration {
@@ -195,15 +196,15 @@ export class StateStore implements QueryView {
   }
 
   member(node: NodeId): MemberRecord | undefined {
-    return this.#read(rowKeyText("member", node), decodeMember);
+    return this.#read(memberRowKey(node), decodeMember);
   }
 
   removedNode(node: NodeId): RemovedNode | undefined {
-    return this.#read(rowKeyText("removed", node), decodeRemovedNode);
+    return this.#read(removedRowKey(node), decodeRemovedNode);
   }
 
   joinTokens(): readonly JoinTokenRecord[] {
-    return this.#read(rowKeyText("joinTokens"), decodeJoinTokens) ?? [];
+    return this.#read(joinTokensRowKey, decodeJoinTokens) ?? [];
   }
 
   async namesByOrder(range: OrderRange): Promise<readonly OrderedName[]> {
@@ -216,7 +217,7 @@ export class StateStore implements QueryView {
   }
 
   forgottenTimes(): readonly ForgottenTime[] {
-    return (this.#read(rowKeyText("lineage"), decodeLineage) ?? []).flatMap(({ backupAt, at }) =>
+    return (this.#read(lineageRowKey, decodeLineage) ?? []).flatMap(({ backupAt, at }) =>
       backupAt === undefined ? [] : [{ after: backupAt, until: at }],
     );
   }
@@ -236,12 +237,10 @@ export class StateStore implements QueryView {
   /** Takes what a command changed into the state, and into the batch that will make it durable. */
   absorb(changes: readonly RowChange[], at: LogPosition): void {
     assert(at.index === this.#applied.position.index + 1, "entries are applied in order, once");
-    const derived: DerivedChange[] = [];
     for (const change of changes) {
-      if (change.row === "index" || change.row === "event") derived.push(change);
-      else this.#absorbRow(change);
+      if (change.row !== "index" && change.row !== "event") this.#absorbRow(change);
     }
-    this.#derived.absorb(derived, at.index);
+    this.#derived.absorb(changes, at.index);
     for (const key of purgedValues(changes)) {
       this.#remains.push(remainsOf(stateKey(this.#generation, key), at.index));
     }
@@ -272,9 +271,9 @@ export class StateStore implements QueryView {
   }
 
   #settle(): void {
-    for (const [name, record] of this.#unsettledSecrets) {
+    this.#unsettledSecrets.forEach((record, name) => {
       this.#writeRow({ row: "secret", name, record });
-    }
+    });
     const counters = this.#unsettledCounters;
     if (counters !== undefined) this.#writeRow({ row: "counters", counters });
     this.#unsettledSecrets = new Map();
@@ -298,12 +297,16 @@ export class StateStore implements QueryView {
     this.#remembered.after(change, key, written);
   }
 
-  #read<Row>(place: string, decode: (payload: Uint8Array) => Row): Row | undefined {
-    return this.#decoded(this.#remembered.other(place), decode);
+  #read<Row>(key: KeyText, decode: (payload: Uint8Array) => Row): Row | undefined {
+    return this.#decoded(this.#remembered.other(key), decode);
   }
 
   #decoded<Row>(row: RememberedRow, decode: (payload: Uint8Array) => Row): Row | undefined {
-    return this.#rows.checked(() => row.decoded(decode));
+    try {
+      return row.decoded(decode);
+    } catch (error) {
+      return this.#rows.fail(error);
+    }
   }
 
   #noRows(): RememberedRows {
@@ -334,7 +337,7 @@ export class StateStore implements QueryView {
 function orderedName({ key, payload }: FoundRow): OrderedName {
   const name = textOf(payload);
   if (name === undefined) throw new CorruptionError("the order of secrets", "a name is no text");
-  return { order: orderOfRowKey(key), name };
+  return { order: u64AtEnd(key), name };
 }
 
 function isOfMembers({ row }: RowChange): boolean {

@@ -23,13 +23,8 @@ import {
   encodeSecret,
   encodeValue,
 } from "../codecs/row-codec.ts";
+import type { KeyText } from "../codecs/key-text.ts";
 import { packed } from "../codecs/packed-versions.ts";
-
-export interface StoredRow {
-  readonly key: Uint8Array;
-  /** `undefined`: the row is removed. */
-  readonly payload: Uint8Array | undefined;
-}
 
 /**
  * The configuration is no row of its own: it stands beside the applied index. What is derived is no
@@ -40,7 +35,7 @@ export type RowOfState = Exclude<RowChange, { row: "configuration" | "index" | "
 type RowKind = RowOfState["row"];
 type ChangeOf<Kind extends RowKind> = Extract<RowOfState, { row: Kind }>;
 
-const keys: { readonly [Kind in RowKind]: (change: ChangeOf<Kind>) => Uint8Array } = {
+const keys: { readonly [Kind in RowKind]: (change: ChangeOf<Kind>) => KeyText } = {
   secret: ({ name }) => secretRowKey(name),
   value: ({ name, versionId }) => valueRowKey(name, versionId),
   policy: ({ name }) => policyRowKey(name),
@@ -53,11 +48,13 @@ const keys: { readonly [Kind in RowKind]: (change: ChangeOf<Kind>) => Uint8Array
   join_tokens: () => joinTokensRowKey,
 };
 
-export function rowKeyOf(change: RowOfState): Uint8Array {
-  return (keys[change.row] as (change: RowOfState) => Uint8Array)(change);
+export function rowKeyOf(change: RowOfState): KeyText {
+  return (keys[change.row] as (change: RowOfState) => KeyText)(change);
 }
 
-export interface EncodedRow extends Pick<StoredRow, "payload"> {
+export interface EncodedRow {
+  /** `undefined`: the row is removed. */
+  readonly payload: Uint8Array | undefined;
   /**
    * What the next command reads again, without decoding it. Other rows are remembered once they are
    * read: most values that are written are not, for a while.

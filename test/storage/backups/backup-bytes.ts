@@ -2,6 +2,7 @@
 import { clusterId, epochMs, logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import { concat } from "../../../src/base/bytes.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
+import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
 import type { ByteSource } from "../../../src/storage/backups/backup-records.ts";
 import { BackupWriter, type RowSource } from "../../../src/storage/backups/backup-writer.ts";
 import { countersRowKey, secretRowKey, valueRowKey } from "../../../src/storage/keys.ts";
@@ -16,10 +17,10 @@ export const backupIdentity = {
 
 /** Four rows, in two chunks; what is in them makes no sense, and need not. */
 export const fewRows: readonly SnapshotRow[] = [
-  { key: countersRowKey, payload: Uint8Array.of(1, 2, 3) },
-  { key: secretRowKey("app/db"), payload: Uint8Array.of(4, 5, 6, 7) },
-  { key: valueRowKey("app/db", "v1"), payload: Uint8Array.of(8, 9) },
-  { key: valueRowKey("app/db", "v2"), payload: Uint8Array.of(10) },
+  { key: keyBytes(countersRowKey), payload: Uint8Array.of(1, 2, 3) },
+  { key: keyBytes(secretRowKey("app/db")), payload: Uint8Array.of(4, 5, 6, 7) },
+  { key: keyBytes(valueRowKey("app/db", "v1")), payload: Uint8Array.of(8, 9) },
+  { key: keyBytes(valueRowKey("app/db", "v2")), payload: Uint8Array.of(10) },
 ];
 
 export function sourceOf(rows: readonly SnapshotRow[], inChunk = 2): RowSource {

@@ -6,6 +6,7 @@ import { applyCommand } from "../../../src/machine/apply.ts";
 import type { Command, Envelope } from "../../../src/machine/command.ts";
 import { MemoryState } from "../../../src/machine/memory-state.ts";
 import type { IndexRange, RowChange } from "../../../src/machine/state-view.ts";
+import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
 import { CorruptionError } from "../../../src/storage/corruption.ts";
 import { openDatabase, type Database } from "../../../src/storage/leveldb/database.ts";
 import { indexRowKey } from "../../../src/storage/state/derived-keys.ts";
@@ -178,7 +179,7 @@ describe("StateStore.indexed", () => {
         onCorruption: (error) => reported.push(error),
       });
       const prefix = derivedPrefix(state.derived.live);
-      const key = concat([prefix, indexRowKey("name", { term: "db", order: 1 })]);
+      const key = concat([prefix, keyBytes(indexRowKey("name", { term: "db", order: 1 }))]);
       await database.write([{ type: "put", key, value: Uint8Array.of(1, 0, 0, 0, 0, 9) }]);
 
       await assert.rejects(state.indexed(byName), CorruptionError);

@@ -5,6 +5,7 @@ import { InvariantViolation } from "../../../src/base/assert.ts";
 import { logIndex, term } from "../../../src/base/ids.ts";
 import { MemoryState } from "../../../src/machine/memory-state.ts";
 import type { OrderRange, RowChange } from "../../../src/machine/state-view.ts";
+import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
 import { CorruptionError } from "../../../src/storage/corruption.ts";
 import { openDatabase, type Change } from "../../../src/storage/leveldb/database.ts";
 import { firstGeneration, orderRowKey, secretRowKey, stateKey } from "../../../src/storage/keys.ts";
@@ -96,7 +97,10 @@ describe("StateStore", () => {
 
     const { digest, rowCount } = store.state.applied;
 
-    assert.equal(digest, withRow(emptyDigest, secretRowKey("db"), encodeSecret(bareSecret)));
+    assert.equal(
+      digest,
+      withRow(emptyDigest, keyBytes(secretRowKey("db")), encodeSecret(bareSecret)),
+    );
     assert.equal(rowCount, 1);
   });
 
@@ -272,8 +276,8 @@ describe("StateStore", () => {
     absorb(store, [{ row: "secret", name: "b", record: undefined }]);
     absorb(store, [{ row: "order", order: 3, name: "a" }]);
 
-    const secretRow = withRow(emptyDigest, secretRowKey("a"), encodeSecret(bareSecret));
-    const sum = withRow(secretRow, orderRowKey(3), new TextEncoder().encode("a"));
+    const secretRow = withRow(emptyDigest, keyBytes(secretRowKey("a")), encodeSecret(bareSecret));
+    const sum = withRow(secretRow, keyBytes(orderRowKey(3)), new TextEncoder().encode("a"));
 
     assert.equal(store.state.applied.digest, sum);
     assert.equal(store.state.applied.rowCount, 2);
@@ -283,7 +287,7 @@ describe("StateStore", () => {
     await using folder = await folderInMemory();
     const database = await openDatabase(folder.path);
     const reported: unknown[] = [];
-    const damaged = (row: Uint8Array): Change => {
+    const damaged = (row: string): Change => {
       const key = stateKey(firstGeneration, row);
       return { type: "put", key, value: Uint8Array.of(1, 0, 0, 0, 0, 9) };
     };
