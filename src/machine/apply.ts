@@ -43,7 +43,7 @@ export function applyCommand(view: StateView, { at, command }: Envelope): Applie
   const before = view.counters();
   const now = { ...before, lastAt: at > before.lastAt ? at : before.lastAt };
   const { changes, outcome, counters } = applyAt(view, command, now);
-  return { changes: [...changes, ...countersRow(before, counters)], outcome };
+  return { changes: changes.concat(countersRow(before, counters)), outcome };
 }
 
 /** `counters` are those before the command, with the time that it is applied at. */
@@ -82,7 +82,7 @@ function applyToSecret(
   const told = historyRows(change, countersAfter(counters, before, after));
   const dataKeys = command.kind === "update_secret" && after !== before ? command.dataKeys : [];
   return {
-    changes: [...changed, ...dataKeyRows(view, after, dataKeys ?? []), ...told.changes],
+    changes: changed.concat(dataKeyRows(view, after, dataKeys ?? []), told.changes),
     counters: told.counters,
     outcome: accept(undefined, outcome.reply),
   };

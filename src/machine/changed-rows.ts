@@ -19,24 +19,17 @@ export function changedRows(
   change: SecretChange,
   at: EpochMs,
 ): readonly RowChange[] {
-  return [
-    ...recordRows(name, before, change.secret),
-    ...change.putValues.map(({ versionId, value }): RowChange => ({
-      row: "value",
-      name,
-      versionId,
-      value,
-      isNew: before?.versions.has(versionId) !== true,
-    })),
-    ...change.dropValues.map((versionId): RowChange => ({
-      row: "value",
-      name,
-      versionId,
-      value: undefined,
-    })),
-    ...policyRows(name, change),
-    ...derivedRows({ name, before }, change, at),
-  ];
+  const rows = recordRows(name, before, change.secret);
+  for (const { versionId, value } of change.putValues) {
+    const isNew = before?.versions.has(versionId) !== true;
+    rows.push({ row: "value", name, versionId, value, isNew });
+  }
+  for (const versionId of change.dropValues) {
+    rows.push({ row: "value", name, versionId, value: undefined });
+  }
+  const { policy } = change;
+  if (policy !== undefined) rows.push({ row: "policy", name, policy: policy ?? undefined });
+  return rows.concat(derivedRows({ name, before }, change, at));
 }
 
 /** What the region counts once `before` has become `after`. */
@@ -77,7 +70,7 @@ function recordRows(
   name: string,
   before: SecretRecord | undefined,
   after: SecretRecord | undefined,
-): readonly RowChange[] {
+): RowChange[] {
   // The very same record is how a command says that nothing is to be written.
   if (before === after) return [];
   const record: RowChange = { row: "secret", name, record: after };
@@ -92,10 +85,6 @@ function recordRows(
   return [record];
 }
 
-function policyRows(name: string, { policy }: SecretChange): readonly RowChange[] {
-  return policy === undefined ? [] : [{ row: "policy", name, policy: policy ?? undefined }];
-}
-
 function derivedRows(
   { name, before }: FoundSecret,
   change: SecretChange,
@@ -105,9 +94,8 @@ function derivedRows(
   const order = after?.order ?? before?.order;
   if (order === undefined || before === after) return [];
   const { added, dropped } = indexChange(before, after);
-  const isIndexed = added.length > 0 || dropped.length > 0;
-  return [
-    ...(isIndexed ? [{ row: "index", name, order, added, dropped } as const] : []),
-    ...secretEventsOf(before, change, at).map((event) => ({ row: "event", event }) as const),
-  ];
+  const rows: RowChange[] = [];
+  if (added.length + dropped.length > 0) rows.push({ row: "index", name, order, added, dropped });
+  for (const event of secretEventsOf(before, change, at)) rows.push({ row: "event", event });
+  return rows;
 }

@@ -88,8 +88,10 @@ const endsPending: ReadonlySet<RotatedVersion["state"]> = new Set(["succeeded", 
 /** The labels on one version, sorted: AWS promises no order, and a stable one is easier to read. */
 export function labelsOn(labels: Labels, versionId: VersionId): readonly StagingLabel[] {
   const own: StagingLabel[] = [];
-  for (const [label, holder] of labels) if (holder === versionId) own.push(label);
-  return own.sort();
+  labels.forEach((holder, label) => {
+    if (holder === versionId) own.push(label);
+  });
+  return own.length > 1 ? own.sort() : own;
 }
 
 /** The versions that carry a label. The others are deprecated and may be pruned. */
@@ -98,7 +100,7 @@ export function labelledVersions(labels: Labels): ReadonlySet<VersionId> {
 }
 
 function labelsAfterWrite(before: Labels, { versionId, stages }: ValueWritten): Labels {
-  const after = new Map(before);
+  const after = copyOf(before);
   const former = before.get(currentLabel);
   for (const label of stages ?? []) after.set(label, versionId);
 
@@ -109,6 +111,13 @@ function labelsAfterWrite(before: Labels, { versionId, stages }: ValueWritten): 
   if (after.get(pendingLabel) === former) after.delete(pendingLabel);
   makeCurrent(after, former, versionId);
   return after;
+}
+
+/** What `new Map(labels)` gives, without the pair that it makes of each entry on the way. */
+function copyOf(labels: Labels): Map<StagingLabel, VersionId> {
+  const copy = new Map<StagingLabel, VersionId>();
+  labels.forEach((versionId, label) => copy.set(label, versionId));
+  return copy;
 }
 
 function labelsAfterUpdate(

@@ -97,8 +97,8 @@ export function indexChange(
     if (before !== undefined && after !== undefined && isSame(before, after)) continue;
     const now = termsOf(index, after);
     const then = termsOf(index, before);
-    for (const term of now) if (!then.has(term)) added.push({ index, term });
-    for (const term of then) if (!now.has(term)) dropped.push({ index, term });
+    for (const term of onlyIn(now, then)) added.push({ index, term });
+    for (const term of onlyIn(then, now)) dropped.push({ index, term });
   }
   return { added, dropped };
 }
@@ -197,9 +197,17 @@ function hasSameKeys(one: SecretRecord, other: SecretRecord): boolean {
   return ones.length === others.length && ones.every((keyRef) => others.includes(keyRef));
 }
 
-function termsOf(index: IndexName, secret: SecretRecord | undefined): ReadonlySet<string> {
+function termsOf(index: IndexName, secret: SecretRecord | undefined): readonly string[] {
   const texts = secret === undefined ? [] : rules[index].texts(secret);
-  return new Set(texts.map((text) => termIn(index, text)));
+  return texts.map((text) => termIn(index, text));
+}
+
+/** Each once. */
+function onlyIn(terms: readonly string[], others: readonly string[]): readonly string[] {
+  // Most indexes have one term for a secret, and every write moves one of them.
+  if (terms.length <= 1) return terms.filter((term) => !others.includes(term));
+  const known = new Set(others);
+  return [...new Set(terms)].filter((term) => !known.has(term));
 }
 
 function wordsOf(text: string): readonly string[] {
