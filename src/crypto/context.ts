@@ -1,8 +1,11 @@
 // What a sealed blob is bound to, as unambiguous bytes: the label, a zero byte, then every field
 // behind its length. No field is optional, and their order is that of the table in DESIGN.md.
 import { assert } from "../base/assert.ts";
-import { byteText } from "../base/bytes.ts";
+import { setU32 } from "../base/big-endian.ts";
+import { byteText, shortLivedBytes, writeLatin1 } from "../base/bytes.ts";
 import { labelOf, type Purpose } from "./purpose.ts";
+
+const lengthBytes = 4;
 
 /**
  * Lengths make the fields tell-apart: ("ab", "c") and ("a", "bc") are different contexts, which a
@@ -11,21 +14,16 @@ import { labelOf, type Purpose } from "./purpose.ts";
 export function contextOf(purpose: Purpose, fields: readonly string[]): Uint8Array {
   const label = labelOf(purpose);
   assert(!label.includes("\0"), "a label holds no zero byte");
-  // One character for each byte: it is written at once.
-  let text = `${label}\0`;
-  for (const field of fields) {
-    const bytes = byteText(field);
-    const { length } = bytes;
-    text += String.fromCharCode(
-      length >>> 24,
-      (length >>> 16) & 255,
-      (length >>> 8) & 255,
-      length & 255,
-    );
-    text += bytes;
-  }
+  const texts = fields.map(byteText);
+  const length = texts.reduce((sum, text) => sum + lengthBytes + text.length, label.length + 1);
   // A context is no secret.
-  return Buffer.from(text, "latin1");
+  const context = shortLivedBytes(length);
+  let at = writeLatin1(context, label, 0) + 1;
+  for (const text of texts) {
+    setU32(context, at, text.length);
+    at = writeLatin1(context, text, at + lengthBytes);
+  }
+  return context;
 }
 
 /** Four bytes, most significant first. */

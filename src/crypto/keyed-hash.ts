@@ -1,6 +1,7 @@
 // HMAC-SHA-256 (RFC 2104) and HKDF-SHA-256 (RFC 5869) of short texts. Node's own make objects for
 // each and look their algorithm up by its name, which takes twice as long as all there is to hash.
 import { createHmac, hash } from "node:crypto";
+import { writeLatin1 } from "../base/bytes.ts";
 import { sodium } from "./sodium.ts";
 
 const blockBytes = 64;
@@ -12,6 +13,7 @@ const outerPad = 0x5c;
 /** A key's block, and what is hashed after it. Longer texts go to Node. */
 const room = Buffer.alloc(4 * 1024);
 const roomMemory = room.buffer;
+const keyBlock = new Uint8Array(roomMemory, 0, blockBytes);
 const outerText = room.subarray(0, blockBytes + digestBytes);
 const digest = new Uint8Array(new ArrayBuffer(digestBytes));
 const extracted = new Uint8Array(new ArrayBuffer(digestBytes));
@@ -61,14 +63,14 @@ function hmacInto(into: Uint8Array, key: Uint8Array, parts: readonly Uint8Array[
   // A string cannot be wiped. This one is worth nothing to who does not have the key.
   const inner = hash("sha256", innerText, "binary");
   layKey(key, outerPad);
-  room.write(inner, blockBytes, "latin1");
+  writeLatin1(room, inner, blockBytes);
   hashInto(into, outerText);
   innerText.fill(0);
 }
 
 function layKey(key: Uint8Array, pad: number): void {
   for (let at = 0; at < key.length; at += 1) room[at] = (key[at] ?? 0) ^ pad;
-  for (let at = key.length; at < blockBytes; at += 1) room[at] = pad;
+  keyBlock.fill(pad, key.length);
 }
 
 function hashByNode(into: Uint8Array, content: Uint8Array): void {

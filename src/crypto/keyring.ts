@@ -77,7 +77,7 @@ export interface OpenKeys {
 const pageTokenKeyRef = "page-token#1";
 
 /** What opened a value, and by which data key. No value is ever kept. */
-interface OpenedVersion extends Omit<ValueHome, "versionId"> {
+interface OpenedVersion extends Omit<ValueHome, "arn"> {
   /** Of the key version that seals the data key. */
   readonly keyRef: string;
   readonly sealedDataKey: Uint8Array;
@@ -91,7 +91,10 @@ export class Keyring implements Disposable {
   readonly #home: KeyringHome;
   readonly #keys: OpenKeys;
   readonly #entropy: Entropy;
-  /** By version id: of what is read again and again, the keys are derived once. */
+  /**
+   * By ARN, the version that was opened last: of what is read again and again, the keys are derived
+   * once, and those of a version that nobody reads any more go with the first read of the next.
+   */
   readonly #opened = new LruCache<string, OpenedVersion>(rememberedOpeners, {
     onForgotten: ({ opener }) => {
       opener[Symbol.dispose]();
@@ -292,10 +295,9 @@ export class Keyring implements Disposable {
     under: SealedMaterial | undefined,
   ): BlobOpener {
     const { kind, versionId, arn } = home;
-    // Versions of two secrets may have one id, though hardly any do: they take turns here.
-    const known = this.#opened.get(versionId);
+    const known = this.#opened.get(arn);
     if (
-      known?.arn === arn &&
+      known?.versionId === versionId &&
       known.kind === kind &&
       hasSameBytes(known.sealedDataKey, sealedDataKey) &&
       known.opener.isFor(sealedValue)
@@ -307,7 +309,7 @@ export class Keyring implements Disposable {
     const opener = this.#prove(home, { sealedValue, sealedDataKey }, under);
     const keyRef = keyRefOf(sealedDataKey);
     const ownCopy = new Uint8Array(sealedDataKey);
-    this.#opened.set(versionId, { arn, kind, keyRef, sealedDataKey: ownCopy, opener });
+    this.#opened.set(arn, { versionId, kind, keyRef, sealedDataKey: ownCopy, opener });
     return opener;
   }
 

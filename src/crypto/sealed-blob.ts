@@ -10,8 +10,16 @@
 //   commitment               = HMAC-SHA-256(commitment key, everything before it ‖ context)
 import { createHash } from "node:crypto";
 import { assert } from "../base/assert.ts";
-import { beginsWith, concat, utf8Key } from "../base/bytes.ts";
+import {
+  beginsWith,
+  concat,
+  latin1Text,
+  shortLivedBytes,
+  utf8Key,
+  writeLatin1,
+} from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
+import { valueBytes } from "../base/plaintext.ts";
 import { hkdfSha256, hmacSha256 } from "./keyed-hash.ts";
 import { OpenError } from "./open-error.ts";
 import { labelOf, purposes } from "./purpose.ts";
@@ -39,23 +47,23 @@ export interface Sealing {
   readonly plaintext: Uint8Array;
 }
 
+/** The blob shares its memory with others: whoever keeps it for long copies it. */
 export function seal(sealing: Sealing, entropy: Entropy): Uint8Array {
-  const { key, context, plaintext } = sealing;
-  const keyRef = utf8Key(sealing.keyRef);
+  const { key, keyRef, context, plaintext } = sealing;
   assert(isKeyRef(keyRef), "a key reference is 1 to 64 printable characters");
   const { saltAt, nonceAt, commitmentAt, boxAt } = layoutOf(keyRef.length);
-  const salt = entropy.bytes(saltBytes);
-  const blob = new Uint8Array(boxAt + boxOverheadBytes + plaintext.length);
+  const blob = shortLivedBytes(boxAt + boxOverheadBytes + plaintext.length);
   blob.set(magic);
   blob[magic.length] = algorithm;
   blob[keyRefAt - 1] = keyRef.length;
-  blob.set(keyRef, keyRefAt);
+  writeLatin1(blob, keyRef, keyRefAt);
+  const salt = entropy.bytes(saltBytes);
   blob.set(salt, saltAt);
   blob.set(entropy.bytes(nonceBytes), nonceAt);
 
   using keys = deriveKeys(key, salt, context);
   blob.set(commitment(keys, blob.subarray(0, commitmentAt), context), commitmentAt);
-  blob.set(secretbox.seal(plaintext, blob.subarray(nonceAt, commitmentAt), keys.box), boxAt);
+  secretbox.seal(blob.subarray(boxAt), plaintext, blob.subarray(nonceAt, commitmentAt), keys.box);
   return blob;
 }
 
@@ -69,9 +77,10 @@ export function open(key: SecretKey, context: Uint8Array, blob: Uint8Array): Uin
   using keys = deriveKeys(key, blob.subarray(layout.saltAt, layout.nonceAt), context);
   requireCommitted(keys, context, blob, layout);
   const nonce = blob.subarray(layout.nonceAt, layout.commitmentAt);
-  const plaintext = secretbox.open(blob.subarray(layout.boxAt), nonce, keys.box);
-  if (plaintext === undefined) throw new OpenError("not_authentic");
-  return plaintext;
+  const box = blob.subarray(layout.boxAt);
+  const plaintext = new Uint8Array(box.length - boxOverheadBytes);
+  if (secretbox.open(plaintext, box, nonce, keys.box)) return plaintext;
+  throw new OpenError("not_authentic");
 }
 
 /** What opens one blob and no other, proved once: most of the work of opening is that. */
@@ -102,12 +111,13 @@ export class BlobOpener implements Disposable {
     return beginsWith(blob, this.#head);
   }
 
-  /** As the function of this name does. */
+  /** As the function of this name does, but for values: see `valueBytes`. */
   open(blob: Uint8Array): Uint8Array {
     const box = blob.subarray(this.#head.length);
-    const plaintext = this.isFor(blob) ? secretbox.open(box, this.#nonce, this.#boxKey) : undefined;
-    if (plaintext === undefined) throw new OpenError("not_authentic");
-    return plaintext;
+    if (!this.isFor(blob) || box.length < boxOverheadBytes) throw new OpenError("not_authentic");
+    const plaintext = valueBytes(box.length - boxOverheadBytes);
+    if (secretbox.open(plaintext, box, this.#nonce, this.#boxKey)) return plaintext;
+    throw new OpenError("not_authentic");
   }
 
   [Symbol.dispose](): void {
@@ -117,7 +127,7 @@ export class BlobOpener implements Disposable {
 
 /** The key that a blob says it was sealed with: a claim, until the blob is opened with that key. */
 export function keyRefOf(blob: Uint8Array): string {
-  return Buffer.from(blob.subarray(keyRefAt, parse(blob).saltAt)).toString("latin1");
+  return latin1Text(blob, keyRefAt, parse(blob).saltAt);
 }
 
 /** Where the parts of a blob begin. */
@@ -141,14 +151,13 @@ function parse(blob: Uint8Array): Layout {
 
   const layout = layoutOf(blob[keyRefAt - 1] ?? 0);
   if (blob.length < layout.boxAt + boxOverheadBytes) throw new OpenError("malformed");
-  if (!isKeyRef(blob.subarray(keyRefAt, layout.saltAt))) throw new OpenError("malformed");
+  if (!isKeyRef(latin1Text(blob, keyRefAt, layout.saltAt))) throw new OpenError("malformed");
   return layout;
 }
 
 /** 1 to 64 printable characters: a UUID, `#` and a version have ample room. */
-function isKeyRef(bytes: Uint8Array): boolean {
-  for (const byte of bytes) if (byte < 0x21 || byte > 0x7e) return false;
-  return bytes.length >= 1 && bytes.length <= 64;
+function isKeyRef(text: string): boolean {
+  return /^[!-~]{1,64}$/.test(text);
 }
 
 /** Throws `OpenError` unless the blob commits to these keys and this context. */

@@ -1,7 +1,7 @@
 // NaCl's secretbox (XSalsa20-Poly1305), by tweetnacl, or by libsodium where the optional package
 // `sodium-native` could be installed: the same bytes in a fifth of the time.
 import nacl from "tweetnacl";
-import { hasSameBytes, shortLivedBytes } from "../base/bytes.ts";
+import { hasSameBytes } from "../base/bytes.ts";
 import { sodium as installed } from "./sodium.ts";
 
 export const nonceBytes = nacl.secretbox.nonceLength;
@@ -9,21 +9,26 @@ export const nonceBytes = nacl.secretbox.nonceLength;
 export const boxOverheadBytes = nacl.secretbox.overheadLength;
 
 export interface Secretbox {
-  /** Gives bytes to be copied by whoever keeps them. */
-  seal(plaintext: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array;
-  /** Fresh bytes, which the caller wipes; nothing for a box of another key, nonce or content. */
-  open(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | undefined;
+  /** Fills `box`, which is longer than the plaintext by `boxOverheadBytes`. */
+  seal(box: Uint8Array, plaintext: Uint8Array, nonce: Uint8Array, key: Uint8Array): void;
+  /**
+   * Fills `plaintext`, which is shorter than the box by as much. False for a box of another key,
+   * nonce or content: nothing of it is in `plaintext` then.
+   */
+  open(plaintext: Uint8Array, box: Uint8Array, nonce: Uint8Array, key: Uint8Array): boolean;
 }
 
 export const portableSecretbox: Secretbox = {
-  seal: (plaintext, nonce, key) => nacl.secretbox(plaintext, nonce, key),
-  open: (box, nonce, key) => {
+  seal: (box, plaintext, nonce, key) => {
+    box.set(nacl.secretbox(plaintext, nonce, key));
+  },
+  open: (plaintext, box, nonce, key) => {
     const opened = nacl.secretbox.open(box, nonce, key);
-    if (opened === null) return undefined;
+    if (opened === null) return false;
+    plaintext.set(opened);
     // What nacl gives is a window into a larger buffer, of which all is wiped.
-    const plaintext = Uint8Array.from(opened);
     new Uint8Array(opened.buffer).fill(0);
-    return plaintext;
+    return true;
   },
 };
 
@@ -32,16 +37,10 @@ export function nativeSecretbox(): Secretbox | undefined {
   const sodium = installed;
   if (sodium === undefined) return undefined;
   const native: Secretbox = {
-    seal: (plaintext, nonce, key) => {
-      const box = shortLivedBytes(plaintext.length + boxOverheadBytes);
-      sodium.crypto_secretbox_easy(box, plaintext, nonce, key);
-      return box;
-    },
-    open: (box, nonce, key) => {
-      if (box.length < boxOverheadBytes) return undefined;
-      const plaintext = new Uint8Array(box.length - boxOverheadBytes);
-      return sodium.crypto_secretbox_open_easy(plaintext, box, nonce, key) ? plaintext : undefined;
-    },
+    seal: sodium.crypto_secretbox_easy,
+    open: (plaintext, box, nonce, key) =>
+      box.length >= boxOverheadBytes &&
+      sodium.crypto_secretbox_open_easy(plaintext, box, nonce, key),
   };
   return isAlike(native) ? native : undefined;
 }
@@ -51,13 +50,11 @@ function isAlike(native: Secretbox): boolean {
   const [plaintext, nonce, key] = [100, nonceBytes, 32].map((length) =>
     Uint8Array.from({ length }, (_, at) => (at * 7) & 0xff),
   ) as [Uint8Array, Uint8Array, Uint8Array];
-  const box = portableSecretbox.seal(plaintext, nonce, key);
-  const opened = native.open(box, nonce, key);
-  return (
-    hasSameBytes(native.seal(plaintext, nonce, key), box) &&
-    opened !== undefined &&
-    hasSameBytes(opened, plaintext)
-  );
+  const box = nacl.secretbox(plaintext, nonce, key);
+  const [sealed, opened] = [new Uint8Array(box.length), new Uint8Array(plaintext.length)];
+  native.seal(sealed, plaintext, nonce, key);
+  const isOpen = native.open(opened, box, nonce, key);
+  return isOpen && hasSameBytes(sealed, box) && hasSameBytes(opened, plaintext);
 }
 
 export const secretbox: Secretbox = nativeSecretbox() ?? portableSecretbox;

@@ -1,6 +1,6 @@
 // Hides how long a secret value is: a length, the value, then zeros up to the next step.
 import { assert } from "../base/assert.ts";
-import { Plaintext } from "../base/plaintext.ts";
+import { Plaintext, valueBytes } from "../base/plaintext.ts";
 import { u32be } from "./context.ts";
 import { OpenError } from "./open-error.ts";
 
@@ -21,7 +21,7 @@ const largestStep = 1024;
 
 /** Fresh bytes, as secret as the value: the caller wipes them. */
 export function pad(value: Uint8Array, padding: Padding): Uint8Array {
-  const padded = new Uint8Array(paddedLength(value.length, padding));
+  const padded = valueBytes(paddedLength(value.length, padding));
   padded.set(u32be(value.length));
   padded.set(value, lengthBytes);
   return padded;

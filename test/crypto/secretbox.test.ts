@@ -7,10 +7,24 @@ import {
   nonceBytes,
   portableSecretbox,
   secretbox,
+  type Secretbox,
 } from "../../src/crypto/secretbox.ts";
 
 const key = Uint8Array.from(randomBytes(32));
 const nonce = Uint8Array.from(randomBytes(nonceBytes));
+
+function seal(maker: Secretbox, plaintext: Uint8Array): Uint8Array {
+  const box = new Uint8Array(plaintext.length + boxOverheadBytes);
+  maker.seal(box, plaintext, nonce, key);
+  return box;
+}
+
+function open(maker: Secretbox, box: Uint8Array, under: Uint8Array = key): Uint8Array | undefined {
+  const plaintext = new Uint8Array(Math.max(box.length - boxOverheadBytes, 0));
+  if (maker.open(plaintext, box, nonce, under)) return plaintext;
+  assert.deepEqual(plaintext, new Uint8Array(plaintext.length), "nothing of it was opened");
+  return undefined;
+}
 
 describe("the two makers of secretboxes", () => {
   const native = nativeSecretbox();
@@ -24,27 +38,27 @@ describe("the two makers of secretboxes", () => {
     assert.ok(native !== undefined);
     for (const length of [0, 1, 15, 16, 17, 63, 64, 65, 1_024, 66_560]) {
       const plaintext = Uint8Array.from(randomBytes(length));
-      const box = native.seal(plaintext, nonce, key);
-      assert.equal(box.length, length + boxOverheadBytes);
-      assert.deepEqual(box, portableSecretbox.seal(plaintext, nonce, key));
+      const box = seal(native, plaintext);
+      assert.deepEqual(box, seal(portableSecretbox, plaintext));
       // As it lies in a blob: in the middle of other bytes.
       const around = Buffer.concat([randomBytes(7), box, randomBytes(9)]);
       const inside = around.subarray(7, 7 + box.length);
       for (const one of [native, portableSecretbox]) {
-        assert.deepEqual(one.open(inside, nonce, key), plaintext);
+        assert.deepEqual(open(one, inside), plaintext);
       }
     }
   });
 
   it("open nothing that was changed, cut or sealed with another key", () => {
+    assert.ok(native !== undefined);
     for (const one of [native, portableSecretbox]) {
-      const box = portableSecretbox.seal(randomBytes(40), nonce, key);
+      const box = seal(portableSecretbox, randomBytes(40));
       for (const at of box.keys()) {
         const changed = Uint8Array.from(box, (byte, index) => (index === at ? byte ^ 1 : byte));
-        assert.equal(one?.open(changed, nonce, key), undefined);
-        assert.equal(one?.open(box.subarray(0, at), nonce, key), undefined);
+        assert.equal(open(one, changed), undefined);
+        assert.equal(open(one, box.subarray(0, at)), undefined);
       }
-      assert.equal(one?.open(box, nonce, randomBytes(32)), undefined);
+      assert.equal(open(one, box, randomBytes(32)), undefined);
     }
   });
 });

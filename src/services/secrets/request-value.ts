@@ -1,8 +1,7 @@
 // The value in a request, from the wire to the seal: in the clear only inside a `using`.
 import type { SecretArn } from "../../base/arn.ts";
-import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../base/errors.ts";
-import { Plaintext } from "../../base/plaintext.ts";
+import { Plaintext, valueUtf8 } from "../../base/plaintext.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { Padding } from "../../crypto/value-padding.ts";
@@ -36,7 +35,7 @@ export function takeValue(request: ValueMembers): RequestValue | undefined {
   if (secretString !== undefined && secretBinary !== undefined) {
     throw refuseCall("value_ambiguous", {});
   }
-  if (secretString !== undefined) return new RequestValue("string", utf8(secretString));
+  if (secretString !== undefined) return new RequestValue("string", valueUtf8(secretString));
   if (secretBinary !== undefined) return new RequestValue("binary", secretBinary);
   return undefined;
 }
