@@ -5,6 +5,7 @@
 //   …,"chainId":"n1/6f…","seq":42,"prev":"<hash of 41>","hash":"<SHA-256>"}
 // where the hash is of `holdfast/audit/v1`, `prev`, and the line without its member `hash`.
 import { hash as digest } from "node:crypto";
+import { writeLatin1 } from "../base/bytes.ts";
 import type { AuditEvent } from "./audit-event.ts";
 
 /** The last record of a chain, or the place before the first. */
@@ -36,6 +37,10 @@ const hashLabel = "holdfast/audit/v1";
 /** What stands before and behind the members of every event. */
 const opening = Buffer.from('{"eventVersion":"1",');
 const closing = ',"managementEvent":true,"eventCategory":"Management"';
+const labelBytes = Buffer.from(hashLabel);
+const prevMember = Buffer.from(',"prev":"');
+const hashMember = Buffer.from(',"hash":"');
+const lastMemberEnd = Buffer.from('"}\n');
 const lineAt = hashLabel.length + noHash.length;
 /** More than a line and its hash need besides the event and the id of the chain. */
 const aroundBytes = 512;
@@ -48,12 +53,15 @@ const usualRoom = Buffer.alloc(16 * 1024);
  * text would be copied anew for the hash, the line and the file.
  */
 export class ChainedLines {
+  /** The same in each of them, from the end of the event to its number. */
+  readonly #beforeSeq: Buffer;
   #head: ChainHead;
   #bytes: Buffer;
   #length = 0;
 
   /** `expectedBytes`: a guess, which spares copies. */
   constructor(before: ChainHead, expectedBytes = 0) {
+    this.#beforeSeq = Buffer.from(`${closing},"chainId":"${before.chainId}","seq":`);
     this.#head = before;
     this.#bytes = Buffer.allocUnsafe(expectedBytes);
   }
@@ -73,14 +81,15 @@ export class ChainedLines {
     const seq = this.#head.seq + 1;
     const mostBytes = 3 * (text.length + chainId.length) + aroundBytes;
     const room = mostBytes <= usualRoom.length ? usualRoom : Buffer.alloc(mostBytes);
-    room.write(hashLabel + prev, "latin1");
+    writeLatin1(room, prev, lay(room, labelBytes, 0));
     // Each part is written over the brace of its neighbour.
     let end = lineAt + opening.length - 1;
     end += room.write(text, end) - 1;
     room.set(opening, lineAt);
-    end += room.write(`${closing},"chainId":"${chainId}","seq":${seq},"prev":"${prev}"}`, end) - 1;
-    const hash = digest("sha256", room.subarray(0, end + 1), "hex");
-    end += room.write(`,"hash":"${hash}"}\n`, end, "latin1");
+    end = writeLatin1(room, String(seq), lay(room, this.#beforeSeq, end));
+    end = lay(room, lastMemberEnd, writeLatin1(room, prev, lay(room, prevMember, end))) - 1;
+    const hash = digest("sha256", room.subarray(0, end), "hex");
+    end = lay(room, lastMemberEnd, writeLatin1(room, hash, lay(room, hashMember, end - 1)));
     this.#append(room.subarray(lineAt, end));
     this.#head = { chainId, seq, hash };
   }
@@ -93,17 +102,23 @@ export class ChainedLines {
   }
 }
 
+/** Gives the place behind them. */
+function lay(room: Uint8Array, bytes: Uint8Array, at: number): number {
+  room.set(bytes, at);
+  return at + bytes.length;
+}
+
 // Inside a text of JSON every quotation mark has a backslash before it: nobody can write this end
 // into a name.
 const ending =
   /,"chainId":"([\w./-]{1,200})","seq":([1-9]\d{0,15}),"prev":"([0-9a-f]{64})","hash":"([0-9a-f]{64})"\}$/;
-const hashMember = `,"hash":"${noHash}"}`.length;
+const hashMemberLength = `,"hash":"${noHash}"}`.length;
 
 /** The place of a line in its chain; nothing when it is not a whole record, or was changed. */
 export function readLink(line: string): ChainedRecord | undefined {
   const [, chainId = "", seq = "", prev = "", hash] = ending.exec(line) ?? [];
   if (hash === undefined || !line.startsWith("{")) return undefined;
-  if (hashOf(prev, `${line.slice(0, -hashMember)}}`) !== hash) return undefined;
+  if (hashOf(prev, `${line.slice(0, -hashMemberLength)}}`) !== hash) return undefined;
   return { chainId, seq: Number(seq), prev, hash };
 }
 
