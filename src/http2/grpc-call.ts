@@ -73,6 +73,7 @@ export class GrpcCall implements Call, StreamListener {
   #isEndTold = false;
   #hasHeaders = false;
   #isAnswered = false;
+  #hasSaidAll = false;
   #isOver = false;
   #deadline = Infinity;
   #timer: NodeJS.Timeout | undefined;
@@ -117,12 +118,13 @@ export class GrpcCall implements Call, StreamListener {
     this.#stream.sendBody(framed, callback);
   }
 
-  /** The only message, and that all is well. */
+  /** The only message, and that all is well. The listener may be told of the end within it. */
   answer(message: unknown, trailers: readonly Field[]): void {
     if (this.#isOver || this.#isAnswered) return;
     const framed = this.#framed(message);
     if (framed === undefined) return;
     this.#isAnswered = true;
+    this.#hasSaidAll = true;
     this.#stream.sendHeaders(plainResponse, "first");
     this.#stream.sendBody(framed, taken);
     this.#stream.sendHeaders(headerBlock(trailers, wellEnded), "last");
@@ -179,9 +181,12 @@ export class GrpcCall implements Call, StreamListener {
     this.#isOver = true;
     clearTimeout(this.#timer);
     // Whoever has just answered is not called back before it is done.
-    process.nextTick(() => {
-      this.#listener?.onCancel();
-    });
+    if (this.#hasSaidAll) this.#tellOver();
+    else process.nextTick(this.#tellOver.bind(this));
+  }
+
+  #tellOver(): void {
+    this.#listener?.onCancel();
   }
 
   /** In a loop: a listener asks for the next message while it is told of one, of thousands. */

@@ -3,11 +3,10 @@
 import type { RequestFacts } from "../access/access-facts.ts";
 import { shareOf } from "../access/principal.ts";
 import { refuseCall, RefusedError } from "../base/errors.ts";
-import type { LogIndex } from "../base/ids.ts";
 import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../consensus/raft-group.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { Caller } from "./caller.ts";
-import { IndexNotingGroup } from "./noted-index.ts";
+import { IndexNotingGroup, type NotedIndex } from "./noted-index.ts";
 import { withKeyArn } from "./keys/find-key.ts";
 import type { Handler, OperationCall } from "./operation-call.ts";
 import {
@@ -22,7 +21,6 @@ import {
   operationNamed,
   type DraftOf,
   type OperationName,
-  type RequestOf,
   type ResponseOf,
 } from "./operations/operations.ts";
 import { policyAction } from "./operations/policy-action.ts";
@@ -61,9 +59,11 @@ export class Dispatcher {
       const tooOften = this.#rates?.admit(shareOf(caller.principal), operation);
       if (tooOften !== undefined) throw new RefusedError(tooOften);
       const runsHere = !isForLeader(operation) || this.#parts.group.leadership().kind === "leader";
-      return await (runsHere
-        ? this.#run(operation, caller, draft)
-        : this.#forward(operation, caller, draft));
+      if (!runsHere) return await this.#forward(operation, caller, draft);
+      const noted: NotedIndex = { index: undefined };
+      const response = await this.#run(operation, caller, draft, noted);
+      if (noted.index !== undefined) caller.onReflected?.(noted.index);
+      return response;
     } finally {
       wipeBinary(draft);
     }
@@ -103,7 +103,7 @@ export class Dispatcher {
     const { requestId, deadlineMs, signal } = request;
     const principal = decodePrincipal(request.principal);
     requireOwnName(principal, request, operation);
-    let index: LogIndex | undefined;
+    const noted: NotedIndex = { index: undefined };
     let allowedBy: string | undefined;
     const caller = {
       principal,
@@ -111,17 +111,14 @@ export class Dispatcher {
       requestId,
       deadlineMs,
       signal,
-      onReflected: (reflected: LogIndex) => {
-        index = reflected;
-      },
       onAllowed: (action: string, by: string) => {
         if (action === policyAction(operation)) allowedBy ??= by;
       },
     };
     const draft = decodeRequest(operation, request.body);
     try {
-      const response = await this.#run(operation, caller, draft);
-      return { body: encodeResponse(operation, response), index, allowedBy };
+      const response = await this.#run(operation, caller, draft, noted);
+      return { body: encodeResponse(operation, response), index: noted.index, allowedBy };
     } finally {
       wipeBinary(draft);
     }
@@ -131,28 +128,18 @@ export class Dispatcher {
     operation: Name,
     caller: Caller,
     draft: DraftOf<Name>,
+    noted: NotedIndex,
   ): Promise<ResponseOf<Name>> {
     const request = validateRequest(operation, draft);
     const handler = this.#handlerOf(operation);
     requireKeyring(this.#parts.keys);
-    const run = (group: RaftGroup): Promise<ResponseOf<Name>> =>
-      this.#runOn(group, handler, caller, request);
+    const run = (group: RaftGroup): Promise<ResponseOf<Name>> => {
+      const parts = { ...this.#parts, group: new IndexNotingGroup(group, noted) };
+      return handler(new CallInHand(parts, caller, request), request);
+    };
     const { group } = this.#parts;
     const isWrite = isSecretOperation(operation) && operationKind(operation) === "write";
     return isWrite ? provenByEntry(group, caller, run) : run(group);
-  }
-
-  async #runOn<Name extends OperationName>(
-    outer: RaftGroup,
-    handler: Handler<Name>,
-    caller: Caller,
-    request: RequestOf<Name>,
-  ): Promise<ResponseOf<Name>> {
-    const group = new IndexNotingGroup(outer);
-    const call = new CallInHand({ ...this.#parts, group }, caller, request);
-    const response = await handler(call, request);
-    if (group.index !== undefined) caller.onReflected?.(group.index);
-    return response;
   }
 
   async #forward<Name extends OperationName>(

@@ -37,6 +37,12 @@ type CallOperation = <Name extends PublicOperationName>(
   draft: DraftOf<Name>,
 ) => Promise<ResponseOf<Name>>;
 
+interface Answering {
+  readonly asked: AuditedRequest;
+  readonly caller: Caller;
+  readonly onAnswered?: ((operation: PublicOperationName) => void) | undefined;
+}
+
 /** What a wire knows of a request that did not come as far as its operation. */
 export type RejectedRequest = Origin &
   Pick<AuditedRequest, "eventName" | "requestId" | "principal">;
@@ -60,12 +66,15 @@ export class AuditedCalls {
     this.#parts = parts;
   }
 
-  /** The same operations, recorded. Refuses `audit_unavailable` before anything is done. */
-  wrap(call: CallOperation): CallOperation {
-    return (operation, caller, draft) =>
-      this.#answered(operation, { asked: askedBy(operation, caller, draft), caller }, (told) =>
-        call(operation, told, draft),
-      );
+  /**
+   * The same operations, recorded. Refuses `audit_unavailable` before anything is done.
+   * `onAnswered` is told of each whose answer may leave.
+   */
+  wrap(call: CallOperation, onAnswered?: Answering["onAnswered"]): CallOperation {
+    return (operation, caller, draft) => {
+      const answering = { asked: askedBy(operation, caller, draft), caller, onAnswered };
+      return this.#answered(operation, answering, (told) => call(operation, told, draft));
+    };
   }
 
   /** One operation that a part of this program asks for, for itself or in somebody's name. */
@@ -81,7 +90,7 @@ export class AuditedCalls {
 
   async #answered<Name extends PublicOperationName>(
     operation: Name,
-    { asked, caller }: { readonly asked: AuditedRequest; readonly caller: Caller },
+    { asked, caller, onAnswered }: Answering,
     run: (caller: Caller) => Promise<ResponseOf<Name>>,
   ): Promise<ResponseOf<Name>> {
     const isFirst = operationKind(operation) === "write" || isRevealing(operation);
@@ -107,6 +116,7 @@ export class AuditedCalls {
     } catch (error) {
       throw this.#unrecorded(operation, error);
     }
+    onAnswered?.(operation);
     return response;
   }
 

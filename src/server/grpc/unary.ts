@@ -6,6 +6,7 @@ import { InvariantViolation } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { RefusedError, refuseCall } from "../../base/errors.ts";
+import type { LogIndex } from "../../base/ids.ts";
 import { fromWire, toWire, type Message } from "../../base/message-shape.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
 import type { DeadlineLimit, OnLimit } from "../../observability/limit-names.ts";
@@ -102,69 +103,87 @@ export function servedUnary(handler: object): ServedUnary | undefined {
   return served.get(handler);
 }
 
-/** Calls `settle` once, later. What that throws is told to whoever looks after the node. */
+/** Calls `settle` once. What that throws is told to whoever looks after the node. */
 export function answerUnary(
   call: AskedCall,
-  { method, parts }: ServedUnary,
+  unaryMethod: ServedUnary,
   settle: (outcome: UnaryOutcome) => void,
 ): void {
-  const requestId = parts.entropy.uuid();
-  const origin = callOrigin(call.peer, call.metadata, parts);
-  const trailers: [string, string][] = [["holdfast-request-id", requestId]];
-  const denials: string[] = [];
-  const answered = answer(call, method, {
-    parts,
-    origin,
-    requestId,
-    onReflected: (index) => {
-      trailers[1] = ["holdfast-index", String(index)];
-    },
-    onDenied: (decision) => {
-      denials.push(decision);
-    },
-  });
-  const failed = (): FailedCall => ({
-    path: call.path,
-    requestId,
-    ...origin,
-    deadline: endingOf(call.deadline, parts.clock),
-  });
-  answered
-    .then(
-      (reply) => {
-        // An answer may have some too: one for each secret of a batch that the caller may not read.
-        if (denials.length > 0) trailers.push([decisionTrailer, denials.join(", ")]);
-        settle({ ok: true, reply, trailers });
-      },
-      (error: unknown) => {
-        const status = toStatus(error, failed(), parts);
-        if (denials.length > 0) status.metadata.set(decisionTrailer, denials.join(", "));
-        settle({ ok: false, status });
-      },
-    )
-    .catch((error: unknown) => {
-      leaveUnanswered(error, failed(), parts);
-    });
+  void new UnaryExchange(call, unaryMethod).answer(settle);
 }
 
 const decisionTrailer = "holdfast-decision-id";
 
-interface Asking extends Required<Pick<Caller, "requestId" | "onDenied" | "onReflected">> {
-  readonly parts: UnaryParts;
-  readonly origin: Origin;
-}
+/** One call, and what is learnt of it on the way that its caller is told at the end. */
+class UnaryExchange {
+  readonly #call: AskedCall;
+  readonly #method: UnaryMethod;
+  readonly #parts: UnaryParts;
+  readonly #requestId: string;
+  readonly #origin: Origin;
+  #index: LogIndex | undefined;
+  /** An answer may have some too: one for each secret of a batch that the caller may not read. */
+  #denials: string | undefined;
 
-async function answer(
-  call: AskedCall,
-  method: UnaryMethod,
-  { parts, origin, requestId, onReflected, onDenied }: Asking,
-): Promise<Message> {
-  const principal = signedIn.get(call.metadata) ?? signIn(call.metadata, call.peer, parts);
-  const { deadlineMs, signal } = callerTime(call, parts.clock);
-  const request = fromWire(messageShapes, method.request, call.request);
-  const facts = { principal, requestId, deadlineMs, signal, onReflected, onDenied };
-  const reply = await method.answer(callerOf(facts, origin), request);
-  return toWire(messageShapes, method.reply, reply);
+  constructor(call: AskedCall, { method, parts }: ServedUnary) {
+    this.#call = call;
+    this.#method = method;
+    this.#parts = parts;
+    this.#requestId = parts.entropy.uuid();
+    this.#origin = callOrigin(call.peer, call.metadata, parts);
+  }
+
+  /** Rejects with an `InvariantViolation` only, which ends the process. */
+  async answer(settle: (outcome: UnaryOutcome) => void): Promise<void> {
+    let reply: Message | undefined;
+    let failure: unknown;
+    try {
+      reply = toWire(messageShapes, this.#method.reply, await this.#asked());
+    } catch (error) {
+      failure = error;
+    }
+    try {
+      settle(reply === undefined ? this.#refused(failure) : this.#replied(reply));
+    } catch (error) {
+      leaveUnanswered(error, this.#failed(), this.#parts);
+    }
+  }
+
+  #asked(): Promise<object> {
+    const call = this.#call;
+    const parts = this.#parts;
+    const principal = signedIn.get(call.metadata) ?? signIn(call.metadata, call.peer, parts);
+    const { deadlineMs, signal } = callerTime(call, parts.clock);
+    const request = fromWire(messageShapes, this.#method.request, call.request);
+    const onReflected = (index: LogIndex): void => {
+      this.#index = index;
+    };
+    const onDenied = (decision: string): void => {
+      this.#denials = this.#denials === undefined ? decision : `${this.#denials}, ${decision}`;
+    };
+    const requestId = this.#requestId;
+    const facts = { principal, requestId, deadlineMs, signal, onReflected, onDenied };
+    return this.#method.answer(callerOf(facts, this.#origin), request);
+  }
+
+  #replied(reply: Message): UnaryOutcome {
+    const trailers: [string, string][] = [["holdfast-request-id", this.#requestId]];
+    if (this.#index !== undefined) trailers.push(["holdfast-index", String(this.#index)]);
+    if (this.#denials !== undefined) trailers.push([decisionTrailer, this.#denials]);
+    return { ok: true, reply, trailers };
+  }
+
+  #refused(error: unknown): UnaryOutcome {
+    const status = toStatus(error, this.#failed(), this.#parts);
+    if (this.#denials !== undefined) status.metadata.set(decisionTrailer, this.#denials);
+    return { ok: false, status };
+  }
+
+  #failed(): FailedCall {
+    const { path, deadline } = this.#call;
+    const ending = endingOf(deadline, this.#parts.clock);
+    return { path, requestId: this.#requestId, ...this.#origin, deadline: ending };
+  }
 }
 
 /** Metadata that are known to be short enough: the lean server gives many calls the same. */

@@ -20,14 +20,10 @@ export class MeteredCalls {
   }
 
   /** The same operations. Those that fail are counted where they are turned away. */
-  readonly wrap: AuditedCalls["wrap"] = (call) => {
-    const audited = this.#audited.wrap(call);
-    return async (operation, caller, draft) => {
-      const response = await audited(operation, caller, draft);
+  readonly wrap: AuditedCalls["wrap"] = (call) =>
+    this.#audited.wrap(call, (operation) => {
       this.#metrics.countRequest(operation, "ok");
-      return response;
-    };
-  };
+    });
 
   /** The same stream, counted when its first message leaves or when it ends without any. */
   async *stream<Message>(

@@ -143,7 +143,8 @@ export function oneTimeCredential(until: string | undefined): string {
 
 /** Whether it was for the start only, and that is over. */
 export function isSpent({ credential }: Principal, known: KnownPrincipals, now: EpochMs): boolean {
-  const [isOneTime, until] = /^one-time(?: until (.+))?$/.exec(credential ?? "") ?? [];
+  if (credential === undefined) return false;
+  const [isOneTime, until] = /^one-time(?: until (.+))?$/.exec(credential) ?? [];
   if (isOneTime === undefined) return false;
   return known.isAdministratorReplaced() || (until !== undefined && Date.parse(until) <= now);
 }

@@ -38,6 +38,15 @@ export async function findSecret(
 ): Promise<SecretRecord> {
   requireAllowedSecretId(secretId);
   await call.parts.group.readBarrier(call.caller);
+  return findBehindBarrier(call, action, secretId);
+}
+
+/** The same, of whoever has waited for the read barrier already. */
+export function findBehindBarrier(
+  call: OperationCall,
+  action: OperationName,
+  secretId: string,
+): SecretRecord {
   const { secret } = lookUpBehindBarrier(call, action, secretId);
   if (secret === undefined) throw refuseCall("secret_not_found", {});
   return secret;

@@ -4,7 +4,7 @@ import { textOf } from "../../base/bytes.ts";
 import { RefusedError } from "../../base/errors.ts";
 import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
-import { findSecret } from "./find-secret.ts";
+import { findBehindBarrier, findSecret, requireAllowedSecretId } from "./find-secret.ts";
 import { requireAllowed, type Handler } from "../operation-call.ts";
 import { readVersion } from "./read-version.ts";
 import { shownPlacement } from "./replication.ts";
@@ -13,7 +13,9 @@ import { describedMembers, stagesByVersion } from "./shown-secret.ts";
 /** AWS: GetSecretValue. Throws `decryption_failed` too, when what is stored does not open. */
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
   const { secretId, versionId, versionStage: label } = request;
-  const secret = await findSecret(call, "GetSecretValue", secretId);
+  requireAllowedSecretId(secretId);
+  await call.parts.group.readBarrier(call.caller);
+  const secret = findBehindBarrier(call, "GetSecretValue", secretId);
   return readVersion(call, secret, { versionId, label });
 };
 
