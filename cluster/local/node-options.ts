@@ -6,6 +6,9 @@ export const nodeOptions = [
   // Nearly all that a request needs is garbage once it is answered: with room for more of them at a
   // time, less of it is copied before it is found out.
   "--max-semi-space-size=32",
+  // Such a collection takes a few milliseconds on one thread. Shared out, it waits for the last of
+  // its helpers to be given a processor: ten times as long where those are busy.
+  "--no-parallel-scavenge",
   // Left to itself, V8 may give a heap that was quiet less room to grow than the young generation
   // has. Under load it then collects all of it over and over.
   "--heap-growing-percent=200",

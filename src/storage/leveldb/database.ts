@@ -3,6 +3,7 @@
 import { Level } from "level";
 import { CorruptionError } from "../corruption.ts";
 import { KeptView } from "../state/kept-view.ts";
+import { CompactionThread } from "./compaction-thread.ts";
 import { HeldFiles } from "./held-files.ts";
 import { ReadWriteLock } from "./read-write-lock.ts";
 
@@ -93,6 +94,7 @@ const separateRangesMax = 100;
  * on). Without a write since the snapshot there is only one version to keep.
  */
 export async function openDatabase(path: string): Promise<Database> {
+  const compaction = await CompactionThread.toCome();
   const level = new Level<Uint8Array, Uint8Array>(path, {
     keyEncoding: "view",
     valueEncoding: "view",
@@ -107,21 +109,23 @@ export async function openDatabase(path: string): Promise<Database> {
     maxOpenFiles: 250,
   });
   await openLevel(level, path);
-  return new LevelDatabase(level, path);
+  return new LevelDatabase(level, path, compaction);
 }
 
 class LevelDatabase implements Database {
   readonly #level: Level<Uint8Array, Uint8Array>;
   readonly #path: string;
   readonly #files: HeldFiles;
+  readonly #compaction: CompactionThread;
   readonly #turns = new ReadWriteLock();
   readonly #views = new Set<KeptView>();
   /** What is being written just now. */
   #underWay: readonly Change[] = [];
   #failure: DiskError | undefined;
 
-  constructor(level: Level<Uint8Array, Uint8Array>, path: string) {
+  constructor(level: Level<Uint8Array, Uint8Array>, path: string, compaction: CompactionThread) {
     this.#level = level;
+    this.#compaction = compaction;
     this.#path = path;
     this.#files = new HeldFiles(path);
   }
@@ -151,7 +155,9 @@ class LevelDatabase implements Database {
       throw this.#failure;
     }
     this.#underWay = [];
-    this.#files.noteWritten(changes.reduce((sum, change) => sum + sizeOf(change), 0));
+    const bytes = changes.reduce((sum, change) => sum + sizeOf(change), 0);
+    this.#files.noteWritten(bytes);
+    void this.#compaction.noteWritten(bytes);
   }
 
   async shred(removed: readonly KeyRange[]): Promise<void> {

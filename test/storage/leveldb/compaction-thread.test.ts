@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { getPriority } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { before, describe, it } from "mocha";
+import { folderInMemory } from "../../support/temporary-folder.ts";
+
+/** Of the threads of a process that has written several buffers: LevelDB has one for each process. */
+async function prioritiesAfterWrites(): Promise<readonly number[]> {
+  await using folder = await folderInMemory();
+  const program = join(import.meta.dirname, "much-written.js");
+  const { stdout } = await promisify(execFile)(process.execPath, [program, folder.path]);
+  return JSON.parse(stdout) as number[];
+}
+
+describe("the thread of LevelDB's compactions", function () {
+  this.timeout(60_000);
+  const usual = getPriority();
+
+  before(function () {
+    // Only Linux has a priority for each thread.
+    if (process.platform !== "linux") this.skip();
+  });
+
+  it("gives way to all others, which stay as they are", async () => {
+    const priorities = await prioritiesAfterWrites();
+
+    assert.deepEqual(priorities.slice(0, -1), priorities.slice(1).fill(usual));
+    assert.equal(priorities.at(-1), Math.min(usual + 10, 19));
+  });
+});

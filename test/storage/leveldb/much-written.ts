@@ -1,0 +1,13 @@
+// A process that writes more than LevelDB's buffer holds, and prints the priorities of its threads,
+// the oldest first.
+import { readdirSync } from "node:fs";
+import { getPriority } from "node:os";
+import { openDatabase } from "../../../src/storage/leveldb/database.ts";
+
+const database = await openDatabase(process.argv[2] ?? "");
+const value = new Uint8Array(1024 * 1024);
+for (let row = 0; row < 60; row += 1) {
+  await database.write([{ type: "put", key: Uint8Array.of(row), value }]);
+}
+await database.close();
+console.log(JSON.stringify(readdirSync("/proc/self/task").map((id) => getPriority(Number(id)))));
