@@ -1,8 +1,10 @@
 // A database as it was at one moment, while writes go on: whatever they replace or remove is kept
 // for the view first. LevelDB has snapshots of its own, which must not be used: see database.ts.
+import { hasSameBytes } from "../../base/bytes.ts";
 import type { Change, DatabaseView, KeyRange, Row } from "../leveldb/database.ts";
 import { keyAfter } from "../keys.ts";
-import { keyText } from "../codecs/key-text.ts";
+import { keyBytes, keyText, type KeyText, type KeyTextRange } from "../codecs/key-text.ts";
+import { firstNotBefore, SortedKeys } from "./sorted-keys.ts";
 
 /** What a view may keep, with what a place in its memory costs. */
 const keptBytesMost = 256 * 1024 * 1024;
@@ -25,12 +27,11 @@ export class KeptView implements DatabaseView {
   readonly #bytesMost: number;
   readonly #onClosed: () => void;
   /** By key, what was there; `undefined` where nothing was. */
-  readonly #former = new Map<string, Uint8Array | undefined>();
-  /** Of those, the rows that were there: in the order of their keys, and since the last look. */
-  #kept: readonly Row[] = [];
-  #fresh: Row[] = [];
+  readonly #former = new Map<KeyText, Uint8Array | undefined>();
+  /** The keys of those. */
+  #changed = new SortedKeys();
   #keptBytes = 0;
-  #scope: KeyRange | undefined;
+  #scope: KeyTextRange | undefined;
   #isClosed = false;
 
   constructor(
@@ -78,13 +79,13 @@ export class KeptView implements DatabaseView {
 
   narrow(scope: KeyRange): void {
     if (this.#isOutrun()) return;
-    this.#scope = scope;
-    this.#kept = within(this.#sorted(), scope);
-    for (const text of this.#former.keys()) {
-      if (!isWithin(Buffer.from(text, "latin1"), scope)) this.#former.delete(text);
-    }
-    const places = placeBytes * this.#former.size;
-    this.#keptBytes = this.#kept.reduce((sum, row) => sum + sizeOf(row), places);
+    this.#scope = textsOf(scope);
+    const kept = this.#changed
+      .within(this.#scope)
+      .map((key) => [key, this.#former.get(key)] as const);
+    this.#forget();
+    this.#keptBytes = 0;
+    for (const [key, value] of kept) this.#note(key, value);
   }
 
   close(): Promise<void> {
@@ -95,24 +96,25 @@ export class KeptView implements DatabaseView {
   }
 
   #keep(key: Uint8Array, valueOf: () => Uint8Array | undefined): void {
-    if (this.#isOutrun() || (this.#scope !== undefined && !isWithin(key, this.#scope))) return;
     const text = keyText(key);
-    if (this.#former.has(text)) return;
-    const value = valueOf();
-    this.#former.set(text, value);
-    this.#keptBytes += placeBytes;
-    if (value !== undefined) {
-      const row = [new Uint8Array(key), value] as const;
-      this.#fresh.push(row);
-      this.#keptBytes += sizeOf(row);
-    }
+    if (this.#isOutrun() || !this.#isInScope(text) || this.#former.has(text)) return;
+    this.#note(text, valueOf());
     if (this.#isOutrun()) this.#forget();
+  }
+
+  #note(key: KeyText, value: Uint8Array | undefined): void {
+    this.#former.set(key, value);
+    this.#changed.add(key);
+    this.#keptBytes += placeBytes + (value === undefined ? 0 : key.length + value.length);
+  }
+
+  #isInScope(key: KeyText): boolean {
+    return this.#scope === undefined || (key >= this.#scope.gte && key < this.#scope.lt);
   }
 
   #forget(): void {
     this.#former.clear();
-    this.#kept = [];
-    this.#fresh = [];
+    this.#changed = new SortedKeys();
   }
 
   #isOutrun(): boolean {
@@ -127,60 +129,23 @@ export class KeptView implements DatabaseView {
 
   /** `rows` are all that are there now in `range`. */
   #asItWas(rows: readonly Row[], range: KeyRange): readonly Row[] {
-    if (this.#former.size === 0) return rows;
-    const unchanged = rows.filter(([key]) => !this.#former.has(keyText(key)));
-    const kept = within(this.#sorted(), range);
-    return kept.length === 0 ? unchanged : merged(unchanged, kept);
-  }
-
-  #sorted(): readonly Row[] {
-    if (this.#fresh.length > 0) {
-      this.#kept = merged(this.#kept, this.#fresh.sort(byKey));
-      this.#fresh = [];
+    const changed = this.#changed.within(textsOf(range));
+    if (changed.length === 0) return rows;
+    const former: Row[] = [];
+    let taken = 0;
+    for (const text of changed) {
+      const key = keyBytes(text);
+      const place = firstNotBefore(rows, ([other]) => Buffer.compare(other, key) < 0);
+      former.push(...rows.slice(taken, place));
+      const [next] = rows[place] ?? [];
+      taken = next !== undefined && hasSameBytes(next, key) ? place + 1 : place;
+      const value = this.#former.get(text);
+      if (value !== undefined) former.push([key, value]);
     }
-    return this.#kept;
+    return former.concat(rows.slice(taken));
   }
 }
 
-function byKey([one]: Row, [other]: Row): number {
-  return Buffer.compare(one, other);
-}
-
-function isWithin(key: Uint8Array, { gte, lt }: KeyRange): boolean {
-  return Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0;
-}
-
-function sizeOf([key, value]: Row): number {
-  return key.length + value.length;
-}
-
-/** Of sorted rows. */
-function within(rows: readonly Row[], { gte, lt }: KeyRange): readonly Row[] {
-  return rows.slice(placeOf(rows, gte), placeOf(rows, lt));
-}
-
-/** Of the first of sorted rows whose key is not before this one. */
-function placeOf(rows: readonly Row[], key: Uint8Array): number {
-  let from = 0;
-  let upTo = rows.length;
-  while (from < upTo) {
-    const middle = (from + upTo) >> 1;
-    const row = rows[middle];
-    if (row !== undefined && Buffer.compare(row[0], key) < 0) from = middle + 1;
-    else upTo = middle;
-  }
-  return from;
-}
-
-/** Two lists of sorted rows as one. The second is the shorter one, as a rule. */
-function merged(many: readonly Row[], few: readonly Row[]): readonly Row[] {
-  const all: Row[] = [];
-  let taken = 0;
-  for (const row of few) {
-    const upTo = placeOf(many, row[0]);
-    for (const earlier of many.slice(taken, upTo)) all.push(earlier);
-    all.push(row);
-    taken = upTo;
-  }
-  return [...all, ...many.slice(taken)];
+function textsOf({ gte, lt }: KeyRange): KeyTextRange {
+  return { gte: keyText(gte), lt: keyText(lt) };
 }
