@@ -12,4 +12,7 @@ export const nodeOptions = [
   // Left to itself, V8 may give a heap that was quiet less room to grow than the young generation
   // has. Under load it then collects all of it over and over.
   "--heap-growing-percent=200",
+  // After some quiet seconds V8 would shrink the heap and throw compiled code away with it: the
+  // next rush would meet a node that has to become fast all over.
+  "--no-memory-reducer",
 ] as const;

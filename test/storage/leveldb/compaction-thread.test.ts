@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { before, describe, it } from "mocha";
 import { folderInMemory } from "../../support/temporary-folder.ts";
 
-/** Of the threads of a process that has written several buffers: LevelDB has one for each process. */
+/** Of the threads of a process that has written much: LevelDB has one for each process. */
 async function prioritiesAfterWrites(): Promise<readonly number[]> {
   await using folder = await folderInMemory();
   const program = join(import.meta.dirname, "much-written.js");
