@@ -10,10 +10,6 @@ import { requireKnownAuthorities, requireSafeSettings } from "./process-settings
 
 const graceMs = 5_000;
 
-// Of the usual 8 KiB, three answers make a new pool: each is memory that malloc has to find, and
-// the collector to give back.
-Buffer.poolSize = 32 * 1024;
-
 function configurationPath(): string {
   const { values } = parseArgs({ options: { config: { type: "string" } }, strict: true });
   if (values.config === undefined) {
