@@ -41,7 +41,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
 // What the methods of a Buffer call, without making one first or looking the encoding up.
 const { latin1Slice, latin1Write } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
-  readonly latin1Write: (this: Uint8Array, text: string, at: number) => number;
+  readonly latin1Write: (this: Uint8Array, text: string, at: number, most: number) => number;
 };
 
 /** One character for each byte. */
@@ -51,7 +51,7 @@ export function latin1Text(bytes: Uint8Array, start: number, end: number): strin
 
 /** One byte for each character, from `at` on. Gives the place behind them. */
 export function writeLatin1(bytes: Uint8Array, text: string, at: number): number {
-  return at + latin1Write.call(bytes, text, at);
+  return at + latin1Write.call(bytes, text, at, text.length);
 }
 
 export function hex(bytes: Uint8Array): string {

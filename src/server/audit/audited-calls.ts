@@ -31,7 +31,7 @@ export interface AuditedCallsParts extends EventParts {
 }
 
 /** Does one operation. Refusals are thrown as a `RefusedError`. */
-type CallOperation = <Name extends PublicOperationName>(
+export type CallOperation = <Name extends PublicOperationName>(
   operation: Name,
   caller: Caller,
   draft: DraftOf<Name>,

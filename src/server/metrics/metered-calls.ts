@@ -4,7 +4,7 @@ import { RefusedError } from "../../base/errors.ts";
 import type { DeadlineLimit } from "../../observability/limit-names.ts";
 import type { NodeMetrics } from "../../observability/node-metrics.ts";
 import type { Caller } from "../../services/caller.ts";
-import type { AuditedCalls, RejectedRequest } from "../audit/audited-calls.ts";
+import type { AuditedCalls, CallOperation, RejectedRequest } from "../audit/audited-calls.ts";
 import type { AuditedRequest } from "../audit/audited-event.ts";
 import { refusedLimits } from "./refused-limit.ts";
 
@@ -20,7 +20,7 @@ export class MeteredCalls {
   }
 
   /** The same operations. Those that fail are counted where they are turned away. */
-  readonly wrap: AuditedCalls["wrap"] = (call) =>
+  readonly wrap = (call: CallOperation): CallOperation =>
     this.#audited.wrap(call, (operation) => {
       this.#metrics.countRequest(operation, "ok");
     });
