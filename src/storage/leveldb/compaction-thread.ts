@@ -7,8 +7,8 @@
 import { readdir } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
 
-/** A ninth of the share that others have: it never stands still, and has whatever they leave. */
-const moreNice = 10;
+/** A third of the share that others have. No less: when LevelDB is behind, writes wait for it. */
+const moreNice = 5;
 const nicest = 19;
 /** Between two looks for it. */
 const lookEveryBytes = 8 * 1024 * 1024;

@@ -27,6 +27,6 @@ describe("the thread of LevelDB's compactions", function () {
     const priorities = await prioritiesAfterWrites();
 
     assert.deepEqual(priorities.slice(0, -1), priorities.slice(1).fill(usual));
-    assert.equal(priorities.at(-1), Math.min(usual + 10, 19));
+    assert.equal(priorities.at(-1), Math.min(usual + 5, 19));
   });
 });
