@@ -180,7 +180,7 @@ export class GrpcCall implements Call, StreamListener {
   onOver(): void {
     this.#isOver = true;
     clearTimeout(this.#timer);
-    // Whoever has just answered is not called back before it is done.
+    // Nothing follows on `answer`. Any other sender is not called back before it is done.
     if (this.#hasSaidAll) this.#tellOver();
     else process.nextTick(this.#tellOver.bind(this));
   }
