@@ -2,7 +2,6 @@
 // connection, the region notices nothing, and what got as far as us is told with its reason.
 import { strict as assert } from "node:assert";
 import { once } from "node:events";
-import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
 import {
@@ -380,18 +379,15 @@ function entryBytes(index: number): Uint8Array {
 describe("a peer port that is closed", () => {
   it("ends a connection that was still shaking hands then", async () => {
     await using region = await RunningRegion.start();
-    const { ca, cert, key } = await region.certificatesOf(n2);
     const url = new URL(`https://${region.addressOf(n1)}`);
-    const socket = connectTcp(Number(url.port), url.hostname);
+    // A reset ends it as well as anything. Left alone, a handshake has two minutes.
+    const socket = connectTcp(Number(url.port), url.hostname).on("error", () => undefined);
+    const ended = new Promise((resolve) => socket.resume().once("close", resolve));
     await once(socket, "connect");
     await region.leader();
-    await region.stopNode(n1);
+    assert.equal(socket.readyState, "open");
 
-    const tls = { socket, ca, cert, key, checkServerIdentity: () => undefined };
-    const session = connectHttp2(url, tls).on("error", () => undefined);
-    const ended = new Promise((resolve) => session.once("close", resolve));
-    const head = { ":method": "POST", ":path": peerService.Exchange.path };
-    session.request({ ...head, "content-type": "application/grpc" }).on("error", () => undefined);
+    await region.stopNode(n1);
 
     await ended;
   });
