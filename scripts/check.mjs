@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
-import { announced, runInLanes } from "./lanes.mjs";
+import { announced, conclude, runInLanes } from "./lanes.mjs";
 import { setUp, SetUpFailed } from "./setup.mjs";
 import { mochaJob, testJobs } from "./test-jobs.mjs";
 
@@ -132,13 +132,4 @@ function runSomeTests(root, words) {
  */
 function runNode(root, words) {
   return spawnSync(process.execPath, words, { cwd: root, stdio: "inherit" }).status ?? 1;
-}
-
-/** @param {readonly Tally[]} tallies */
-function conclude(tallies) {
-  const sum = (/** @type {keyof Tally} */ key) =>
-    tallies.reduce((total, tally) => total + tally[key], 0);
-  const skipped = sum("skipped") === 0 ? "" : `, ${sum("skipped")} skipped`;
-  console.log(`\n${sum("passed")} passed, ${sum("failed")} failed${skipped}`);
-  return sum("failed") === 0 ? 0 : 1;
 }

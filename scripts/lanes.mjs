@@ -8,9 +8,10 @@ import { setImmediate } from "node:timers";
 
 /**
  * `words`: what Node is given. `tally`: what came of it, by its exit code and what it said.
- * `isPatient`: it only takes the processor time that others leave.
+ * `isPatient`: it only takes the processor time that others leave. `complaint`: which job failed,
+ * and what it said of that.
  *
- * @typedef {{ passed: number, failed: number, skipped: number }} Tally
+ * @typedef {{ passed: number, failed: number, skipped: number, complaint?: string }} Tally
  * @typedef {{
  *   name: string,
  *   words: string[],
@@ -19,6 +20,9 @@ import { setImmediate } from "node:timers";
  *   isPatient?: boolean,
  * }} Job
  */
+
+/** Of a job that failed, so many lines are said again at the end. */
+const complaintLines = 60;
 
 /**
  * Runs every job once, in this order, as many at a time as there are lanes.
@@ -50,7 +54,36 @@ async function runJob(root, job) {
   const begun = performance.now();
   const { status, said } = await run(root, job);
   process.stdout.write(`\n· ${job.name}\n${said}`);
-  return announced(job.name, begun, job.tally(status, said));
+  const tally = announced(job.name, begun, job.tally(status, said));
+  return tally.failed === 0 ? tally : { ...tally, complaint: `✗ ${job.name}\n${gistOf(said)}` };
+}
+
+/**
+ * Mocha tells of failures after it has counted them, and the nemesis marks each as it happens. Any
+ * other program has its reason last.
+ *
+ * @param {string} said
+ */
+function gistOf(said) {
+  const lines = said.trimEnd().split("\n");
+  const first = lines.findIndex((line) => /^ +(\d+ failing$|✗ )/.test(line));
+  const from = first === -1 ? Math.max(0, lines.length - complaintLines) : first;
+  return lines.slice(from, from + complaintLines).join("\n");
+}
+
+/**
+ * Says again what failed, for the end of a long report is often all that is kept of it; then
+ * counts. Returns the exit code.
+ *
+ * @param {readonly Tally[]} tallies
+ */
+export function conclude(tallies) {
+  for (const { complaint } of tallies) if (complaint !== undefined) console.log(`\n${complaint}`);
+  const sum = (/** @type {"passed" | "failed" | "skipped"} */ key) =>
+    tallies.reduce((total, tally) => total + tally[key], 0);
+  const skipped = sum("skipped") === 0 ? "" : `, ${sum("skipped")} skipped`;
+  console.log(`\n${sum("passed")} passed, ${sum("failed")} failed${skipped}`);
+  return sum("failed") === 0 ? 0 : 1;
 }
 
 /**
