@@ -62,8 +62,8 @@ export type Input =
   /** The way to a peer broke: what was on it may be lost. */
   | { readonly kind: "peer_unreachable"; readonly peer: NodeId }
   /**
-   * Nobody listens where this peer is reached: its process has ended. Given again for as long as
-   * connections are refused.
+   * Nobody listens where this peer is reached: its process has ended. Given after each tick for as
+   * long as connections are refused.
    */
   | { readonly kind: "peer_gone"; readonly peer: NodeId }
   /**

@@ -228,6 +228,9 @@ export class CoreSimulation {
     node.stalledTicks = node.isStalled && node.disk.queued > 0 ? node.stalledTicks + 1 : 0;
     if (node.stalledTicks > 2 * timing.electionTicks) this.#give(node, { kind: "disk_stalled" });
     if (node.isUp) this.#give(node, { kind: "tick", elapsedTicks });
+    for (const { id: peer, state } of this.#swarm.isRefusing ? this.#nodes : []) {
+      if (state === undefined && node.isUp) this.#give(node, { kind: "peer_gone", peer });
+    }
   }
 
   #hearItself(node: ModelNode): void {

@@ -35,6 +35,8 @@ export interface Swarm {
   readonly recovery: number;
   /** How fast clocks run, against everything else. */
   readonly haste: number;
+  /** Whether the machine of a node that is down refuses connections, or is down as well. */
+  readonly isRefusing: boolean;
 }
 
 export function drawSwarm(chance: Chance): Swarm {
@@ -61,6 +63,7 @@ export function drawSwarm(chance: Chance): Swarm {
     hunting: chance.strength(1),
     recovery: 0.2 + chance.below(30) / 10,
     haste: 2 + chance.below(12),
+    isRefusing: chance.happens(0.5),
   };
 }
 

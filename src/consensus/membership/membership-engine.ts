@@ -91,9 +91,6 @@ export class MembershipEngine {
       onBroken: (peer) => {
         parts.give({ kind: "peer_unreachable", peer });
       },
-      onRefused: (peer) => {
-        parts.give({ kind: "peer_gone", peer });
-      },
       onRemoved: (dismissal) => {
         if (this.#dismissals.take(dismissal, view.configuration()) === "go") this.#park();
       },
@@ -135,6 +132,7 @@ export class MembershipEngine {
   }
 
   onTick(): void {
+    for (const peer of this.links.gone()) this.#parts.give({ kind: "peer_gone", peer });
     if (this.#view.removedNode(this.#parts.identity.nodeId) !== undefined) this.#askToBeTold();
     this.#upkeep.onTick();
   }

@@ -27,12 +27,13 @@ export interface Patience {
   readonly signal: EndSignal | undefined;
 }
 
+/** `refused`: nobody listens at the address. */
+export type ExchangeEnd = "refused" | "broken";
+
 export interface ExchangeListener {
   readonly onReply: (reply: PeerReply) => void;
-  /** Nobody listens at the address. The end follows. */
-  readonly onRefused: () => void;
   /** Once, however it ends; nothing is told after it. */
-  readonly onEnd: () => void;
+  readonly onEnd: (end: ExchangeEnd) => void;
 }
 
 export interface ExchangeStream {
@@ -96,8 +97,7 @@ export class PeerConnection {
         else listener.onReply(reply);
       },
       onEnd: (ending) => {
-        if (ending.kind === "broken" && isRefusal(ending.cause)) listener.onRefused();
-        listener.onEnd();
+        listener.onEnd(ending.kind === "broken" && isRefusal(ending.cause) ? "refused" : "broken");
       },
     });
     return {

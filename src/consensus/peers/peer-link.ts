@@ -10,7 +10,12 @@ import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { SnapshotMeta } from "../../storage/snapshots/snapshot-meta.ts";
 import type { Dismissal } from "../membership/dismissals.ts";
 import { peerClient } from "./peer-channel.ts";
-import { PeerConnection, type ExchangeStream, type Patience } from "./peer-connection.ts";
+import {
+  PeerConnection,
+  type ExchangeEnd,
+  type ExchangeStream,
+  type Patience,
+} from "./peer-connection.ts";
 import { credentialsOf, type PeerTrust } from "./peer-identity.ts";
 import {
   peerProtocol,
@@ -47,8 +52,6 @@ export interface PeerLinkParts {
   readonly featureLevel?: number;
   /** What was on the way may be lost. */
   readonly onBroken: (peer: NodeId) => void;
-  /** Nobody listens there: the peer's process has ended, or is not up yet. */
-  readonly onRefused?: (peer: NodeId) => void;
   /** The peer says that this node was removed from the region. */
   readonly onRemoved?: (dismissal: Dismissal) => void;
 }
@@ -59,6 +62,7 @@ export class PeerLink {
   readonly #hello: Fields<"Hello">;
   #stream: ExchangeStream | undefined;
   #isGreeted = false;
+  #isRefused = false;
   #isClosed = false;
   #queuedBytes = 0;
   #retry: NodeJS.Timeout | undefined;
@@ -82,6 +86,11 @@ export class PeerLink {
 
   get isUp(): boolean {
     return this.#isGreeted;
+  }
+
+  /** Nobody listened there at the last try: the peer's process has ended, or is not up yet. */
+  get isRefused(): boolean {
+    return this.#isRefused;
   }
 
   /** Sends if the way is open and not full. `sizeBytes` is what the frame about weighs. */
@@ -138,9 +147,8 @@ export class PeerLink {
         onReply: (reply) => {
           this.#take(stream, reply);
         },
-        onRefused: () => this.#parts.onRefused?.(this.#parts.peer),
-        onEnd: () => {
-          this.#break(stream);
+        onEnd: (end) => {
+          this.#break(stream, end);
         },
       },
     );
@@ -165,6 +173,7 @@ export class PeerLink {
     clearTimeout(this.#tooLate);
     this.#patienceMs = greetingMs;
     this.#isGreeted = true;
+    this.#isRefused = false;
   }
 
   /**
@@ -177,10 +186,11 @@ export class PeerLink {
     this.#patienceMs = Math.min(2 * this.#patienceMs, connectingMsMax);
   }
 
-  #break(stream: ExchangeStream): void {
+  #break(stream: ExchangeStream, end: ExchangeEnd = "broken"): void {
     if (this.#stream !== stream) return;
     this.#stream = undefined;
     this.#isGreeted = false;
+    this.#isRefused = end === "refused";
     clearTimeout(this.#tooLate);
     stream.cancel();
     if (this.#isClosed) return;

@@ -26,7 +26,6 @@ export interface PeerLinksParts {
   /** Where others are has changed: to be remembered. */
   readonly onBook: (book: AddressBook) => void;
   readonly onBroken: (peer: NodeId) => void;
-  readonly onRefused: (peer: NodeId) => void;
   readonly onRemoved: (dismissal: Dismissal) => void;
 }
 
@@ -56,6 +55,11 @@ export class PeerLinks {
 
   get(peer: NodeId): PeerLink | undefined {
     return this.#ways.get(peer)?.link;
+  }
+
+  /** Those at whose address nobody listens. */
+  gone(): readonly NodeId[] {
+    return [...this.#ways].filter(([, { link }]) => link.isRefused).map(([peer]) => peer);
   }
 
   /** Where a node is reached, as far as known; what it said itself comes first. */

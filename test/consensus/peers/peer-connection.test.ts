@@ -126,7 +126,7 @@ describe("a connection between nodes", () => {
         const onReply = (): void => {
           for (const frame of frames) stream.send(frame, nothing);
         };
-        const listener = { onReply, onRefused: nothing, onEnd: nothing };
+        const listener = { onReply, onEnd: nothing };
         const stream = connection.exchange({ hello: {} }, listener);
       },
     };

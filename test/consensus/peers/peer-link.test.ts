@@ -73,7 +73,6 @@ describe("PeerLink", function () {
   let streams: Happenings<Stream>;
   let broken: Happenings<NodeId>;
   let dismissals: Happenings<Dismissal>;
-  let refused: Happenings<NodeId>;
 
   before(async () => {
     authority = await peerAuthority();
@@ -85,7 +84,6 @@ describe("PeerLink", function () {
     streams = new Happenings();
     broken = new Happenings();
     dismissals = new Happenings();
-    refused = new Happenings();
   });
 
   afterEach(() => {
@@ -126,9 +124,6 @@ describe("PeerLink", function () {
       },
       onRemoved: (dismissal) => {
         dismissals.happen(dismissal);
-      },
-      onRefused: (peer) => {
-        refused.happen(peer);
       },
     });
     return link;
@@ -200,19 +195,29 @@ describe("PeerLink", function () {
   });
 
   it("tells apart a peer that refuses connections from one that broke a stream", async () => {
-    linkTo(await listen(theirs));
+    const one = linkTo(await listen(theirs));
     const first = await streams.next();
     greet(first);
 
     first.end();
-    greet(await streams.next());
-    const refusedAfterBreak = refused.count;
-    server?.forceShutdown();
+    await broken.next();
+    assert.equal(one.isRefused, false);
 
-    assert.equal(await refused.next(), n2);
-    assert.equal(refusedAfterBreak, 0);
-    // Told anew with each attempt.
-    assert.equal(await refused.next(), n2);
+    server?.forceShutdown();
+    while (!one.isRefused) await broken.next();
+  });
+
+  it("takes a peer for gone only until it greets again", async () => {
+    const port = await listen(theirs);
+    server?.forceShutdown();
+    const one = linkTo(port);
+    while (!one.isRefused) await broken.next();
+
+    await listen(theirs, port);
+    greet(await streams.next());
+    await untilUp(one);
+
+    assert.equal(one.isRefused, false);
   });
 
   it("gives up a peer that takes the call and never greets", async () => {
