@@ -1,6 +1,5 @@
 // The connection to one node: opened when first needed, watched so that a call only goes out on a
 // connection that stands. A call that finds none has certainly done nothing.
-import { isIP } from "node:net";
 import { checkServerIdentity, connect } from "node:tls";
 import {
   Client,
@@ -14,6 +13,7 @@ import {
 import type { ServiceDefinition } from "@grpc/proto-loader";
 import type { Clock } from "../base/clock.ts";
 import type { Message } from "../base/message-shape.ts";
+import { serverNameOf } from "../base/server-name.ts";
 import { placeOf } from "./endpoints.ts";
 
 export interface Trust {
@@ -54,9 +54,6 @@ const channelOptions: ChannelOptions = {
   "grpc.use_local_subchannel_pool": 1,
 };
 
-/** TLS allows no address as a server's name (RFC 6066 3): a node without a name gets this one. */
-const nameOfAnAddress = "holdfast.invalid";
-
 /** How long a connection may take to come about; at first, and at most when it hangs again. */
 const connectingMs = { first: 1_500, most: 12_000 } as const;
 
@@ -77,15 +74,11 @@ export class NodeConnection {
     this.#clock = clock;
     const { host } = placeOf(endpoint);
     const authorities = trust.ca === undefined ? null : Buffer.from(trust.ca);
-    const name = isIP(host) === 0 ? undefined : nameOfAnAddress;
     this.#credentials = credentials.createSsl(authorities, null, null, {
       // The certificate is for the host that was asked for, whatever name was shown to it.
       checkServerIdentity: (_shown, certificate) => checkServerIdentity(host, certificate),
     });
-    this.#options =
-      name === undefined
-        ? channelOptions
-        : { ...channelOptions, "grpc.ssl_target_name_override": name };
+    this.#options = { ...channelOptions, "grpc.ssl_target_name_override": serverNameOf(host) };
     this.#client = this.#connection();
   }
 

@@ -1,6 +1,8 @@
 // Functions elsewhere, called as the engine calls them, over real sockets.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { Server, ServerCredentials, status, type sendUnaryData } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -259,6 +261,29 @@ describe("a rotation function over gRPC", () => {
     await invokeGrpc(place, "testSecret", call);
 
     const other = invokeGrpc({ ...place, host: "other.invalid" }, "testSecret", call);
+    await assert.rejects(other, { failure: "transport" });
+  });
+
+  it("has to prove its address where it has no name, and is told none as its name", async () => {
+    const { cert, key } = await loopbackCertificate();
+    const names: unknown[] = [];
+    const server = createSecureServer({ cert, key }).listen(0, "127.0.0.1");
+    server.on("secureConnection", (socket) => names.push(Reflect.get(socket, "servername")));
+    server.on("stream", (stream) => {
+      stream.respond({ "grpc-status": status.FAILED_PRECONDITION }, { endStream: true });
+    });
+    close = () => server.close();
+    await once(server, "listening");
+    const { port } = server.address() as AddressInfo;
+    const addresses = [{ address: "127.0.0.1", family: 4 }];
+    const place = { port, addresses, isPlain: false, authorities: cert };
+    const call = { ...new RotatedSecret("random-value", {}).call(), rotationToken: token(8) };
+
+    const proven = invokeGrpc({ ...place, host: "127.0.0.1" }, "testSecret", call);
+    await assert.rejects(proven, { failure: "misconfigured" });
+    assert.deepEqual(names, ["holdfast.invalid"]);
+
+    const other = invokeGrpc({ ...place, host: "127.0.0.2" }, "testSecret", call);
     await assert.rejects(other, { failure: "transport" });
   });
 

@@ -1,9 +1,10 @@
 // A rotation function that a team serves over gRPC: proto/holdfast/v1/rotation_function.proto.
 import { Client, credentials, status, type ServiceError, type StatusObject } from "@grpc/grpc-js";
 import type { LookupAddress } from "node:dns";
-import { rootCertificates } from "node:tls";
+import { checkServerIdentity, rootCertificates } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import { rotationFunctionService } from "../../base/public-services.ts";
+import { serverNameOf } from "../../base/server-name.ts";
 import type { FunctionAddress } from "../../services/rotation/function-address.ts";
 import { RotationError, type RotationFailure } from "../functions/rotation-function.ts";
 import type { StepName, TokenCall } from "./step-event.ts";
@@ -54,10 +55,14 @@ function withPort(host: string, port: number): string {
 
 function clientOf(target: string, { host, port, isPlain, authorities }: GrpcPlace): Client {
   const ca = [...rootCertificates, ...(authorities === undefined ? [] : [authorities])].join("\n");
-  const channel = isPlain ? credentials.createInsecure() : credentials.createSsl(Buffer.from(ca));
+  const channel = isPlain
+    ? credentials.createInsecure()
+    : credentials.createSsl(Buffer.from(ca), null, null, {
+        checkServerIdentity: (_shown, certificate) => checkServerIdentity(host, certificate),
+      });
   return new Client(target, channel, {
     "grpc.default_authority": withPort(host, port),
-    "grpc.ssl_target_name_override": host,
+    "grpc.ssl_target_name_override": serverNameOf(host),
     "grpc.max_receive_message_length": 65_536,
     "grpc.enable_retries": 0,
     "grpc.enable_http_proxy": 0,
