@@ -31,7 +31,8 @@ async function carryOut(order: LoadOrder): Promise<LoadReport> {
       const due = nextCall();
       const caller = callers[at % callers.length];
       if (due === undefined || caller === undefined) return;
-      if (due > performance.now()) await pause(due - performance.now());
+      const earlyMs = due - performance.now();
+      if (earlyMs > 0) await pause(earlyMs);
       // A timer may be early. A call that is late has waited since it was due.
       const since = Math.min(due, performance.now());
       const failure = await caller(drawn(order.operation), nextSecret());
