@@ -10,6 +10,7 @@ import { toWire } from "../../src/base/message-shape.ts";
 import { messageShapes } from "../../src/generated/public-contract.ts";
 import { encodeRequest } from "../../src/services/operations/codec.ts";
 import type { SecretOperationName } from "../../src/services/operations/operations.ts";
+import { asLocalhost } from "../support/as-localhost.ts";
 import type { WholeNode } from "../conformance/one-node-region.ts";
 import { drafts } from "../services/access/asked-operations.ts";
 import {
@@ -57,7 +58,7 @@ export class GrpcWire implements Disposable {
     const own = isPeer === true ? ["peer.key", "peer.crt"] : [];
     const [key, cert] = own.map((name) => readFileSync(join(folder, name)));
     const credentials = grpc.credentials.createSsl(Buffer.from(tls.cert), key, cert);
-    this.#client = new grpc.Client(address, credentials);
+    this.#client = new grpc.Client(address, credentials, asLocalhost);
     if (authorization !== undefined) this.#metadata.set("authorization", authorization);
   }
 

@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { after, afterEach, before, describe, it } from "mocha";
+import { asLocalhost } from "../support/as-localhost.ts";
 import { withExtraHeader, withHeader, withoutHeader } from "../server/http/signed-request.ts";
 import type { RawRequest } from "../server/http/signed-request.ts";
 import { forGrpc, token, type AwsRequest } from "./aws-names.ts";
@@ -334,7 +335,8 @@ interface RawClient {
 /** One for each node, that sends what it is given instead of a message. */
 function rawClients(region: TestRegion): readonly RawClient[] {
   return region.nodes().map(({ grpc: endpoint }) => {
-    const client = new grpc.Client(endpoint, grpc.credentials.createSsl(Buffer.from(region.ca)));
+    const credentials = grpc.credentials.createSsl(Buffer.from(region.ca));
+    const client = new grpc.Client(endpoint, credentials, asLocalhost);
     return {
       call: ({ message, authorization }) => {
         const metadata = new grpc.Metadata();

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
+import { asLocalhost } from "../support/as-localhost.ts";
 
 /** A message as proto-loader gives it. */
 export type Reply = Readonly<Record<string, unknown>>;
@@ -24,6 +25,7 @@ type Stub = grpc.Client & Readonly<Record<string, UnaryMethod | undefined>>;
 
 /** Nobody waits as long as grpc-js does by default before a node that was restarted is tried. */
 const channelOptions = {
+  ...asLocalhost,
   "grpc.initial_reconnect_backoff_ms": 100,
   "grpc.max_reconnect_backoff_ms": 300,
 };

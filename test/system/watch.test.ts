@@ -7,6 +7,7 @@ import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient, type WatchEvent, type WatchResponse } from "../../src/client/client.ts";
+import { asLocalhost } from "../support/as-localhost.ts";
 import { projectFolder } from "./plain-client.ts";
 import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
 import { WriteLoad } from "./write-load.ts";
@@ -289,7 +290,7 @@ class Crowd {
 
   #connect(): void {
     const credentials = grpc.credentials.createSsl(Buffer.from(this.#region.ca));
-    const options = { "grpc.use_local_subchannel_pool": 1 };
+    const options = { ...asLocalhost, "grpc.use_local_subchannel_pool": 1 };
     this.#clients.push(new grpc.Client(this.#endpoint, credentials, options));
   }
 

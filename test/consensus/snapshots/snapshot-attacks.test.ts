@@ -20,6 +20,7 @@ import {
 import type { OfferFields } from "../../../src/consensus/snapshots/snapshot-codec.ts";
 import { internal } from "../../../src/storage/codecs/internal-codec.ts";
 import { packRows } from "../../../src/storage/snapshots/snapshot-rows.ts";
+import { asLocalhost } from "../../support/as-localhost.ts";
 import { commandAt } from "../../storage/example-data.ts";
 import { peerAuthority } from "../../support/peer-certificates.ts";
 import {
@@ -59,7 +60,11 @@ class Attack {
       cert === undefined ? null : Buffer.from(cert),
       { checkServerIdentity: () => undefined },
     );
-    const options = { "grpc.enable_retries": 0, "grpc.use_local_subchannel_pool": 1 };
+    const options = {
+      ...asLocalhost,
+      "grpc.enable_retries": 0,
+      "grpc.use_local_subchannel_pool": 1,
+    };
     this.#client = new Client(address, channel, options) as unknown as PeerClient;
     this.#stream = this.#client.SendSnapshot(new Metadata());
     this.#stream.on("data", (reply: SnapshotReply) => {

@@ -5,6 +5,7 @@ import { CallEnd, type EndSignal } from "../../../src/base/call-end.ts";
 import { publicService, type PublicService } from "../../../src/base/public-services.ts";
 import { callerTime, type CallTime } from "../../../src/server/grpc/call-time.ts";
 import type { Caller } from "../../../src/services/caller.ts";
+import { asLocalhost } from "../../support/as-localhost.ts";
 import { describeOverServers, serveRegion, type GrpcRegion } from "../../support/grpc-region.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { bearer, detailsOf, PlainCalls, rawMethod } from "./plain-call.ts";
@@ -180,7 +181,7 @@ async function until(holds: () => boolean): Promise<void> {
 /** As `grpcurl list` does it: reflection has no method without streams. */
 async function listServices({ endpoint, ca }: GrpcRegion): Promise<string> {
   const credentials = grpc.credentials.createSsl(Buffer.from(ca));
-  const client = new grpc.Client(endpoint, credentials);
+  const client = new grpc.Client(endpoint, credentials, asLocalhost);
   const call = client.makeBidiStreamRequest(
     "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
     (bytes: Buffer) => bytes,

@@ -5,6 +5,7 @@ import * as grpc from "@grpc/grpc-js";
 import protobuf from "protobufjs";
 import { publicService, type PublicService } from "../../../src/base/public-services.ts";
 import { packageFolder } from "../../../src/base/package-folder.ts";
+import { asLocalhost } from "../../support/as-localhost.ts";
 import { token } from "../../support/grpc-region.ts";
 
 export interface Ended {
@@ -36,7 +37,7 @@ export class PlainCalls implements Disposable {
     options = {},
     credentials = grpc.credentials.createSsl(Buffer.from(region.ca)),
   ) {
-    this.#client = new grpc.Client(region.endpoint, credentials, options);
+    this.#client = new grpc.Client(region.endpoint, credentials, { ...asLocalhost, ...options });
   }
 
   /** Every method is called as if it answered with a stream: one message is a short one. */

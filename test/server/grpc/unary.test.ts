@@ -16,6 +16,7 @@ import type { Caller } from "../../../src/services/caller.ts";
 import type { Message } from "../../../src/base/message-shape.ts";
 import { unary } from "../../../src/server/grpc/unary.ts";
 import { validateRequest } from "../../../src/services/operations/validate-request.ts";
+import { asLocalhost } from "../../support/as-localhost.ts";
 import {
   administrator,
   describeOverServers,
@@ -293,7 +294,9 @@ function plainClient(region: GrpcRegion): PlainClient {
   });
   const contract = grpc.loadPackageDefinition(definition) as unknown as ProtoGrpcType;
   const credentials = grpc.credentials.createSsl(Buffer.from(region.ca));
-  return new PlainClient(new contract.holdfast.v1.SecretsManager(region.endpoint, credentials));
+  return new PlainClient(
+    new contract.holdfast.v1.SecretsManager(region.endpoint, credentials, asLocalhost),
+  );
 }
 
 interface Result {
