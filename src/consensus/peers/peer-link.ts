@@ -36,7 +36,8 @@ const queueBytesMax = 16 * 1024 * 1024;
 const greetingMs = 2_000;
 /** As long as this for a connection that hangs again and again: its way may only be slow. */
 const connectingMsMax = 16_000;
-const reconnectMs = 100;
+/** A way that was open is tried again soon: if a leader has died, the next tick is to know. */
+const reconnectMs = { afterOpen: 25, again: 100 };
 
 export interface PeerLinkParts {
   readonly identity: NodeIdentity;
@@ -188,6 +189,7 @@ export class PeerLink {
 
   #break(stream: ExchangeStream, end: ExchangeEnd = "broken"): void {
     if (this.#stream !== stream) return;
+    const waitMs = this.#isGreeted ? reconnectMs.afterOpen : reconnectMs.again;
     this.#stream = undefined;
     this.#isGreeted = false;
     this.#isRefused = end === "refused";
@@ -197,7 +199,7 @@ export class PeerLink {
     this.#parts.onBroken(this.#parts.peer);
     this.#retry = setTimeout(() => {
       this.#connect();
-    }, reconnectMs);
+    }, waitMs);
   }
 }
 
