@@ -46,10 +46,12 @@ describe("listenHttps", () => {
       ),
     );
 
-    assert.deepEqual(answer.json, {
+    // Later releases of Node.js drop none, and refuse such a request before we see it.
+    const tooMany = {
       __type: "SerializationException",
       message: "There are too many header fields.",
-    });
+    };
+    assert.deepEqual(answer.json, answer.http === 431 ? undefined : tooMany);
   });
 
   it("answers 404 where nothing is", async () => {
