@@ -220,17 +220,8 @@ export class CoreSimulation {
   }
 
   #tick(node: ModelNode): void {
-    if (node.state === undefined) return;
-    node.missedTicks += 1;
-    if (node.isPaused) return;
-    const elapsedTicks = node.missedTicks;
-    node.missedTicks = 0;
-    node.stalledTicks = node.isStalled && node.disk.queued > 0 ? node.stalledTicks + 1 : 0;
-    if (node.stalledTicks > 2 * timing.electionTicks) this.#give(node, { kind: "disk_stalled" });
-    if (node.isUp) this.#give(node, { kind: "tick", elapsedTicks });
-    for (const { id: peer, state } of this.#swarm.isRefusing ? this.#nodes : []) {
-      if (state === undefined && node.isUp) this.#give(node, { kind: "peer_gone", peer });
-    }
+    const gone = this.#swarm.isRefusing ? this.#nodes.filter(({ isUp }) => !isUp) : [];
+    for (const input of node.tick(gone.map(({ id }) => id))) if (node.isUp) this.#give(node, input);
   }
 
   #hearItself(node: ModelNode): void {

@@ -131,6 +131,22 @@ export class ModelNode {
     this.#lastHardState = 0;
   }
 
+  /** What a driver gives its core when a tick has passed. `gone`: who refuses connections. */
+  tick(gone: readonly NodeId[]): readonly Input[] {
+    if (this.state === undefined) return [];
+    this.missedTicks += 1;
+    if (this.isPaused) return [];
+    const elapsedTicks = this.missedTicks;
+    this.missedTicks = 0;
+    this.stalledTicks = this.isStalled && this.disk.queued > 0 ? this.stalledTicks + 1 : 0;
+    const isStuck = this.stalledTicks > 2 * this.state.settings.electionTicks;
+    return [
+      ...(isStuck ? [{ kind: "disk_stalled" } as const] : []),
+      { kind: "tick", elapsedTicks },
+      ...gone.map((peer) => ({ kind: "peer_gone", peer }) as const),
+    ];
+  }
+
   /** No more crashes of its own, and no more laziness. */
   calm(): void {
     this.#isCalm = true;

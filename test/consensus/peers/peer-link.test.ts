@@ -201,10 +201,11 @@ describe("PeerLink", function () {
 
     first.end();
     await broken.next();
-    assert.equal(one.isRefused, false);
-
+    const isRefusedAfterBreak = one.isRefused;
     server?.forceShutdown();
+
     while (!one.isRefused) await broken.next();
+    assert.equal(isRefusedAfterBreak, false);
   });
 
   it("takes a peer for gone only until it greets again", async () => {
