@@ -5,7 +5,7 @@ import type { CommandKind } from "./command.ts";
 import type { StateView } from "./state-view.ts";
 
 /** What this release knows. */
-export const ownFeatureLevel = 12;
+export const ownFeatureLevel = 13;
 
 /** What releases know that never said what they do. */
 export const firstFeatureLevel = 1;
