@@ -11,6 +11,7 @@ import { auditSection, withSeenPaths } from "./audit-section.ts";
 import { rotationSection } from "./function-section.ts";
 import { defaultGrpcServer, grpcServers } from "./grpc/front-end.ts";
 import { limitsSection, wholeNumber } from "./limits-section.ts";
+import { trustedProxiesSection } from "./trusted-proxies.ts";
 import { unsealSection, type UnsealSection } from "./unseal-section.ts";
 import { watchSection } from "./watch-section.ts";
 
@@ -115,6 +116,7 @@ const configurationSchema = z.strictObject({
       z.string().regex(/^[A-Za-z0-9.:[\]-]+$/, { error: "must be a host name without a port" }),
     )
     .min(1, { error: "must name at least one host" }),
+  trustedProxies: trustedProxiesSection,
   raft: z
     .strictObject({
       tickMs: wholeNumber({ from: 5, to: 10_000 }).default(75),

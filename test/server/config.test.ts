@@ -77,6 +77,7 @@ describe("loadConfiguration", () => {
         extraAuthorities: "refused",
       },
       lastSeen: [],
+      trustedProxies: [],
       raft: { tickMs: 75, electionTicks: 10 },
       promotion: { lagEntries: 1_000, stableMs: 10_000 },
       disk: { reserveMiB: 64, lowSpaceMiB: 256 },
@@ -223,6 +224,10 @@ describe("loadConfiguration", () => {
       "logLevel must be one of fatal, error, warn, info, debug, trace, silent",
     ],
     [{ ...good, reflection: "yes" }, "reflection must be of type boolean"],
+    [
+      { ...good, trustedProxies: ["10.0.0.0/8", "::1", "proxy.example"] },
+      "trustedProxies[2] must be an IP address or a CIDR range, such as 10.0.0.5 or 10.0.0.0/24",
+    ],
   ];
   for (const [content, complaint] of bad) {
     it(`refuses: ${complaint}`, () => {
