@@ -8,6 +8,7 @@ import { clusterId, nodeId } from "../base/ids.ts";
 import type { FirstStart } from "../services/access/first-start.ts";
 import { firstStartSchema } from "./first-start-schema.ts";
 import { auditSection, withSeenPaths } from "./audit-section.ts";
+import { backupSection, withBackupPaths } from "./backup-section.ts";
 import { rotationSection } from "./function-section.ts";
 import { defaultGrpcServer, grpcServers } from "./grpc/front-end.ts";
 import { limitsSection, wholeNumber } from "./limits-section.ts";
@@ -140,6 +141,9 @@ const configurationSchema = z.strictObject({
   limits: limitsSection.prefault({}),
   watch: watchSection.prefault({}),
   audit: auditSection.prefault({}),
+  backup: backupSection
+    .optional()
+    .describe("Scheduled backups. Give every node the same section; the leader takes them."),
   rotation: rotationSection.prefault({}),
   logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"]).default("info"),
   /** What serves gRPC: `lean` takes less time for a call. */
@@ -322,6 +326,7 @@ function withAbsolutePaths(configuration: ParsedFile, folder: string): Configura
     ...configuration,
     dataDir: seen(configuration.dataDir),
     audit: withSeenPaths(configuration.audit, seen),
+    ...(configuration.backup && { backup: withBackupPaths(configuration.backup, seen) }),
     ...(rootKeyFile === undefined ? {} : { rootKeyFile: seen(rootKeyFile) }),
     ...(operatorSocket === undefined ? {} : { operatorSocket: seen(operatorSocket) }),
     unseal: unsealSources(configuration).map((source) =>

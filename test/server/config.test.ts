@@ -100,6 +100,24 @@ describe("loadConfiguration", () => {
     });
   });
 
+  it("takes a directory or a bucket for backups, and rejects other URLs and bad intervals", () => {
+    const backupOf = (backup: object) => (load({ ...good, backup }) as Configuration).backup;
+
+    assert.deepEqual(backupOf({ to: "kept" }), { to: join(folder, "kept"), every: "6h", keep: 28 });
+    assert.deepEqual(backupOf({ to: "s3://vault/a b", every: "15m", credentialsFile: "aws" }), {
+      to: "s3://vault/a b",
+      every: "15m",
+      keep: 28,
+      credentialsFile: join(folder, "aws"),
+    });
+    for (const to of ["gs://vault", "s3://", "s3://vault/../other", "-"]) {
+      assert.throws(() => backupOf({ to }), /backup\.to must be a directory or s3:/);
+    }
+    for (const every of ["6", "0s", "32d", "six hours"]) {
+      assert.throws(() => backupOf({ to: "kept", every }), /backup\.every must be a duration/);
+    }
+  });
+
   it("sees the paths of the audit trail from the file's folder, and refuses plain HTTP", () => {
     const https = { url: "https://collector:9000/in", caFile: "ca.pem", tokenFile: "/run/token" };
 
