@@ -27,6 +27,7 @@ const commands = {
     return check(root, words);
   },
   bench: (words) => built("dist/scripts/benchmark.js", words),
+  docs: (words) => built("dist/scripts/docs.js", words),
   conformance: (words) => built("dist/test/conformance/main.js", words),
   policies: (words) => built("dist/test/access/differential/main.js", words),
   model: (words) => built("dist/test/model/main.js", words),

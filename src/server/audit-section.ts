@@ -6,25 +6,33 @@ import { wholeNumber } from "./limits-section.ts";
 const filePath = z.string().min(1, { error: "must not be empty" });
 
 export const auditSection = z.strictObject({
-  enabled: z.boolean().default(true),
-  /** A folder of its own; beside the data directory, as `<dataDir>-audit`, unless given. */
-  directory: filePath.optional(),
-  /** A file that has grown so far is followed by another. */
-  fileMiB: wholeNumber({ from: 1, to: 1_024 }).default(64),
-  /** Beyond it the oldest files are removed, and the trail says so. */
-  keptMiB: wholeNumber({ from: 4, to: 16_777_216 }).default(10_240),
-  /** Whether the records are on standard output too. */
-  stdout: z.boolean().default(false),
-  /** A collector that takes the records as well, many lines in one POST. */
+  enabled: z.boolean().default(true).describe("Whether to write an audit log."),
+  directory: filePath
+    .optional()
+    .describe("Where to write it; `<dataDir>-audit` if unset. A separate disk is best."),
+  fileMiB: wholeNumber({ from: 1, to: 1_024 })
+    .default(64)
+    .describe("The size at which a new file is started."),
+  keptMiB: wholeNumber({ from: 4, to: 16_777_216 })
+    .default(10_240)
+    .describe(
+      "The total size above which the oldest files are deleted. The log records the deletion.",
+    ),
+  stdout: z.boolean().default(false).describe("Whether to copy records to standard output."),
   https: z
     .strictObject({
-      url: z.url({ protocol: /^https$/, error: "must be an address that begins with https://" }),
-      /** The authorities to trust, in PEM; those of the system unless given. */
-      caFile: filePath.optional(),
-      /** A file with the token that is sent as `Authorization: Bearer …`. */
-      tokenFile: filePath.optional(),
+      url: z
+        .url({ protocol: /^https$/, error: "must be an address that begins with https://" })
+        .describe(
+          "Receives batches by POST as `application/x-ndjson`, retried until it returns 2xx.",
+        ),
+      caFile: filePath
+        .optional()
+        .describe("CA bundle file (PEM) for the collector; the system's CAs if unset."),
+      tokenFile: filePath.optional().describe("A file with the bearer token to send."),
     })
-    .optional(),
+    .optional()
+    .describe("A collector that receives a copy of every record."),
 });
 
 export type AuditSettings = z.infer<typeof auditSection>;

@@ -49,107 +49,180 @@ const address = z.string().refine((text) => parseAddress(text) !== undefined, {
 const filePath = z.string().min(1, { error: "must not be empty" });
 
 const addresses = z.strictObject({
-  grpc: address,
-  https: address,
-  peer: address,
-  /** For other regions. Without it, they cannot call this node. */
-  region: address.optional(),
+  grpc: address.describe("The gRPC API, as `host:port`."),
+  https: address.describe("The AWS-compatible API, health checks and metrics, as `host:port`."),
+  peer: address.describe("Raft traffic within the region, as `host:port`."),
+  region: address
+    .optional()
+    .describe("Traffic from other regions, as `host:port`. Without it they cannot call this node."),
 });
 
 /** How a node whose data directory is empty begins. Data that is there knows better. */
 const start = z.discriminatedUnion("kind", [
-  /** As the only member of a new region, once: not after the time that is said, in ISO 8601. */
   z.strictObject({
-    kind: z.literal("found"),
+    kind: z.literal("found").describe("Bootstrap a new region with this node as its only member."),
     until: z.iso
       .datetime({ offset: true, error: "must be a time such as 2026-01-31T12:00:00Z" })
-      .optional(),
+      .optional()
+      .describe("Do not bootstrap after this time (ISO 8601)."),
   }),
-  /** As a learner of a region that exists, let in by a ticket of `holdfast cluster add`. */
   z.strictObject({
-    kind: z.literal("join"),
-    token: z.string().min(1, { error: "must not be empty" }),
-    /** Peer addresses of members. */
-    through: z.array(address).min(1, { error: "must name at least one member" }),
+    kind: z.literal("join").describe("Join an existing region as a learner."),
+    token: z
+      .string()
+      .min(1, { error: "must not be empty" })
+      .describe("The single-use join token from `holdfast cluster add`."),
+    through: z
+      .array(address)
+      .min(1, { error: "must name at least one member" })
+      .describe("Peer addresses of existing members."),
   }),
 ]);
 
-const configurationSchema = z.strictObject({
-  clusterId: identifier.transform(clusterId),
-  region: identifier,
-  account: z.string().regex(/^\d{12}$/, { error: "must be twelve digits" }),
-  nodeId: identifier.transform(nodeId),
-  dataDir: filePath,
-  listen: addresses,
-  /** Where others reach the node, if that is not where it listens. */
-  advertise: addresses.optional(),
-  start: start.optional(),
-  /** Where others were last seen, for data from before the region kept addresses itself. */
+export const configurationSchema = z.strictObject({
+  clusterId: identifier
+    .transform(clusterId)
+    .describe("The ID of the region's Raft cluster, the same on all its nodes."),
+  region: identifier.describe("The region's name, as it appears in ARNs."),
+  account: z
+    .string()
+    .regex(/^\d{12}$/, { error: "must be twelve digits" })
+    .describe("The 12-digit account ID in ARNs."),
+  nodeId: identifier
+    .transform(nodeId)
+    .describe("This node's ID: lower-case letters, digits and hyphens. IDs are never reused."),
+  dataDir: filePath.describe("The data directory. Created if missing."),
+  listen: addresses.describe("The addresses to bind."),
+  advertise: addresses
+    .optional()
+    .describe("The addresses at which others reach this node, if they differ from `listen`."),
+  start: start
+    .optional()
+    .describe(
+      "What to do if the data directory is empty. Without it, an empty node does not start.",
+    ),
   lastSeen: z
-    .array(z.strictObject({ id: identifier.transform(nodeId), peer: address }))
-    .default([]),
+    .array(
+      z.strictObject({
+        id: identifier.transform(nodeId).describe("The member's node ID."),
+        peer: address.describe("The member's peer address."),
+      }),
+    )
+    .default([])
+    .describe(
+      "Peer addresses of other members, for data written before regions stored their own addresses.",
+    ),
   members: z
     .never({ error: "is not used any more: a region knows its members; leave it out" })
     .optional(),
-  tls: z.strictObject({
-    server: z.strictObject({
-      cert: filePath,
-      key: filePath,
-      /** What callers may speak at least; TLSv1.3 unless given. */
-      oldest: z.enum(["TLSv1.2", "TLSv1.3"]).optional(),
-    }),
-    peer: z.strictObject({ ca: filePath, cert: filePath, key: filePath }),
-    /** Those of NODE_EXTRA_CA_CERTS, for calls to rotation functions and issuers of tokens. */
-    extraAuthorities: z.enum(["refused", "trusted"]).default("refused"),
-  }),
-  /** Where the node gets the key that opens the region's keys; `rootKeyFile` is short for one. */
-  unseal: unsealSection.optional(),
-  rootKeyFile: filePath.optional(),
-  /** Where the node listens for its operator; in the data directory unless said otherwise. */
-  operatorSocket: filePath.optional(),
-  /** Who can do everything but read values, while the region begins; left out afterwards. */
-  administratorFile: filePath.optional(),
-  /** What a new region begins with; not looked at once it has taken it up. */
-  firstStartFile: filePath.optional(),
-  /** The names a request's Host header may have, without a port. */
+  tls: z
+    .strictObject({
+      server: z
+        .strictObject({
+          cert: filePath.describe("Certificate chain file (PEM)."),
+          key: filePath.describe("Private key file (PEM)."),
+          oldest: z
+            .enum(["TLSv1.2", "TLSv1.3"])
+            .optional()
+            .describe("The minimum TLS version for clients; TLSv1.3 if unset."),
+        })
+        .describe("The certificate presented to clients."),
+      peer: z
+        .strictObject({
+          ca: filePath.describe("CA bundle file (PEM) that verifies the region's nodes."),
+          cert: filePath.describe("This node's peer certificate file (PEM)."),
+          key: filePath.describe("Private key file (PEM)."),
+        })
+        .describe("Mutual TLS between nodes."),
+      extraAuthorities: z
+        .enum(["refused", "trusted"])
+        .default("refused")
+        .describe(
+          "Whether the node starts with `NODE_EXTRA_CA_CERTS` set, and trusts those CAs for outgoing calls.",
+        ),
+    })
+    .describe("Certificates. The files are reloaded when they change."),
+  unseal: unsealSection
+    .optional()
+    .describe("Sources of the unseal key, tried in order. Set either this or `rootKeyFile`."),
+  rootKeyFile: filePath
+    .optional()
+    .describe("Shorthand for one `unseal` source of kind `key_file`."),
+  operatorSocket: filePath
+    .optional()
+    .describe(
+      "The Unix socket for `holdfast seal`, `unseal` and `rekey`; in the data directory if unset.",
+    ),
+  administratorFile: filePath
+    .optional()
+    .describe("The bootstrap administrator (mode 0600), who can do everything except read values."),
+  firstStartFile: filePath
+    .optional()
+    .describe(
+      "The bootstrap file (mode 0600): the policies, principals and keys of a new region. Applied once.",
+    ),
   hostNames: z
     .array(
       z.string().regex(/^[A-Za-z0-9.:[\]-]+$/, { error: "must be a host name without a port" }),
     )
-    .min(1, { error: "must name at least one host" }),
+    .min(1, { error: "must name at least one host" })
+    .describe("Host names, without a port, accepted in a request's Host header."),
   trustedProxies: trustedProxiesSection,
   raft: z
     .strictObject({
-      tickMs: wholeNumber({ from: 5, to: 10_000 }).default(75),
-      electionTicks: wholeNumber({ from: 3, to: 1_000 }).default(10),
+      tickMs: wholeNumber({ from: 5, to: 10_000 })
+        .default(75)
+        .describe("The length of a Raft tick."),
+      electionTicks: wholeNumber({ from: 3, to: 1_000 })
+        .default(10)
+        .describe("The election timeout, in ticks."),
     })
-    .prefault({}),
-  /** When the leader makes a learner a voter: so close behind, and for so long. */
+    .prefault({})
+    .describe("Raft timing."),
   promotion: z
     .strictObject({
-      lagEntries: wholeNumber({ from: 1, to: 1_000_000 }).default(1_000),
-      stableMs: wholeNumber({ from: 0, to: 3_600_000 }).default(10_000),
+      lagEntries: wholeNumber({ from: 1, to: 1_000_000 })
+        .default(1_000)
+        .describe("How many log entries the learner may be behind."),
+      stableMs: wholeNumber({ from: 0, to: 3_600_000 })
+        .default(10_000)
+        .describe("How long it must stay within that lag."),
     })
-    .prefault({}),
-  /** What is set aside for a full disk, and what must be free for anything new; less if small. */
+    .prefault({})
+    .describe("When the leader promotes a learner to voter."),
   disk: z
     .strictObject({
-      reserveMiB: wholeNumber({ from: 0, to: 1_048_576 }).default(64),
-      lowSpaceMiB: wholeNumber({ from: 0, to: 1_048_576 }).default(256),
+      reserveMiB: wholeNumber({ from: 0, to: 1_048_576 })
+        .default(64)
+        .describe("Space set aside, and released when the disk fills up."),
+      lowSpaceMiB: wholeNumber({ from: 0, to: 1_048_576 })
+        .default(256)
+        .describe("With less free space than this, writes that add data are rejected."),
     })
-    .prefault({}),
-  limits: limitsSection.prefault({}),
-  watch: watchSection.prefault({}),
-  audit: auditSection.prefault({}),
+    .prefault({})
+    .describe("Protection against a full disk. Both sizes are reduced on a small disk."),
+  limits: limitsSection
+    .prefault({})
+    .describe("Rate limits and quotas. Use the same values on every node of a region."),
+  watch: watchSection.prefault({}).describe("Limits on Watch streams."),
+  audit: auditSection.prefault({}).describe("The audit log."),
   backup: backupSection
     .optional()
     .describe("Scheduled backups. Give every node the same section; the leader takes them."),
-  rotation: rotationSection.prefault({}),
-  logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"]).default("info"),
-  /** What serves gRPC: `lean` takes less time for a call. */
-  grpcServer: z.enum(grpcServers).default(defaultGrpcServer),
-  /** Whether the gRPC reflection service is offered. */
-  reflection: z.boolean().default(false),
+  rotation: rotationSection
+    .prefault({})
+    .describe("Where external rotation functions may run. Use the same values on every node."),
+  logLevel: z
+    .enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"])
+    .default("info")
+    .describe("The least severe level that is logged."),
+  grpcServer: z
+    .enum(grpcServers)
+    .default(defaultGrpcServer)
+    .describe(
+      "The gRPC server for clients: Holdfast's own (`lean`, less CPU per call) or that of grpc-js.",
+    ),
+  reflection: z.boolean().default(false).describe("Whether to serve gRPC reflection."),
 });
 
 const administratorSchema = z

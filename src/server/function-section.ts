@@ -5,16 +5,20 @@ import { builtInFunctionNames } from "../rotation/functions/built-in-functions.t
 import type { FunctionRules } from "../services/rotation/function-address.ts";
 
 export const rotationSection = z.strictObject({
-  /** Whether functions on this very machine may do without TLS: for development. */
-  plainOnLoopback: z.boolean().default(false),
-  /** The hosts that functions may be on; any unless given. */
+  plainOnLoopback: z
+    .boolean()
+    .default(false)
+    .describe("Allow functions on the node's own machine, also without TLS. For development."),
   functionHosts: z
     .array(
       z.string().regex(/^(?:\*\.)?[a-z0-9:](?:[a-z0-9.:-]*[a-z0-9])?$/, {
         error: "must be a host name without a port, or *.example.com for all below one",
       }),
     )
-    .optional(),
+    .optional()
+    .describe(
+      "Allowed hosts, exact or as `*.example.com`. If unset, any host that is not local or link-local.",
+    ),
 });
 
 export function functionRules(settings: z.infer<typeof rotationSection>): FunctionRules {

@@ -26,49 +26,76 @@ function rate(group: RateGroup): z.ZodDefault<z.ZodNumber> {
 
 /** Of one principal, on one node; a second's worth may come at once. */
 const requestsPerSecond = z.strictObject({
-  getSecretValue: rate("getSecretValue"),
-  describeSecret: rate("describeSecret"),
-  batchGetSecretValue: rate("batchGetSecretValue"),
-  listSecrets: rate("listSecrets"),
-  listSecretVersionIds: rate("listSecretVersionIds"),
-  getRandomPassword: rate("getRandomPassword"),
-  createSecret: rate("createSecret"),
-  deleteSecret: rate("deleteSecret"),
-  restoreSecret: rate("restoreSecret"),
-  /** PutSecretValue, UpdateSecret, UpdateSecretVersionStage and the replication of a secret. */
-  changeSecret: rate("changeSecret"),
-  rotateSecret: rate("rotateSecret"),
-  tagResource: rate("tagResource"),
-  resourcePolicy: rate("resourcePolicy"),
-  /** The operations on the members of the region. */
-  cluster: rate("cluster"),
-  /** The operations on who may do what. */
-  access: rate("access"),
-  /** Streams of changes that are begun; how many there may be is another setting. */
-  watch: rate("watch"),
-  /** How a node is. */
-  status: rate("status"),
+  getSecretValue: rate("getSecretValue").describe("GetSecretValue."),
+  describeSecret: rate("describeSecret").describe("DescribeSecret."),
+  batchGetSecretValue: rate("batchGetSecretValue").describe(
+    "BatchGetSecretValue, counted per call.",
+  ),
+  listSecrets: rate("listSecrets").describe("ListSecrets."),
+  listSecretVersionIds: rate("listSecretVersionIds").describe("ListSecretVersionIds."),
+  getRandomPassword: rate("getRandomPassword").describe("GetRandomPassword."),
+  createSecret: rate("createSecret").describe("CreateSecret."),
+  deleteSecret: rate("deleteSecret").describe("DeleteSecret."),
+  restoreSecret: rate("restoreSecret").describe("RestoreSecret."),
+  changeSecret: rate("changeSecret").describe(
+    "PutSecretValue, UpdateSecret, UpdateSecretVersionStage and the replication operations.",
+  ),
+  rotateSecret: rate("rotateSecret").describe("RotateSecret and CancelRotateSecret."),
+  tagResource: rate("tagResource").describe("TagResource and UntagResource."),
+  resourcePolicy: rate("resourcePolicy").describe(
+    "PutResourcePolicy, GetResourcePolicy, DeleteResourcePolicy and ValidateResourcePolicy.",
+  ),
+  cluster: rate("cluster").describe(
+    "Operations on members, regions, keys, rotation, audit heads and backups.",
+  ),
+  access: rate("access").describe("Operations on principals, policies, credentials and sessions."),
+  watch: rate("watch").describe("New Watch streams."),
+  status: rate("status").describe("Status."),
 } satisfies Record<RateGroup, z.ZodType>);
 
 /** The leader's count when something is written; what is there already stays. */
 const quotas = z.strictObject({
-  secretsPerRegion: wholeNumber({ from: 1, to: 10_000_000 }).default(defaultRegionSecretLimit),
-  versionsPerSecret: wholeNumber({ from: 3, to: 1_000 }).default(defaultSecretLimits.versions),
-  labelsPerSecret: wholeNumber({ from: 3, to: 100 }).default(defaultSecretLimits.labels),
-  tagsPerSecret: wholeNumber({ from: 1, to: 100 }).default(defaultSecretLimits.tags),
+  secretsPerRegion: wholeNumber({ from: 1, to: 10_000_000 })
+    .default(defaultRegionSecretLimit)
+    .describe("Secrets in the region, including those scheduled for deletion."),
+  versionsPerSecret: wholeNumber({ from: 3, to: 1_000 })
+    .default(defaultSecretLimits.versions)
+    .describe("Versions of a secret. Unlabelled versions older than a day are removed first."),
+  labelsPerSecret: wholeNumber({ from: 3, to: 100 })
+    .default(defaultSecretLimits.labels)
+    .describe("Staging labels across all versions of a secret."),
+  tagsPerSecret: wholeNumber({ from: 1, to: 100 })
+    .default(defaultSecretLimits.tags)
+    .describe("Tags on a secret."),
 });
 
 /** Of one network, and with one access key. */
 const failedSignIns = z.strictObject({
-  perMinute: wholeNumber({ from: 1, to: 1_000_000 }).default(defaultFailedSignIns.perMinute),
-  delayMs: wholeNumber({ from: 0, to: 5_000 }).default(defaultFailedSignIns.delayMs),
-  waiting: wholeNumber({ from: 8, to: 4_000 }).default(defaultFailedSignIns.waiting),
+  perMinute: wholeNumber({ from: 1, to: 1_000_000 })
+    .default(defaultFailedSignIns.perMinute)
+    .describe(
+      "Failures per minute, of one address or one access key, that are rejected without delay.",
+    ),
+  delayMs: wholeNumber({ from: 0, to: 5_000 })
+    .default(defaultFailedSignIns.delayMs)
+    .describe("The delay for each further failure. Valid requests are never delayed."),
+  waiting: wholeNumber({ from: 8, to: 4_000 })
+    .default(defaultFailedSignIns.waiting)
+    .describe(
+      "Maximum delayed responses at a time, an eighth of them for one address. Further failures are rejected immediately.",
+    ),
 });
 
 export const limitsSection = z.strictObject({
-  requestsPerSecond: requestsPerSecond.prefault({}),
-  quotas: quotas.prefault({}),
-  failedSignIns: failedSignIns.prefault({}),
+  requestsPerSecond: requestsPerSecond
+    .prefault({})
+    .describe(
+      "Requests per second, for one principal on one node. A second's worth may arrive in a burst.",
+    ),
+  quotas: quotas
+    .prefault({})
+    .describe("Checked by the leader on each write. Lowering one removes nothing."),
+  failedSignIns: failedSignIns.prefault({}).describe("Throttling of failed authentication."),
 });
 
 /** Equal for nodes that decide alike, also of two releases of which one knows of more limits. */

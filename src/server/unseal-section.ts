@@ -9,16 +9,28 @@ const kinds = { error: "must be one of key_file, command, by_hand" };
 const source = z.discriminatedUnion(
   "kind",
   [
-    /** 32 bytes in a file that only the user of the node can read. */
-    z.strictObject({ kind: z.literal("key_file"), file: filePath }),
-    /** A program that wraps and unwraps keys: `wrap` or `unwrap` is put behind its arguments. */
     z.strictObject({
-      kind: z.literal("command"),
-      program: z.tuple([filePath], z.string()),
-      timeoutMs: wholeNumber({ from: 100, to: 120_000 }).default(15_000),
+      kind: z.literal("key_file").describe("Read the key from a file."),
+      file: filePath.describe("A file of 32 bytes, readable only by the user of the node."),
     }),
-    /** Somebody brings a passphrase or shares after each start: `holdfast unseal`. */
-    z.strictObject({ kind: z.literal("by_hand") }),
+    z.strictObject({
+      kind: z
+        .literal("command")
+        .describe("Call a key program, such as a client of a KMS or an HSM."),
+      program: z
+        .tuple([filePath], z.string())
+        .describe("The program and its arguments; `wrap` or `unwrap` is appended."),
+      timeoutMs: wholeNumber({ from: 100, to: 120_000 })
+        .default(15_000)
+        .describe("How long the program may take."),
+    }),
+    z.strictObject({
+      kind: z
+        .literal("by_hand")
+        .describe(
+          "Wait for `holdfast unseal` with a passphrase or Shamir shares after each start.",
+        ),
+    }),
   ],
   kinds,
 );

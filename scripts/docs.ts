@@ -1,0 +1,23 @@
+// `npm run docs`: rewrites the generated sections of the manual and reports what it cannot fix.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { packageFolder } from "../src/base/package-folder.ts";
+import { undescribedKeys } from "./docs/configuration.ts";
+import { brokenLinks, readPages, regenerate } from "./docs/pages.ts";
+import { sections } from "./docs/sections.ts";
+
+const root = packageFolder();
+
+for (const [path, text] of readPages(root)) {
+  const fresh = regenerate(text, sections);
+  if (fresh === text) continue;
+  writeFileSync(join(root, path), fresh);
+  console.log(`Updated ${path}`);
+}
+
+const problems = [
+  ...undescribedKeys().map((key) => `The configuration key ${key} has no .describe("…").`),
+  ...brokenLinks(root, readPages(root)),
+];
+for (const problem of problems) console.error(problem);
+process.exitCode = problems.length === 0 ? 0 : 1;

@@ -1,0 +1,77 @@
+// The manual agrees with the code, and the checks that say so can fail.
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { z } from "zod";
+import { configurationReference, undescribedKeys } from "../../scripts/docs/configuration.ts";
+import { brokenLinks, readPages, regenerate } from "../../scripts/docs/pages.ts";
+import { sections } from "../../scripts/docs/sections.ts";
+import { packageFolder } from "../../src/base/package-folder.ts";
+
+const root = packageFolder();
+
+describe("the manual", () => {
+  const pages = readPages(root);
+
+  it("describes every configuration key", () => {
+    assert.deepEqual(undescribedKeys(), []);
+  });
+
+  it("has no stale generated section", () => {
+    const stale = [...pages].filter(([, text]) => regenerate(text, sections) !== text);
+    const paths = stale.map(([path]) => path);
+
+    assert.deepEqual(paths, [], `Run "npm run docs" to update ${paths.join(", ")}.`);
+  });
+
+  it("shows every generated section", () => {
+    const all = [...pages.values()].join("\n");
+
+    for (const name of Object.keys(sections)) {
+      assert.ok(all.includes(`<!-- generated: ${name} -->`), name);
+    }
+  });
+
+  it("has no broken link", () => {
+    assert.deepEqual(brokenLinks(root, pages), []);
+  });
+});
+
+describe("the manual's checks", () => {
+  it("find a key without a description inside objects, lists and unions", () => {
+    const variant = z.object({ kind: z.literal("a").describe("A."), bare: z.string() });
+    const schema = z.object({
+      section: z.object({ bare: z.number().default(1) }).prefault({}),
+      list: z.array(z.discriminatedUnion("kind", [variant])).describe("A list."),
+    });
+
+    assert.deepEqual(undescribedKeys(schema), ["section", "section.bare", "list[].bare"]);
+  });
+
+  it("give a key's type, range and default", () => {
+    const schema = z.object({ size: z.int().min(1).max(9).default(4).describe("The size.") });
+
+    assert.match(configurationReference(schema), /`size` \| integer, 1 to 9 \| `4` \| The size\./);
+  });
+
+  it("replace a generated section and nothing around it", () => {
+    const page = "before\n<!-- generated: a -->\nold\n<!-- end generated -->\nafter\n";
+
+    const fresh = regenerate(page, { a: () => "new $&" });
+
+    assert.match(fresh, /^before\n.*\nnew \$&\n.*\nafter\n$/s);
+    assert.doesNotMatch(fresh, /old/);
+    assert.throws(() => regenerate(page, {}), /No generated section is called "a"/);
+  });
+
+  it("find links to missing files and headings, except in code", () => {
+    const pages = new Map([
+      ["docs/a.md", "[1](b.md#the-x-key) [2](b.md#y) [3](c.md) [4](../package.json) `[5](d.md)`"],
+      ["docs/b.md", "## The `x` key\n\n```sh\n# y\n[6](e.md)\n```\n"],
+    ]);
+
+    assert.deepEqual(brokenLinks(root, pages), [
+      "docs/a.md links to b.md#y: no such heading.",
+      "docs/a.md links to c.md: no such file.",
+    ]);
+  });
+});
