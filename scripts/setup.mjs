@@ -60,7 +60,12 @@ function install(root) {
     doing: "Installing the packages of package-lock.json",
     failure: "The packages could not be installed.",
     program,
-    words: [...words, "ci", "--no-audit", "--no-fund", "--loglevel=error"],
+    // No dependency needs its install script. The last three flags override what `npm pack` or
+    // `npm install`, which run this as `prepare`, pass down in the environment.
+    words: [
+      ...[...words, "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"],
+      ...["--include=dev", "--no-dry-run", "--no-global"],
+    ],
   });
 }
 

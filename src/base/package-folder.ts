@@ -15,7 +15,10 @@ export function packageFolder(): string {
   return folder;
 }
 
-/** The file of a program that is started as a process, by its place in src/ without an ending. */
+/**
+ * The file of a program that runs as a process or a worker, by its path in src/ without an
+ * extension. Pass a literal: the build finds these calls and bundles what they name.
+ */
 export function compiledProgram(place: string): string {
-  return join(packageFolder(), "dist/src", `${place}.js`);
+  return join(packageFolder(), "dist/bundled", `${place}.js`);
 }

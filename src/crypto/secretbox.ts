@@ -1,5 +1,5 @@
-// NaCl's secretbox (XSalsa20-Poly1305), by tweetnacl, or by libsodium where the optional package
-// `sodium-native` could be installed: the same bytes in a fifth of the time.
+// NaCl's secretbox (XSalsa20-Poly1305), by tweetnacl, or by libsodium where the package has a
+// binary for the platform: the same bytes in a fifth of the time.
 import nacl from "tweetnacl";
 import { hasSameBytes } from "../base/bytes.ts";
 import { sodium as installed } from "./sodium.ts";

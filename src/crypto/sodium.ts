@@ -1,6 +1,8 @@
-// libsodium, where the optional package `sodium-native` could be installed. Nothing needs it: what
-// it does is done without it too, to the same bytes, in more time.
+// libsodium, on the platforms for which the build ships `sodium-native` (scripts/bundle.mjs). It is
+// optional: the portable code produces the same bytes, more slowly.
 import { createRequire } from "node:module";
+import { join } from "node:path";
+import { packageFolder } from "../base/package-folder.ts";
 
 type Boxing = [into: Uint8Array, from: Uint8Array, nonce: Uint8Array, key: Uint8Array];
 
@@ -16,7 +18,8 @@ export const sodium: Sodium | undefined = installedSodium();
 
 function installedSodium(): Sodium | undefined {
   try {
-    return createRequire(import.meta.url)("sodium-native") as Sodium;
+    const folder = join(packageFolder(), "dist/bundled/sodium-native");
+    return createRequire(import.meta.url)(folder) as Sodium;
   } catch {
     // Whatever the reason is, the portable code does the same.
     return undefined;

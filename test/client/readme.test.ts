@@ -56,10 +56,10 @@ describe("the README of the client", function () {
 
   it("names the package as it is published", () => {
     const { exports } = JSON.parse(readFileSync(join(packageFolder(), "package.json"), "utf8")) as {
-      readonly exports: Readonly<Record<string, { readonly default: string }>>;
+      readonly exports: Readonly<Record<string, { readonly import: { readonly default: string } }>>;
     };
 
-    assert.equal(exports["./client"]?.default, "./dist/src/client/client.js");
+    assert.equal(exports["./client"]?.import.default, "./dist/client/client.js");
     for (const { program } of examples) assert.match(program, /from "holdfast\/client";/);
   });
 

@@ -4,6 +4,7 @@ import { constants, setPriority } from "node:os";
 import { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { sharedMonotonicMs } from "../../base/clock.ts";
+import { compiledProgram } from "../../base/package-folder.ts";
 import type { Session, TimedOrder } from "./database-engine.ts";
 import { enginesByName } from "./engines/engines-by-name.ts";
 import { RotationError } from "./rotation-function.ts";
@@ -13,7 +14,7 @@ import type { TargetAnswer, TargetOrder } from "./target-process.ts";
 for (const signal of ["SIGUSR1", "SIGHUP", "SIGINT", "SIGTERM"]) {
   process.on(signal, () => undefined);
 }
-new Worker(new URL("target-process-watch.js", import.meta.url), {
+new Worker(compiledProgram("rotation/functions/target-process-watch"), {
   workerData: Number(process.argv[2]),
 });
 // A driver that is kept busy for nothing takes no time from the node.
