@@ -300,7 +300,8 @@ const sentences: { [Code in RefusalCode]: (facts: RefusalFacts[Code]) => string 
     "Secrets Manager cannot invoke the specified Lambda function. Ensure that the function policy " +
     "grants access to the principal secretsmanager.amazonaws.com.",
   rotation_function_unknown: ({ name }) =>
-    `No rotation function is registered as ${name}. Those that holdfast brings along stay.`,
+    `No rotation function is registered as ${name}. "holdfast rotation function list" shows ` +
+    "the registered functions, and the built-in ones, which cannot be removed.",
   rotation_idle: () => "No rotation of this secret is under way, waits, or has failed.",
   not_a_replica: () =>
     "Operation not permitted on a primary secret. Call must be made in replica secret's region.",

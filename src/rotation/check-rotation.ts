@@ -6,6 +6,7 @@ import { callWith, type Handler } from "../services/operation-call.ts";
 import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import {
   findRotationFunction,
+  resolveFunctionName,
   type FunctionPlace,
 } from "../services/rotation/rotation-functions.ts";
 import {
@@ -25,10 +26,14 @@ const checksMost = 4;
 /** `functionAt`: as for a rotation itself. */
 export function checkHandlers(functionAt: FunctionAt): Handlers {
   let underWay = 0;
-  const checkRotation: Handler<"CheckRotation"> = async (call, request) => {
-    const secret = await findLiveSecret(call, "CheckRotation", request.secretId);
+  const checkRotation: Handler<"CheckRotation"> = async (...given) => {
+    const secret = await findLiveSecret(given[0], "CheckRotation", given[1].secretId);
+    const [call, request] = resolveFunctionName(...given);
     const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
     if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
+    if (!functionArn.startsWith("arn:")) {
+      throw refuseCall("rotation_function_unknown", { name: functionArn });
+    }
     // It is called: whoever names one must be allowed to have it called, as with RotateSecret.
     if (request.rotationLambdaArn !== undefined) requireInvocable(call, functionArn);
     const { group, identity, functionRules } = call.parts;

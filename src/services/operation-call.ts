@@ -29,12 +29,16 @@ export type Handler<Name extends OperationName> = (
 /** The same call with another caller, or other parts. Spread, it would lose its keyring. */
 export function callWith(
   call: OperationCall,
-  { parts = call.parts, caller = call.caller }: Partial<Pick<OperationCall, "parts" | "caller">>,
+  {
+    parts = call.parts,
+    caller = call.caller,
+    asked = call.asked,
+  }: Partial<Omit<OperationCall, "keyring">>,
 ): OperationCall {
   return {
     parts,
     caller,
-    asked: call.asked,
+    asked,
     get keyring() {
       return call.keyring;
     },

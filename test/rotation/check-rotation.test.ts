@@ -60,6 +60,38 @@ describe("CheckRotation", () => {
     assert.match(anew.findings?.at(-1)?.sentence ?? "", /masterarn may not be read/);
   });
 
+  it("takes a function by its listed name, and says when there is none of that name", async () => {
+    const node = await serviceNode();
+    await node.call("CreateSecret", { name: "db", clientRequestToken: token(1) });
+    const check = (rotationLambdaArn: string) =>
+      node.call("CheckRotation", { secretId: "db", rotationLambdaArn });
+
+    assert.equal((await check("random-value")).passed, true);
+    await assertRefused(check("random"), "rotation_function_unknown", { name: "random" });
+  });
+
+  it("shows policies the ARN of a function that RotateSecret is given by name", async () => {
+    const node = await serviceNode();
+    await node.call("CreateSecret", { name: "db", clientRequestToken: token(1) });
+    const arn = "arn:aws:lambda:us-east-1:000000000000:function:random-value";
+    const Condition = { StringEquals: { "secretsmanager:RotationLambdaARN": arn } };
+    const statements = [
+      { Effect: "Allow", Action: "*", Resource: "*" },
+      { Effect: "Deny", Action: "secretsmanager:RotateSecret", Resource: "*", Condition },
+    ];
+    const { principal } = await addUser(node, "operator", { statements });
+    const request = {
+      secretId: "db",
+      clientRequestToken: token(2),
+      rotationLambdaArn: "random-value",
+    };
+
+    await assertRefused(node.call("RotateSecret", request, principal), "access_denied");
+    await node.call("RotateSecret", request);
+
+    assert.equal((await node.call("DescribeSecret", { secretId: "db" })).rotationLambdaArn, arn);
+  });
+
   it("calls no function for somebody who may not have it called", async () => {
     const node = await serviceNode();
     const statements = [{ Effect: "Allow", Action: "*", Resource: "arn:aws:secretsmanager:*" }];

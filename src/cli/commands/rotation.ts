@@ -132,7 +132,7 @@ function addCheck(rotation: Command): void {
     .command("check")
     .description("try what a rotation will need, and change nothing")
     .argument("<id>", "name or ARN")
-    .option("--function <arn>", "the function to try it with, if not the secret's own")
+    .option("--function <name>", "name or ARN of the function to try, if not the secret's own")
     .action(async (secretId: string, options: { function?: string }, command: Command) => {
       const findings: RotationFinding[] = [];
       await runCommand(

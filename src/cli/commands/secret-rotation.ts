@@ -31,7 +31,7 @@ function addRotate(secret: Command): void {
     .command("rotate")
     .description("rotate a secret now, and say how and when it rotates; what is not given stays")
     .argument("<id>", "name or ARN")
-    .option("--function <arn>", "the rotation function")
+    .option("--function <name>", "name or ARN of the rotation function")
     .option("--every <days>", "how often: every 1 to 1000 days", wholeNumber)
     .option(
       "--schedule <expression>",

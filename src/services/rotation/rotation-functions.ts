@@ -5,6 +5,7 @@ import type { RotationFunction } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { readRecord } from "../change-records.ts";
+import { callWith, type OperationCall } from "../operation-call.ts";
 import type { FunctionRules } from "./function-address.ts";
 
 export function rotationFunctionArn({ region, account }: RegionIdentity, name: string): string {
@@ -28,6 +29,25 @@ export function findRotationFunction(
   const prefix = rotationFunctionArn(identity, "");
   if (!arn.startsWith(prefix)) return undefined;
   const [name = ""] = arn.slice(prefix.length).split(":");
-  if (functionRules.builtIn.includes(name)) return { name, builtin: name };
-  return readRecord(view, recordTables.rotationFunction, name);
+  // A function registered before a release added a built-in one of that name keeps the name.
+  const registered = readRecord(view, recordTables.rotationFunction, name);
+  return registered ?? (functionRules.builtIn.includes(name) ? { name, builtin: name } : undefined);
+}
+
+/**
+ * Replaces the bare name of an existing function with its ARN, in the request and in the condition
+ * keys that policies evaluate. Any other string is left for validation to reject.
+ */
+export function resolveFunctionName<
+  Request extends { readonly rotationLambdaArn?: string | undefined },
+>(call: OperationCall, request: Request): readonly [OperationCall, Request] {
+  const { group, identity, functionRules } = call.parts;
+  const rotationLambdaArn = rotationFunctionArn(identity, request.rotationLambdaArn ?? "");
+  const known = { view: group.view, identity, functionRules };
+  const isName = /^[\w-]{1,64}$/.test(request.rotationLambdaArn ?? "");
+  if (!isName || findRotationFunction(known, rotationLambdaArn) === undefined) {
+    return [call, request];
+  }
+  const asked = { ...call.asked, rotationLambdaArn };
+  return [callWith(call, { asked }), { ...request, rotationLambdaArn }];
 }

@@ -34,7 +34,7 @@ import type { RequestOf } from "../operations/operations.ts";
 import { encodePrincipal } from "../principal-codec.ts";
 import { sealFor } from "../keys/seal-for-secret.ts";
 import { openStored } from "../secrets/read-version.ts";
-import { findRotationFunction } from "./rotation-functions.ts";
+import { findRotationFunction, resolveFunctionName } from "./rotation-functions.ts";
 
 /**
  * AWS: RotateSecret. A retry with the same token changes nothing. Throws `rotation_not_configured`
@@ -42,7 +42,8 @@ import { findRotationFunction } from "./rotation-functions.ts";
  * the token of a version that no rotation made, and `rotation_unfinished` when a version waits for
  * its rotation to end: that one is tried again, and the new settings are not taken.
  */
-export const rotateSecret: Handler<"RotateSecret"> = async (call, request) => {
+export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
+  const [call, request] = resolveFunctionName(...given);
   const versionId = request.clientRequestToken;
   if (versionId === undefined) throw refuseCall("rotation_token_missing", {});
   requireCompleteMetadata(request);
