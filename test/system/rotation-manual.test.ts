@@ -1,0 +1,58 @@
+// The worked example of docs/rotation.md, typed into a shell as a reader would.
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { parseSchedule } from "../../src/secrets/schedule-expression.ts";
+import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { isShown, stepsBelow } from "./readme-walk.ts";
+import { postgresDatabase } from "./rotated-database.ts";
+import { TestRegion } from "./test-region.ts";
+
+const manual = readFileSync(join(packageFolder(), "docs/rotation.md"), "utf8");
+
+describe("the rotation manual", function () {
+  this.timeout(180_000);
+
+  let region: TestRegion;
+  before(async () => {
+    region = await TestRegion.open();
+  });
+  after(() => region[Symbol.asyncDispose]());
+
+  /** Everything that the command printed, whatever its exit code. */
+  function typed(command: string, environment: object): Promise<string> {
+    const npx = `npx() { shift; '${process.execPath}' '${holdfastProgram}' "$@"; }`;
+    const env = { PATH: process.env["PATH"], ...region.environment, ...environment };
+    return new Promise((resolve) => {
+      execFile("bash", ["-c", `${npx}\nexec 2>&1\n${command}`], { env }, (_error, printed) => {
+        resolve(printed);
+      });
+    });
+  }
+
+  it("rotates a PostgreSQL user as its example shows", async function () {
+    await using database = await postgresDatabase(this);
+    await database.addUser({ username: "shop", password: "first" });
+    const { host, port, sslrootcert } = database.place;
+    const caFile = join(region.home, "postgres-ca.pem");
+    writeFileSync(caFile, String(sslrootcert));
+    const steps = stepsBelow("## Example: a PostgreSQL user", manual);
+    assert.equal(steps.length, 6);
+
+    for (const { command, shown } of steps) {
+      const printed = await typed(command, { PGHOST: host, PGPORT: port, PGSSLROOTCERT: caFile });
+
+      assert.ok(isShown(shown, printed), `$ ${command}\n${printed}\ninstead of\n${shown}`);
+    }
+  });
+
+  it("lists valid schedules", () => {
+    const expressions = manual.match(/(?:rate|cron)\(.*?\)/g) ?? [];
+
+    assert.ok(expressions.length >= 7);
+    for (const expression of expressions) assert.ok(parseSchedule(expression).ok, expression);
+  });
+});
