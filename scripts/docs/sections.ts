@@ -1,7 +1,24 @@
 // The generated sections of the manual, by the name that a page gives in its marker.
+import { commandReference } from "./commands.ts";
 import { configurationReference } from "./configuration.ts";
 import type { Sections } from "./pages.ts";
+import {
+  actionReference,
+  conditionKeyReference,
+  errorReference,
+  limitReference,
+  metricReference,
+  rateReference,
+} from "./references.ts";
 
 export const sections: Sections = {
+  actions: actionReference,
+  commands: commandReference,
+  "condition-keys": conditionKeyReference,
   configuration: configurationReference,
+  errors: errorReference,
+  "failed-sign-ins": () => limitReference("failedSignIns"),
+  metrics: metricReference,
+  quotas: () => limitReference("quotas"),
+  "rate-limits": rateReference,
 };

@@ -37,7 +37,7 @@ function textsOf(value: KeyValue): readonly string[] | undefined {
   return typeof value === "object" ? value : [String(value)];
 }
 
-const globalKeyReaders: Readonly<Record<string, KeyReader>> = {
+export const globalKeyReaders: Readonly<Record<string, KeyReader>> = {
   "aws:CurrentTime": ({ connection }) => dateText(connection.time),
   "aws:EpochTime": ({ connection }) => Math.floor(connection.time / 1000),
   "aws:MultiFactorAuthAge": ({ caller, connection }) =>

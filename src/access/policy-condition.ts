@@ -20,7 +20,7 @@ export interface PolicyCondition {
 
 export type ConditionOperator = (typeof operatorNames)[number];
 
-const operatorNames = [
+export const operatorNames = [
   "StringEquals",
   "StringNotEquals",
   "StringEqualsIgnoreCase",

@@ -48,7 +48,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   }
 }
 
-function buildProgram(onAction: (command: Command) => void): Command {
+export function buildProgram(onAction: (command: Command) => void): Command {
   const program = new Command("holdfast")
     .description("keep secrets in a region of holdfast")
     .version(version())

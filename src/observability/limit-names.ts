@@ -1,5 +1,5 @@
 // Every limit that a caller can run into, by the name under which it is counted. What each of them
-// is, and what it is set to, stands in cluster/README.md.
+// is, and what it is set to, stands in docs/limits.md.
 
 export const limitNames = [
   // Connections, of both ports for callers.

@@ -17,6 +17,13 @@ export interface Figure {
   readonly read: () => readonly Sample[] | Promise<readonly Sample[]>;
 }
 
+export interface MetricDefinition {
+  readonly name: string;
+  readonly help: string;
+  readonly type: string;
+  readonly labelNames: readonly string[];
+}
+
 /** From a disk that answers from memory to one that is about to fail. */
 const syncBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10];
 
@@ -89,6 +96,12 @@ export class NodeMetrics {
         },
       });
     }
+  }
+
+  /** Every registered metric, without collecting its values. */
+  definitions(): MetricDefinition[] {
+    // The library's type omits `labelNames`, and declares `type` as a numeric enum.
+    return this.#registry.getMetricsAsArray() as unknown as MetricDefinition[];
   }
 
   /** What `GET /metrics` is answered with, and its content type. */

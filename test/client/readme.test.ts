@@ -1,4 +1,4 @@
-// The examples of src/client/README.md: each is a whole program, whose types are checked and which
+// The examples of docs/client.md: each is a whole program, whose types are checked and which
 // is run, in order, against a real region; what it prints is what the page says that it prints.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -19,10 +19,10 @@ interface Example {
 const run = promisify(execFile);
 const folder = join(import.meta.dirname, "readme-examples");
 const client = join(import.meta.dirname, "../../src/client/client");
-const examples = examplesIn(readFileSync(join(packageFolder(), "src/client/README.md"), "utf8"));
+const examples = examplesIn(readFileSync(join(packageFolder(), "docs/client.md"), "utf8"));
 const files = examples.map((_, at) => join(folder, `example-${at}.mts`));
 
-describe("the README of the client", function () {
+describe("the client's page of the manual", function () {
   this.timeout(120_000);
 
   let region: TestRegion;
@@ -44,11 +44,11 @@ describe("the README of the client", function () {
       [
         "Connect",
         "Write and read",
-        "Many at once",
-        "List all pages",
-        "Errors",
+        "Batch reads",
+        "Pagination",
+        "Errors and retries",
         "Cache",
-        "A password that is not accepted any more",
+        "Refresh after a rotation",
         "Watch",
       ],
     );

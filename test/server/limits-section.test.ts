@@ -2,16 +2,20 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
+import { regenerate } from "../../scripts/docs/pages.ts";
+import { sections } from "../../scripts/docs/sections.ts";
 import { hex } from "../../src/base/bytes.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { limitNames } from "../../src/observability/limit-names.ts";
 import { limitsSection, markOfLimits, serviceLimits } from "../../src/server/limits-section.ts";
+import { operations, publicOperationNames } from "../../src/services/operations/operations.ts";
 import { defaultRequestRates, rateGroupOf } from "../../src/services/rate-limits.ts";
 
-const runbook = readFileSync(join(packageFolder(), "cluster/README.md"), "utf8");
+const page = regenerate(readFileSync(join(packageFolder(), "docs/limits.md"), "utf8"), sections);
 
 /** The rows of the table whose first heading is this, by their first cell. */
 function tableOf(heading: string): ReadonlyMap<string, readonly string[]> {
-  const lines = runbook.split("\n");
+  const lines = page.split("\n");
   const first = lines.findIndex((line) => line.startsWith(`| \`${heading}\``));
   assert.notEqual(first, -1, heading);
   const end = lines.findIndex((line, at) => at > first && !line.startsWith("|"));
@@ -24,7 +28,7 @@ function tableOf(heading: string): ReadonlyMap<string, readonly string[]> {
   return new Map(rows.map(([name = "", ...cells]) => [name.replaceAll("`", ""), cells]));
 }
 
-describe("the limits that the runbook tells of", () => {
+describe("the limits in the manual", () => {
   const defaults: Record<string, Record<string, number>> = limitsSection.parse({});
   for (const [section, fields] of Object.entries(defaults)) {
     it(`are those of ${section}, with their defaults`, () => {
@@ -42,12 +46,22 @@ describe("the limits that the runbook tells of", () => {
 
     for (const [operation, group] of Object.entries(rateGroupOf)) {
       const counted = table.get(group)?.[1] ?? "";
-      const isNamed = counted.includes(operation);
-      assert.ok(
-        isNamed || /replication|members|who may do what/.test(counted),
+      const isInternal =
+        operation in operations && !publicOperationNames.some((name) => name === operation);
+      assert.equal(
+        counted.split(", ").includes(operation),
+        !isInternal,
         `${group} counts ${operation}`,
       );
     }
+  });
+
+  it("explain every value of the limit label", () => {
+    const missing = limitNames.filter(
+      (name) => !name.endsWith("_rate") && !page.includes(`\`${name}\``),
+    );
+
+    assert.deepEqual(missing, []);
   });
 });
 

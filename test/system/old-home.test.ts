@@ -48,7 +48,7 @@ describe("a home of an earlier release", function () {
   });
 });
 
-/** An administrator of then had no need of a policy: see cluster/README.md. */
+/** An administrator of then had no need of a policy: see CHANGELOG.md. */
 async function letAdministratorRead(fleet: LocalFleet): Promise<void> {
   using client = new HoldfastClient(optionsFromEnvironment(fleet.environment(regionName)));
   const holder = "user/administrator";

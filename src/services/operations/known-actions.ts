@@ -25,11 +25,13 @@ const others: readonly KnownAction[] = [
   { action: "sts:TagSession", about: "resource" },
 ];
 
+export const knownActions: readonly KnownAction[] = [
+  ...publicOperationNames.map(knownAction),
+  ...others,
+];
+
 const byLetters: ReadonlyMap<string, KnownAction> = new Map(
-  [...publicOperationNames.map(knownAction), ...others].map((known) => [
-    known.action.toLowerCase(),
-    known,
-  ]),
+  knownActions.map((known) => [known.action.toLowerCase(), known]),
 );
 
 /** Nothing for what nobody is ever asked for. */

@@ -1,0 +1,50 @@
+// The command-line reference, from the definitions that `--help` prints.
+import type { Command } from "commander";
+import { buildProgram } from "../../src/cli/program.ts";
+import { code } from "./pages.ts";
+
+export function commandReference(): string {
+  const program = buildProgram(() => undefined);
+  const groups = subcommands(program).flatMap((command) => [
+    `## ${command.name()}`,
+    ...entries(command, program.name()),
+  ]);
+  return ["## Global options", parameters(program), ...groups].join("\n\n");
+}
+
+function entries(command: Command, parent: string): string[] {
+  const path = `${parent} ${command.name()}`;
+  const inner = subcommands(command);
+  if (inner.length > 0) return inner.flatMap((each) => entries(each, path));
+  const usage = command.registeredArguments.map((argument) => {
+    const name = `${argument.name()}${argument.variadic ? "..." : ""}`;
+    return argument.required ? `<${name}>` : `[${name}]`;
+  });
+  const heading = `**${code([path, ...usage].join(" "))}**: ${plain(command.description())}`;
+  return [heading, parameters(command)].filter((part) => part !== "");
+}
+
+function subcommands(command: Command): Command[] {
+  const visible = command.createHelp().visibleCommands(command);
+  return visible.filter((each) => each.name() !== "help");
+}
+
+function parameters(command: Command): string {
+  const help = command.createHelp();
+  const positional = help
+    .visibleArguments(command)
+    .map((argument) => `- ${code(argument.name())}: ${plain(help.argumentDescription(argument))}`);
+  const options = help
+    .visibleOptions(command)
+    .filter((option) => option.long !== "--help")
+    .map((option) => {
+      const required = option.mandatory ? " (required)" : "";
+      return `- ${code(option.flags)}${required}: ${plain(help.optionDescription(option))}`;
+    });
+  return [...positional, ...options].join("\n");
+}
+
+/** Help is plain text: `user/<name>` must not become an HTML tag. */
+function plain(text: string): string {
+  return text.replaceAll(/[<*]/g, "\\$&").replaceAll(/\s*\n\s*/g, " ");
+}

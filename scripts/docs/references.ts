@@ -1,0 +1,99 @@
+// References rendered from the tables that the server itself runs on.
+import { status } from "@grpc/grpc-js";
+import { globalKeyReaders } from "../../src/access/context-keys.ts";
+import { operatorNames } from "../../src/access/policy-condition.ts";
+import { keysOfSecret, secretActions } from "../../src/access/secret-actions.ts";
+import { kmsReaders, roleKeyReaders, secretTagReaders } from "../../src/access/secret-keys.ts";
+import { NodeMetrics } from "../../src/observability/node-metrics.ts";
+import { limitsSection } from "../../src/server/limits-section.ts";
+import { addNodeFigures, type FiguredNode } from "../../src/server/metrics/node-figures.ts";
+import { wireStatus } from "../../src/server/wire-status.ts";
+import { knownActions } from "../../src/services/operations/known-actions.ts";
+import { operations, publicOperationNames } from "../../src/services/operations/operations.ts";
+import { defaultRequestRates, rateGroupOf } from "../../src/services/rate-limits.ts";
+import { code, table } from "./pages.ts";
+
+export function errorReference(): string {
+  const rows = Object.entries(wireStatus)
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .map(([name, { grpc, http, awsType }]) => [code(name), status[grpc], String(http), awsType]);
+  return table(["Code", "gRPC status", "HTTP", "AWS exception"], rows);
+}
+
+export function actionReference(): string {
+  const rows = ["secretsmanager", "kms", "sts", "holdfast"].flatMap((service) =>
+    (["resource", "nothing"] as const).flatMap((kind) => {
+      const actions = knownActions
+        .filter(({ action, about }) => action.startsWith(`${service}:`) && about === kind)
+        .map(({ action }) => action.slice(service.length + 1));
+      const resource = kind === "resource" ? "ARN" : code("*");
+      return actions.length === 0 ? [] : [[code(`${service}:`), resource, list(actions.sort())]];
+    }),
+  );
+  return table(["Prefix", "Resource", "Actions"], rows);
+}
+
+export function conditionKeyReference(): string {
+  const tagKeys = ["aws:RequestTag", "aws:ResourceTag", "aws:TagKeys"];
+  const common: readonly string[] = keysOfSecret;
+  const ofActions = Object.entries(secretActions).flatMap(([name, { keys }]) => {
+    const hasCommon = common.every((key) => keys.some((each) => each === key));
+    const own = keys.filter((key) => !hasCommon || !common.includes(key));
+    return own.length === 0 ? [] : [[code(name), keyList(own)]];
+  });
+  const keys = table(
+    ["Actions", "Keys"],
+    [
+      ["All", keyList([...Object.keys(globalKeyReaders), "aws:PrincipalTag"])],
+      ["All on an existing secret", keyList(common)],
+      ...ofActions,
+      [code("kms:*"), keyList([...tagKeys, ...Object.keys(kmsReaders)])],
+      [code("sts:*"), keyList([...tagKeys, ...Object.keys(roleKeyReaders)])],
+      [code("holdfast:*"), keyList([...new Set([...tagKeys, ...common])])],
+    ],
+  );
+  return `${keys}\n\nOperators: ${list(operatorNames)}.`;
+}
+
+export function metricReference(): string {
+  const metrics = new NodeMetrics();
+  // The node is only consulted when the metrics are scraped.
+  addNodeFigures(metrics, {} as FiguredNode);
+  const rows = metrics
+    .definitions()
+    .sort((one, other) => (one.name < other.name ? -1 : 1))
+    .map(({ name, labelNames, type, help }) => {
+      const labels = labelNames.length === 0 ? "" : `{${labelNames.join(",")}}`;
+      return [code(`${name}${labels}`), type, help];
+    });
+  return table(["Metric", "Type", "Description"], rows);
+}
+
+export function rateReference(): string {
+  const publicNames: readonly string[] = publicOperationNames;
+  const calls = Object.entries(rateGroupOf).filter(
+    ([call]) => publicNames.includes(call) || !(call in operations),
+  );
+  const rows = Object.entries(defaultRequestRates).map(([group, rate]) => {
+    const counted = calls.filter(([, of]) => of === group).map(([call]) => call);
+    return [code(group), String(rate), counted.join(", ")];
+  });
+  return table([code("requestsPerSecond"), "Default", "Operations"], rows);
+}
+
+export function limitReference(section: "quotas" | "failedSignIns"): string {
+  const defaults: Readonly<Record<string, number>> = limitsSection.parse({})[section];
+  const rows = Object.entries(limitsSection.shape[section].unwrap().shape).map(
+    ([key, { description = "" }]) => [code(key), String(defaults[key]), description],
+  );
+  return table([code(section), "Default", "Description"], rows);
+}
+
+function keyList(keys: readonly string[]): string {
+  const takesTag = (key: string): boolean => key in secretTagReaders || key === "aws:PrincipalTag";
+  return list(keys.map((key) => (takesTag(key) ? `${key}/KEY` : key)));
+}
+
+function list(names: readonly string[]): string {
+  return names.map(code).join(", ");
+}
