@@ -170,6 +170,7 @@ export interface RefusalFacts {
 
   // Backups.
   backup_under_way: None;
+  cluster_on_hold: None;
 
   // Watching.
   position_too_old: None;
@@ -430,6 +431,9 @@ const sentences: { [Code in RefusalCode]: (facts: RefusalFacts[Code]) => string 
   orphan_not_found: () => "There is no such orphan. `holdfast region orphans list` shows them.",
   orphan_without_value: () => "This orphan keeps settings, and has no value to adopt.",
 
+  cluster_on_hold: () =>
+    "This cluster was restored or forced, and is on hold: it rotates nothing and contacts no other " +
+    'region until an operator runs "holdfast cluster resume".',
   backup_under_way: () => "This node is making a backup already. Wait for it, or ask another node.",
 
   position_too_old: () =>

@@ -282,6 +282,11 @@ export class HoldfastClient implements Disposable {
     return this.#change("ListAuditHeads", {}, "read");
   }
 
+  /** Reports what a restored or forced cluster would do once resumed, and lifts its hold. */
+  resumeCluster(request: RequestTo<"ResumeCluster"> = {}): Promise<ReplyFrom<"ResumeCluster">> {
+    return this.#change("ResumeCluster", request);
+  }
+
   /** Makes a ticket with which one new node may join, once. */
   inviteMember(request: RequestTo<"InviteMember">): Promise<ReplyFrom<"InviteMember">> {
     return this.#change("InviteMember", request);

@@ -4,6 +4,7 @@
 import { RefusedError } from "../base/errors.ts";
 import type { IndexPlace } from "../machine/state-view.ts";
 import type { SecretTarget } from "../secrets/secret.ts";
+import { isOnHold } from "../services/recovery-hold.ts";
 import { stateTime } from "../services/state-time.ts";
 import { countRotations, type RotationCounts } from "./rotation-counts.ts";
 import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
@@ -118,7 +119,7 @@ export class RotationUpkeep {
   /** Gives the milliseconds until the next look. */
   async #beginDue(signal: AbortSignal): Promise<number> {
     const { services } = this.#parts;
-    if (services.keys.keyring() === undefined) return restMs;
+    if (services.keys.keyring() === undefined || isOnHold(services.group.view)) return restMs;
     const now = stateTime(services);
     let after = this.#goOnAfter;
     for (let pages = 0; pages < pagesMost; pages += 1) {

@@ -15,6 +15,7 @@ import { startUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-proposal.ts";
 import { RateLimits } from "../services/rate-limits.ts";
 import { openNodeAudit } from "./audit/node-audit.ts";
+import { backupFigures } from "./backups/backup-status.ts";
 import { loadAdministrator, loadFirstStart, type Configuration } from "./config.ts";
 import { foundOrJoin } from "./found-or-join.ts";
 import { nodeCertificates } from "./certificates/node-certificates.ts";
@@ -68,6 +69,7 @@ export async function startNode(
     keys: parts.keys,
   });
   addNodeFigures(metrics, { ...parts, certificates, clock });
+  for (const figure of backupFigures({ ...around, ...parts })) metrics.add(figure);
   const wires = await openWires(around, parts, credentials);
   parts.onServing((serving) => {
     wires.grpc.setHealth(serving ? "SERVING" : "NOT_SERVING");

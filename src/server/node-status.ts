@@ -5,7 +5,9 @@ import type { StatusResponse } from "../generated/public-contract.ts";
 import type { RotationCounts } from "../rotation/rotation-counts.ts";
 import { shownMember } from "../services/change-members.ts";
 import type { KeyringHolder } from "../services/parts.ts";
+import { holdOf } from "../services/recovery-hold.ts";
 import { digestBytes } from "../storage/state/state-digest.ts";
+import { backupStatusOf, type BackupStatusDeps } from "./backups/backup-status.ts";
 import type { NodeCertificates } from "./certificates/node-certificates.ts";
 import type { Configuration } from "./config.ts";
 import type { NodeHealth } from "./http/health-routes.ts";
@@ -37,10 +39,11 @@ export function healthOf(parts: StandingParts): NodeHealth {
   };
 }
 
-export function statusOf(parts: StandingParts): StatusResponse {
+export function statusOf(parts: StandingParts & BackupStatusDeps): StatusResponse {
   const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(parts);
   const { clusterId, members } = parts.node.membership.members();
   const expiries = parts.certificates.states().map(({ expiresAt }) => expiresAt);
+  const [backup, hold] = [backupStatusOf(parts), holdOf(parts.node.view)];
   return {
     nodeId,
     region,
@@ -53,5 +56,7 @@ export function statusOf(parts: StandingParts): StatusResponse {
     clusterId,
     members: members.map(shownMember),
     certificateExpiresAt: epochMs(Math.min(...expiries)),
+    ...(backup && { backup }),
+    ...(hold && { hold }),
   };
 }

@@ -163,6 +163,7 @@ export const wireStatus: Readonly<Record<RefusalCode, WireStatus>> = {
   orphan_without_value: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
 
   // Backups.
+  cluster_on_hold: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
   backup_under_way: badRequest(status.RESOURCE_EXHAUSTED, "LimitExceededException"),
 
   // Watching, which AWS has not: where none of its exceptions fits, the name is ours.

@@ -6,6 +6,7 @@ import { nodeId } from "../base/ids.ts";
 import type { ClusterMember } from "../generated/public-contract.ts";
 import type { Member } from "../consensus/membership/region-membership.ts";
 import { requireAllowedNow, type Handler } from "./operation-call.ts";
+import { resumeCluster } from "./resume-cluster.ts";
 import type { Handlers } from "./secrets/secret-handlers.ts";
 
 /** A quarter of an hour: a newcomer is about to start when somebody asks for its ticket. */
@@ -123,5 +124,6 @@ export const memberHandlers: Handlers = {
   PromoteMember: promoteMember,
   RemoveMember: removeMember,
   ReplaceMember: replaceMember,
+  ResumeCluster: resumeCluster,
   TransferLeadership: transferLeadership,
 };

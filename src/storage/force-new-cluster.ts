@@ -18,6 +18,7 @@ import {
   entryKey,
   headKey,
   identityKey,
+  keyAfter,
   rowKindOf,
   rowOfStateKey,
   stateKey,
@@ -26,9 +27,10 @@ import {
 import type { LineageStep } from "./codecs/lineage-row.ts";
 import { LogStore } from "./log-store.ts";
 import {
+  addedRows,
   chainInNewCluster,
   changingKinds,
-  lineageWith,
+  holdRowKey,
   positionInNewCluster,
   rowInNewCluster,
 } from "./new-cluster.ts";
@@ -145,7 +147,7 @@ async function moveRows(
   }
   const moved = rows.map((row) => rowInNewCluster(row, step));
   const hasLineage = rows.some(({ key }) => rowKindOf(key) === "lineage");
-  for (const row of hasLineage ? moved : [...moved, lineageWith([], step)]) {
+  for (const row of [...moved, ...addedRows(step, hasLineage ? "present" : "absent")]) {
     if (row === undefined) continue;
     digest = withRow(digest, row.key, row.payload);
     rowCount += 1;
@@ -162,8 +164,9 @@ async function changingRows(
   pending: PendingBatch,
 ): Promise<readonly SnapshotRow[]> {
   const framed = new Map<string, readonly [key: Uint8Array, value: Uint8Array]>();
-  for (const kind of changingKinds) {
-    const range = stateRowsOfKind(generation, kind);
+  const hold = stateKey(generation, holdRowKey);
+  const ranges = changingKinds.map((kind) => stateRowsOfKind(generation, kind));
+  for (const range of [...ranges, { gte: hold, lt: keyAfter(hold) }]) {
     for await (const [key, value] of database.scan(range)) framed.set(keyText(key), [key, value]);
     for (const change of pending.changes()) {
       const isOfKind =

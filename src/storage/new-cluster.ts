@@ -2,14 +2,16 @@
 // one survivor of a cluster that is lost. Its position leaps ahead of anything the old cluster may
 // have reached, so that no index that a caller remembers is ever given twice.
 import { createHash } from "node:crypto";
-import { utf8 } from "../base/bytes.ts";
+import { hasSameBytes, utf8 } from "../base/bytes.ts";
 import { logIndex, term, type ClusterId } from "../base/ids.ts";
+import type { RecordPlace, StoredRecord } from "../machine/record-place.ts";
 import type { LogPosition } from "../raft/log-terms.ts";
 import { chainLength } from "./codecs/entry-codec.ts";
 import { keyBytes } from "./codecs/key-text.ts";
-import { lineageRowKey, rowKindOf, type RowKind } from "./keys.ts";
+import { lineageRowKey, recordRowKey, rowKindOf, type RowKind } from "./keys.ts";
 import { decodeLineage, encodeLineage, type LineageStep } from "./codecs/lineage-row.ts";
-import { decodeKeyring, encodeKeyring } from "./codecs/row-codec.ts";
+import { recordTables } from "./codecs/record-table.ts";
+import { decodeKeyring, encodeKeyring, encodeRecord } from "./codecs/row-codec.ts";
 import type { SnapshotRow } from "./snapshots/snapshot-rows.ts";
 
 /** More entries than any cluster writes between a backup and the loss of it. */
@@ -23,6 +25,21 @@ const membershipKinds: readonly RowKind[] = ["member", "removed", "joinTokens"];
 
 /** The kinds of rows that are not the same in the new cluster. */
 export const changingKinds: readonly RowKind[] = [...membershipKinds, "keyring", "lineage"];
+
+/** The record that keeps a new cluster on hold until an operator resumes it. */
+export const holdPlace: RecordPlace = { table: recordTables.recoveryHold.name, id: "hold" };
+export const holdRowKey: Uint8Array = keyBytes(recordRowKey(holdPlace));
+
+export function holdRecord(step: Omit<LineageStep, "position">): StoredRecord {
+  const content = recordTables.recoveryHold.encode({
+    reason: step.kind,
+    formerClusterId: step.clusterId,
+    since: step.at,
+    backupCreatedAt: step.backupAt,
+  });
+  // The record is only ever removed, so no change depends on its revision.
+  return { revision: 1, content };
+}
 
 export function positionInNewCluster({ index, term: before }: LogPosition): LogPosition {
   return { index: logIndex(index + indexLeap), term: term(before + 1) };
@@ -39,10 +56,18 @@ export function rowInNewCluster(row: SnapshotRow, step: LineageStep): SnapshotRo
   const kind = rowKindOf(row.key);
   if (kind === "keyring") return { key: row.key, payload: keyringFrom(row.payload, step) };
   if (kind === "lineage") return lineageWith(decodeLineage(row.payload), step);
+  // The hold of an earlier recovery: `addedRows` has this one's.
+  if (kind === "record" && hasSameBytes(row.key, holdRowKey)) return undefined;
   return kind !== undefined && membershipKinds.includes(kind) ? undefined : row;
 }
 
-export function lineageWith(before: readonly LineageStep[], step: LineageStep): SnapshotRow {
+/** The rows that a state gains in the new cluster. `lineage`: whether it had such a row before. */
+export function addedRows(step: LineageStep, lineage: "present" | "absent"): SnapshotRow[] {
+  const hold = { key: holdRowKey, payload: encodeRecord(holdRecord(step)) };
+  return lineage === "present" ? [hold] : [lineageWith([], step), hold];
+}
+
+function lineageWith(before: readonly LineageStep[], step: LineageStep): SnapshotRow {
   return { key: keyBytes(lineageRowKey), payload: encodeLineage([...before, step]) };
 }
 
@@ -57,7 +82,7 @@ export async function* rowsInNewCluster(
     const changed = rowInNewCluster(row, step);
     if (changed !== undefined) yield changed;
   }
-  if (!hasLineage) yield lineageWith([], step);
+  yield* addedRows(step, hasLineage ? "present" : "absent");
 }
 
 /** Everything stays sealed as it was: to open it, the keys must know what it was sealed with. */

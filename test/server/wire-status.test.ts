@@ -108,6 +108,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   membership_change_impossible: "InvalidRequestException",
   join_token_refused: "AccessDeniedException",
   too_many_join_tokens: "LimitExceededException",
+  cluster_on_hold: "InvalidRequestException",
   backup_under_way: "LimitExceededException",
   position_too_old: "PositionTooOld",
   position_in_future: "PositionInTheFuture",

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "mocha";
 import { clusterId, epochMs, logIndex, nodeId, term } from "../../src/base/ids.ts";
 import { concat } from "../../src/base/bytes.ts";
+import { holdOf } from "../../src/services/recovery-hold.ts";
 import { readBackup } from "../../src/storage/backups/backup-reader.ts";
 import { BackupError } from "../../src/storage/backups/backup-records.ts";
 import { BackupWriter } from "../../src/storage/backups/backup-writer.ts";
@@ -171,6 +172,42 @@ describe("data restored from a backup", function () {
     await using store = await openAs(fresh, again.identity);
     assert.equal(store.state.keyring()?.sealedIn, identity.clusterId, "the first seals for ever");
     assert.deepEqual(store.state.forgottenTimes(), [{ after: later, until: later }]);
+  });
+
+  it("is on hold after each recovery, also of data that was on hold already", async () => {
+    await using folder = await folderInMemory();
+    const place = (name: string): string => join(folder.path, name);
+    const holdIn = async (name: string, as: NodeIdentity) => {
+      await using store = await openAs(place(name), as);
+      return holdOf(store.state);
+    };
+    {
+      await using store = await openStore(place("old"));
+      await live(store, { first: 1, last: 6 });
+      assert.equal(holdOf(store.state), undefined);
+    }
+    const restored = { reason: "restored", since: later, backupCreatedAt: later };
+    const former = { formerClusterId: identity.clusterId };
+
+    await writeData(await newDataOf(await backUp(place("old")), place("fresh")));
+    assert.deepEqual(await holdIn("fresh", reborn), { ...restored, ...former });
+
+    for (const [name, formerClusterId] of [
+      ["old", identity.clusterId],
+      ["fresh", reborn.clusterId],
+    ] as const) {
+      const forced = await forceNewCluster(place(name), {
+        cluster: clusterId("third"),
+        now: later,
+      });
+      const expected = { reason: "forced", formerClusterId, since: later };
+      assert.deepEqual(await holdIn(name, forced.identity), expected);
+    }
+
+    await forceNewCluster(place("old"), { cluster: identity.clusterId, now: later });
+    const again = await newDataOf(await backUp(place("old")), place("again"));
+    await proveData(again, await writeData(again));
+    assert.deepEqual(await holdIn("again", reborn), { ...restored, ...former });
   });
 
   it("goes on as any node's data does", async () => {

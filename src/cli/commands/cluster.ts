@@ -8,6 +8,7 @@ import { wholeNumber } from "../argument-values.ts";
 import { joinText } from "../join-text.ts";
 import { runCommand, type Output } from "../run-command.ts";
 import { UsageError } from "../usage-error.ts";
+import { addResume } from "./cluster-resume.ts";
 import { addStatus } from "./status.ts";
 
 /** A change is over when the region has left its joint configuration: some round trips. */
@@ -21,6 +22,7 @@ export function addClusterCommands(cluster: Command): void {
   addReplace(cluster);
   addRemove(cluster);
   addTransfer(cluster);
+  addResume(cluster);
 }
 
 function addMembers(cluster: Command): void {

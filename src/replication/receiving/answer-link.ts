@@ -2,6 +2,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { EndSignal } from "../../base/call-end.ts";
 import { refuseCall } from "../../base/errors.ts";
+import { requireNotOnHold } from "../../services/recovery-hold.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { knownRegions } from "../known-regions.ts";
@@ -48,6 +49,7 @@ export async function answerLink(
   const call = linkCallNamed(named);
   if (call === undefined) throw refuseCall("unknown_operation", {});
   if (certificate === undefined) throw refuseCall("region_unknown", { region: "the caller" });
+  requireNotOnHold(parts.services.group.view);
   try {
     return await (call === "join"
       ? answerJoin(parts, readBody, certificate)

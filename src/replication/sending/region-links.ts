@@ -5,6 +5,7 @@ import { backoffMs } from "../../base/backoff.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
 import { changeRecords, readRecord } from "../../services/change-records.ts";
+import { isOnHold } from "../../services/recovery-hold.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { CopyComparison } from "./copy-comparison.ts";
 import { knownRegions } from "../known-regions.ts";
@@ -197,6 +198,7 @@ export class RegionLinks {
   }
 
   #isLeading(): boolean {
-    return this.#parts.service.services.group.leadership().kind === "leader";
+    const { group } = this.#parts.service.services;
+    return group.leadership().kind === "leader" && !isOnHold(group.view);
   }
 }

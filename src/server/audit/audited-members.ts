@@ -122,6 +122,7 @@ export const auditedMembers: {
   ExplainDecision: ["decisionId"],
   TestAccess: ["principal", "action", "resource"],
   ListAuditHeads: [],
+  ResumeCluster: ["dryRun"],
   ListRegions: [],
   InviteRegion: ["lifetimeSeconds"],
   // The ticket lets somebody in.

@@ -41,7 +41,8 @@ export async function forceCluster(
        ${peerName(forced.identity)}
   3. Start it. It is the only voter, so it leads and answers at once.
   4. Never start a node of the old cluster again. Each machine may join the new one with an empty
-     data directory: holdfast cluster add NODE-ID`,
+     data directory: holdfast cluster add NODE-ID
+  5. It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume`,
   };
 }
 

@@ -147,6 +147,7 @@ function nextSteps(place: Place, identity: NodeIdentity, { header }: CheckedBack
        ${peerName(identity)}
   3. Start it. It is the only voter, so it leads and answers at once.
   4. Let the other nodes in, each with an empty data directory: holdfast cluster add NODE-ID
+  5. It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume
 The region is as it was at ${time(header.createdAt)}. What was written after that is not in it:
 a password that was changed since is the old one here.`;
 }

@@ -20,6 +20,7 @@ import { RegionLinks } from "../../replication/sending/region-links.ts";
 import type { Dispatcher } from "../../services/dispatcher.ts";
 import { nodeCaller } from "../../services/upkeep/node-caller.ts";
 import type { ServiceParts } from "../../services/parts.ts";
+import { requireNotOnHold } from "../../services/recovery-hold.ts";
 import type { Handlers } from "../../services/secrets/secret-handlers.ts";
 import { listenForRegions } from "./listen-regions.ts";
 import { RegionCaller } from "./region-caller.ts";
@@ -58,7 +59,8 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
   const caller = (options: { readonly deadlineMs: number }) =>
     nodeCaller(services, nodeId, options);
   const service = { services, clusterId, authority: certificates.ca, caller };
-  const wire = new RegionCaller(certificates);
+  const regionCaller = new RegionCaller(certificates);
+  const wire = unlessOnHold(regionCaller, services);
   const links = new RegionLinks({ service, wire, later, onFatal });
   const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
     wire.ask(ticket, "join", request);
@@ -116,8 +118,18 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
       await closeListener();
       const ended = Promise.all([announcement?.close(), links.close()]);
       // Another region may take long to answer: nobody waits for it.
-      wire[Symbol.dispose]();
+      regionCaller[Symbol.dispose]();
       await ended;
+    },
+  };
+}
+
+/** Every outgoing call passes here, so none can escape the hold. */
+function unlessOnHold(caller: RegionCaller, { group }: ServiceParts): Pick<RegionCaller, "ask"> {
+  return {
+    ask: async (region, call, request) => {
+      requireNotOnHold(group.view);
+      return caller.ask(region, call, request);
     },
   };
 }

@@ -91,6 +91,34 @@ const listAuditHeads = operation(
   },
 );
 
+const heldSecrets = structure({
+  count: optional(integer()),
+  dueCount: optional(integer()),
+  secrets: optional(listOf(structure({ name: optional(text()), dueAt: optional(timestamp) }))),
+});
+
+const resumeCluster = operation(
+  "write",
+  { dryRun: optional(boolean) },
+  {
+    hold: optional(
+      structure({
+        reason: optional(text()),
+        formerClusterId: optional(clusterId),
+        since: optional(timestamp),
+        backupCreatedAt: optional(timestamp),
+      }),
+    ),
+    resumed: optional(boolean),
+    indexing: optional(boolean),
+    rotations: optional(heldSecrets),
+    purges: optional(heldSecrets),
+    keyDeletionCount: optional(integer()),
+    keyDeletions: optional(listOf(text())),
+    regions: optional(listOf(region)),
+  },
+);
+
 export const clusterOperations = {
   ListMembers: listMembers,
   InviteMember: inviteMember,
@@ -99,4 +127,5 @@ export const clusterOperations = {
   RemoveMember: removeMember,
   TransferLeadership: transferLeadership,
   ListAuditHeads: listAuditHeads,
+  ResumeCluster: resumeCluster,
 } as const;

@@ -6,6 +6,7 @@ import { pendingLabel, type SecretRecord, type VersionId } from "../../secrets/s
 import { changeRotation } from "./change-rotation.ts";
 import { findOwnSecret } from "../secrets/find-secret.ts";
 import type { Handler } from "../operation-call.ts";
+import { requireNotOnHold } from "../recovery-hold.ts";
 import { tryAgain } from "./rotation.ts";
 
 /**
@@ -14,6 +15,7 @@ import { tryAgain } from "./rotation.ts";
  */
 export const retryRotation: Handler<"RetryRotation"> = async (call, { secretId }) => {
   const { name, arn } = await findOwnSecret(call, "RetryRotation", secretId);
+  requireNotOnHold(call.parts.group.view);
   let versionId: VersionId | undefined;
   await changeRotation(call, { name, arn }, (secret, now) => {
     versionId = unfinishedVersion(secret);

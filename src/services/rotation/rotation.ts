@@ -32,6 +32,7 @@ import { findOwnSecret } from "../secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../operations/operations.ts";
 import { encodePrincipal } from "../principal-codec.ts";
+import { requireNotOnHold } from "../recovery-hold.ts";
 import { sealFor } from "../keys/seal-for-secret.ts";
 import { openStored } from "../secrets/read-version.ts";
 import { findRotationFunction, resolveFunctionName } from "./rotation-functions.ts";
@@ -49,6 +50,7 @@ export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
   requireCompleteMetadata(request);
 
   const { name, arn } = await findOwnSecret(call, "RotateSecret", request.secretId);
+  requireNotOnHold(call.parts.group.view);
   requireSoundRules(request);
   requireSoundFunction(call, request);
   requireSoundExternalRotation(request);

@@ -1,7 +1,9 @@
 // What a leader does by itself from time to time: one round after the other, each of which says
-// when the next is due. Another node takes over with the lead, and begins soon.
+// when the next is due. Another node takes over with the lead, and begins soon. No round runs
+// while the cluster is on hold.
 import { RefusedError } from "../../base/errors.ts";
 import type { ServiceParts } from "../parts.ts";
+import { isOnHold } from "../recovery-hold.ts";
 
 export interface LeaderRoundsParts {
   readonly services: Pick<ServiceParts, "group">;
@@ -71,6 +73,7 @@ export class LeaderRounds {
   }
 
   #isLeading(): boolean {
-    return this.#parts.services.group.leadership().kind === "leader";
+    const { group } = this.#parts.services;
+    return group.leadership().kind === "leader" && !isOnHold(group.view);
   }
 }

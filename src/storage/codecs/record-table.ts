@@ -38,6 +38,8 @@ function recordTable<Message extends keyof RecordMessages>(
 export const recordTables = {
   accessKey: recordTable("access-key", "AccessKeyRecord"),
   accessToken: recordTable("access-token", "AccessTokenRecord"),
+  backupSchedule: recordTable("backup-schedule", "BackupSchedule"),
+  recoveryHold: recordTable("recovery-hold", "RecoveryHold"),
   firstStart: recordTable("first-start", "FirstStart"),
   auditHead: recordTable("audit-head", "AuditHead"),
   group: recordTable("group", "Group"),

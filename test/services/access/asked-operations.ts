@@ -65,6 +65,7 @@ export const drafts: { readonly [Name in PublicOperationName]: DraftOf<Name> } =
   UpdateAlias: { ...alias, targetKeyId: "none" },
   UpdateKeyDescription: { ...key, description: "" },
   InviteMember: { nodeId: "n1" },
+  ResumeCluster: {},
   ListAuditHeads: {},
   ListMembers: {},
   PromoteMember: { nodeId: "none" },
