@@ -12,7 +12,7 @@ import {
 } from "./frames.ts";
 import { Http2Stream, windowBytes, type Shared, type StreamEvents } from "./http2-stream.ts";
 import type { Outbox } from "./outbox.ts";
-import { ownSettings, type Settings } from "./settings.ts";
+import { ownSettings, type OwnSettings, type Settings } from "./settings.ts";
 
 /** Of all streams together; what comes over it is read at once, and counted as `heldBytes`. */
 const receiveWindowLeast = 1_048_576;
@@ -26,7 +26,7 @@ export class OpenStreams {
   #streamWindow = firstWindow;
 
   /** Tells the far end what this one takes, which is how a connection begins. */
-  constructor(outbox: Outbox, own: Record<keyof Settings, number>, events: StreamEvents) {
+  constructor(outbox: Outbox, own: OwnSettings, events: StreamEvents) {
     this.#shared = {
       outbox,
       windowBytes: own.windowBytes,
@@ -77,11 +77,12 @@ export class OpenStreams {
   }
 
   /** Goes by what the far end has said of itself, and tells it so. */
-  settle({ windowBytes: window = this.#streamWindow }: Settings): void {
+  settle({ windowBytes: window = this.#streamWindow, tableBytes }: Settings): void {
     for (const stream of this.values()) {
       if (!stream.widen(window - this.#streamWindow)) throw tooWide();
     }
     this.#streamWindow = window;
+    if (tableBytes !== undefined) this.#shared.outbox.limitHeaderTable(tableBytes);
     this.#shared.outbox.frame(frameType.settings, flag.acknowledged, 0, Buffer.alloc(0));
     this.advance();
   }

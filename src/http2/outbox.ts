@@ -7,6 +7,9 @@ import { flag, frameBytesMost, frameHeadBytes, frameType } from "./frames.ts";
 const fullBytes = 262_144;
 const guessedBytesMost = 65_536;
 const nothing = Buffer.alloc(0);
+const initialTableBytes = 4_096;
+/** A dynamic table size update to 0 (RFC 7541 6.3): we never add to the table. */
+const emptyTable = Buffer.of(0x20);
 
 export class Outbox {
   readonly #socket: Duplex;
@@ -15,6 +18,7 @@ export class Outbox {
   #length = 0;
   /** What the last write held: the next is likely to need as much room. */
   #lastLength = 0;
+  #isTableUpdateDue = false;
 
   /** `onRoom`: it may have been full, and is not any more. */
   constructor(socket: Duplex, onRoom: () => void) {
@@ -36,8 +40,15 @@ export class Outbox {
     frames.set(content, at + frameHeadBytes);
   }
 
+  /** After the far end shrinks its table, the next block must confirm it (RFC 9113 4.3.1). */
+  limitHeaderTable(bytes: number): void {
+    this.#isTableUpdateDue ||= bytes < initialTableBytes;
+  }
+
   /** As many frames as the block needs; `flags` without the one that ends headers. */
-  headers(flags: number, streamId: number, block: Buffer): void {
+  headers(flags: number, streamId: number, fields: Buffer): void {
+    const block = this.#isTableUpdateDue ? Buffer.concat([emptyTable, fields]) : fields;
+    this.#isTableUpdateDue = false;
     let type: number = frameType.headers;
     let ownFlags = flags;
     for (let at = 0; ; at += frameBytesMost) {

@@ -3,6 +3,7 @@ import { ConnectionError, errorCode, frameBytesMost, windowMost } from "./frames
 import { fieldBytesMost } from "./header-decoder.ts";
 
 const setting = {
+  tableBytes: 1,
   push: 2,
   streams: 3,
   window: 4,
@@ -18,10 +19,14 @@ export interface Settings {
   readonly streams: number | undefined;
   /** Of each stream, at first. */
   readonly windowBytes: number | undefined;
+  /** Of the HPACK table that it decodes our headers with. */
+  readonly tableBytes: number | undefined;
 }
 
+export type OwnSettings = Record<"streams" | "windowBytes", number>;
+
 /** What is not in it is as the standard has it. */
-export function ownSettings({ streams, windowBytes }: Record<keyof Settings, number>): Buffer {
+export function ownSettings({ streams, windowBytes }: OwnSettings): Buffer {
   return Buffer.concat([
     streams === 0 ? settingOf(setting.push, 0) : settingOf(setting.streams, streams),
     settingOf(setting.window, windowBytes),
@@ -48,7 +53,11 @@ export function parseSettings(settings: Buffer): Settings {
     requirePossible(name, value);
     said.set(name, value);
   }
-  return { streams: said.get(setting.streams), windowBytes: said.get(setting.window) };
+  return {
+    streams: said.get(setting.streams),
+    windowBytes: said.get(setting.window),
+    tableBytes: said.get(setting.tableBytes),
+  };
 }
 
 function requirePossible(name: number, value: number): void {

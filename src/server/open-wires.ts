@@ -30,6 +30,7 @@ import { metricsRoute } from "./metrics/metrics-route.ts";
 import { RefusedSignIns } from "./refused-sign-ins.ts";
 import { healthOf, statusOf } from "./node-status.ts";
 import type { ServerIdentity } from "./tls-connections.ts";
+import { TrustedProxies } from "./trusted-proxies.ts";
 import { watchLimits } from "./watch-section.ts";
 import type { Parts, Surroundings } from "./node-parts.ts";
 
@@ -63,6 +64,7 @@ export async function openWires(
     }),
     failedSignIns: new FailedSignIns({ clock, settings, onLimit }),
     tls: certificates.server,
+    proxies: new TrustedProxies(configuration.trustedProxies),
     calls: new MeteredCalls(parts.audit.calls, metrics),
   };
   const [grpc, https] = await Promise.all([
@@ -81,13 +83,14 @@ interface WireOptions {
   readonly refusedSignIns: RefusedSignIns;
   readonly outside: OutsideCallers;
   readonly tls: ServerIdentity;
+  readonly proxies: TrustedProxies;
   readonly calls: MeteredCalls;
 }
 
 function unaryPartsOf(
   { log, clock, metrics }: Surroundings,
   { keys }: Parts,
-  { credentials, failedSignIns, refusedSignIns, outside, calls }: WireOptions,
+  { credentials, failedSignIns, refusedSignIns, outside, calls, proxies }: WireOptions,
 ): UnaryParts {
   return {
     authenticate: (token) => outside.byToken(token) ?? credentials.bearerToken(token),
@@ -95,6 +98,7 @@ function unaryPartsOf(
     certified: (peer) => outside.byCertificate(peer),
     shownBy: (peer) => outside.certificates.get(peer)?.fingerprint256,
     isLocked: () => keys.keyring() === undefined,
+    proxies,
     failedSignIns,
     refusedSignIns,
     clock,
@@ -169,7 +173,7 @@ async function openGrpc(
 function openHttps(
   around: Surroundings,
   parts: Parts,
-  { credentials, failedSignIns, refusedSignIns, tls, calls }: WireOptions,
+  { credentials, failedSignIns, refusedSignIns, tls, calls, proxies }: WireOptions,
 ): Promise<HttpsListener> {
   const { configuration, log, clock, metrics } = around;
   const { dispatcher } = parts;
@@ -180,6 +184,7 @@ function openHttps(
     refusedSignIns,
     region: configuration.region,
     hostNames: configuration.hostNames,
+    proxies,
     isLocked: () => parts.keys.keyring() === undefined,
     clock,
     entropy: systemEntropy,
@@ -199,11 +204,11 @@ function openHttps(
       ["POST /", gateway],
       [
         "GET /metrics",
-        metricsRoute({ metrics, credentials, failedSignIns, entropy: systemEntropy }),
+        metricsRoute({ metrics, credentials, failedSignIns, proxies, entropy: systemEntropy }),
       ],
       ...healthRoutes(() => healthOf({ ...around, ...parts })),
     ]),
     otherwise: unrouted(systemEntropy),
-    limits: { onLimit: metrics.countLimit },
+    limits: { onLimit: metrics.countLimit, proxies },
   });
 }

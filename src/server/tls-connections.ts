@@ -3,6 +3,7 @@ import type { Server, Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
 import type { OnLimit } from "../observability/limit-names.ts";
 import { callerNetwork } from "./caller-network.ts";
+import type { TrustedProxies } from "./trusted-proxies.ts";
 
 /** The certificate chain and its key, in PEM: of now, never to be copied. */
 export interface ServerIdentity {
@@ -18,6 +19,8 @@ export interface ConnectionLimits {
   readonly connections: number;
   /** Of one IPv4 address, or of one network of IPv6. */
   readonly connectionsPerAddress: number;
+  /** Exempt from `connectionsPerAddress`: their connections carry many clients. */
+  readonly proxies?: TrustedProxies | undefined;
   /** Of those, how many may not have finished their handshake. */
   readonly handshakes: number;
   readonly handshakeMs: number;
@@ -72,6 +75,7 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
   const open = new Map<string, number>();
   // Runs before the other. One address cannot take all the connections there are.
   server.prependListener("connection", (socket: Socket) => {
+    if (limits.proxies?.has(socket.remoteAddress) === true) return;
     const network = callerNetwork(socket.remoteAddress);
     const count = (open.get(network) ?? 0) + 1;
     open.set(network, count);

@@ -9,6 +9,7 @@ import {
   tlsOptions,
   type ConnectionLimits,
 } from "../../src/server/tls-connections.ts";
+import { TrustedProxies } from "../../src/server/trusted-proxies.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
 
 let certificate: Promise<TestCertificate> | undefined;
@@ -104,6 +105,13 @@ describe("limitConnections, with handshakes that do not end", () => {
     assert.deepEqual(answers, ["served", "served", "served"]);
     await openOfServer(50);
     assert.ok(flood.slice(-40).every(({ destroyed }) => !destroyed));
+  });
+
+  it("lets a trusted proxy have more than one address's share", async () => {
+    await listen({ connectionsPerAddress: 1, proxies: new TrustedProxies(["127.0.0.1"]) });
+    await silent();
+
+    assert.equal(await served(), "served");
   });
 
   it("lets one address have its share of connections and no more, and closes no other's", async () => {

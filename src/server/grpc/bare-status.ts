@@ -2,15 +2,11 @@
 // sentence: here it is given the details that every other refusal has.
 import { status, type Metadata, type ServerInterceptingCallInterface } from "@grpc/grpc-js";
 import type { Entropy } from "../../base/entropy.ts";
-import { beginningOf, wellFormed } from "../../base/fitting-text.ts";
 import { internalError, wireStatus } from "../wire-status.ts";
-import { detailsTrailer, statusDetails } from "./status-details.ts";
+import { detailsTrailer, statusDetails, statusMessage } from "./status-details.ts";
 import { trailer } from "./unary.ts";
 
 export type BareStatus = Parameters<ServerInterceptingCallInterface["sendStatus"]>[0];
-
-/** A trailer has it percent-encoded, at three times the length, and callers take 64 KiB of them. */
-const sentenceBytes = 8 * 1024;
 
 /** Where grpc-js, or the health service, refuses: the name of the exception for each code. */
 const reasons: ReadonlyMap<status, string> = new Map([
@@ -24,8 +20,7 @@ const reasons: ReadonlyMap<status, string> = new Map([
 export function inFull(bare: BareStatus, entropy: Pick<Entropy, "uuid">): BareStatus {
   const { code } = bare;
   if (code === status.OK) return bare;
-  // gRPC percent-encodes it, and throws at half a surrogate pair.
-  const details = beginningOf(wellFormed(bare.details), sentenceBytes);
+  const details = statusMessage(bare.details);
   const hasDetails = (bare.metadata?.get(detailsTrailer).length ?? 0) > 0;
   if (hasDetails) return { ...bare, details };
   return { ...bare, details, metadata: detailed(code, details, entropy.uuid()) };

@@ -2,27 +2,32 @@
 import type { Metadata } from "@grpc/grpc-js";
 import type { Origin } from "../../services/caller.ts";
 import { originOf } from "../origin.ts";
+import { forwardedForHeader, noProxies } from "../trusted-proxies.ts";
 import type { UnaryParts } from "./unary.ts";
+
+type OriginDeps = Pick<UnaryParts, "shownBy" | "proxies">;
 
 /** The lean server gives many calls of one connection the same metadata. */
 const found = new WeakMap<Metadata, { readonly peer: string; readonly origin: Origin }>();
 
 /** `peer`: the address and the port, with a colon between. */
-export function callOrigin(
-  peer: string,
-  metadata: Metadata | undefined,
-  { shownBy }: Pick<UnaryParts, "shownBy"> = {},
-): Origin {
-  if (metadata === undefined) return readOrigin(peer, "", shownBy?.(peer));
+export function callOrigin(peer: string, metadata: Metadata | undefined, deps: OriginDeps): Origin {
+  if (metadata === undefined) return readOrigin(peer, undefined, deps);
   const known = found.get(metadata);
   if (known?.peer === peer) return known.origin;
-  const [userAgent = ""] = metadata.get("user-agent");
-  const origin = readOrigin(peer, String(userAgent), shownBy?.(peer));
-  if (shownBy !== undefined) found.set(metadata, { peer, origin });
+  const origin = readOrigin(peer, metadata, deps);
+  found.set(metadata, { peer, origin });
   return origin;
 }
 
-function readOrigin(peer: string, agent: string, clientCertificate: string | undefined): Origin {
-  const { sourceIp, userAgent } = originOf(peer.replace(/:\d+$/, ""), agent);
-  return { sourceIp, userAgent, clientCertificate };
+function readOrigin(
+  peer: string,
+  metadata: Metadata | undefined,
+  { shownBy, proxies = noProxies }: OriginDeps,
+): Origin {
+  const [agent = ""] = metadata?.get("user-agent") ?? [];
+  const forwardedFor = metadata?.get(forwardedForHeader).join(",");
+  const address = proxies.clientAddress(peer.replace(/:\d+$/, ""), forwardedFor);
+  const { sourceIp, userAgent } = originOf(address, String(agent));
+  return { sourceIp, userAgent, clientCertificate: shownBy?.(peer) };
 }

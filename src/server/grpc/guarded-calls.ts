@@ -129,7 +129,7 @@ export class CallGuard {
       const explained = (refused: RefusedError): unknown =>
         refusedSignIns?.explained(refused, { token: shownToken(metadata), peer }) ?? refused;
       if (failedSignIns === undefined) throw explained(error);
-      const address = callOrigin(peer, undefined).sourceIp;
+      const address = callOrigin(peer, metadata, this.#parts).sourceIp;
       return failedSignIns
         .hold({ address, accessKeyId: undefined, refused: error })
         .then((refused) => {

@@ -1,8 +1,7 @@
 // The gRPC listener for clients: TLS, limits, the public services, health, and reflection if asked.
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { TLSSocket } from "node:tls";
-import { ReflectionService } from "@grpc/reflection";
-import { publicPackage, publicService, type PublicService } from "../../base/public-services.ts";
+import { publicService, type PublicService } from "../../base/public-services.ts";
 import type { ShownCertificates } from "../identities/shown-certificates.ts";
 import {
   defaultConnectionLimits,
@@ -12,6 +11,7 @@ import {
 import { defaultGrpcServer, openFrontEnd, type FrontEnd, type GrpcServer } from "./front-end.ts";
 import { CallGuard } from "./guarded-calls.ts";
 import { HealthService, healthService, type Health } from "./health.ts";
+import { reflectionService } from "./reflection.ts";
 import { encodingDirectly } from "./reply-encoding.ts";
 import { strict } from "./strict-decoding.ts";
 import { listenTls, type TlsListener } from "./tls-listener.ts";
@@ -51,8 +51,8 @@ export interface GrpcListener extends AsyncDisposable {
 
 /** Serves until closed. Rejects when the address cannot be had. */
 export async function listenGrpc(options: GrpcListenOptions): Promise<GrpcListener> {
-  const { onLimit } = options.calls;
-  const connections = { ...defaultConnectionLimits, onLimit, ...options.connections };
+  const { onLimit, proxies } = options.calls;
+  const connections = { ...defaultConnectionLimits, onLimit, proxies, ...options.connections };
   const guard = new CallGuard(options.calls);
   const server = openFrontEnd(options.server ?? defaultGrpcServer, {
     guard,
@@ -75,7 +75,7 @@ export async function listenGrpc(options: GrpcListenOptions): Promise<GrpcListen
   }
   const health = new HealthService(Object.keys(services).map((name) => `holdfast.v1.${name}`));
   server.addService(healthService, health.handlers());
-  if (options.reflection === "on") reflection().addToServer(server);
+  if (options.reflection === "on") reflectionService().addToServer(server);
 
   const { address, tls } = options;
   const { certificates } = options;
@@ -103,17 +103,6 @@ function definitionOf(name: PublicService): ServiceDefinition {
   const definition = strict(publicService(name));
   if (name === "SecretsManager") return encodingDirectly(definition);
   return name === "Watch" ? serializedOnce(definition) : definition;
-}
-
-/**
- * Every type of the package brings the files of all of them, and the service reads whatever it is
- * given: from one type it learns the same, in a twentieth of the time.
- */
-function reflection(): ReflectionService {
-  const types = Object.entries(publicPackage());
-  return new ReflectionService(
-    Object.fromEntries(types.filter(([, type]) => "fileDescriptorProtos" in type).slice(0, 1)),
-  );
 }
 
 async function close(server: FrontEnd, listener: TlsListener, graceMs: number): Promise<void> {

@@ -1,6 +1,6 @@
 // What a failed call is told for programs: a google.rpc.Status in `grpc-status-details-bin`, where
-// every gRPC library looks. All of it is small: callers take few headers, and a trailer that is too
-// long costs them the status as well.
+// every gRPC library looks. All trailers together stay under 4 KiB, which is what nginx
+// buffers by default: beyond that the caller gets a 502 instead of the status.
 import type { status } from "@grpc/grpc-js";
 import { beginningOf, wellFormed } from "../../base/fitting-text.ts";
 import type { Refusal, RefusalCode } from "../../base/errors.ts";
@@ -19,7 +19,10 @@ export interface FailedStatus {
 }
 
 const domain = "holdfast";
-const messageBytes = 1024;
+/** Percent-encoded, as `grpc-message` carries it. */
+const maxMessageLength = 1024;
+/** 2,304 characters in base64. */
+const maxDetailsBytes = 1728;
 const factBytes = 256;
 const fieldBytes = 128;
 const violationsMost = 16;
@@ -37,12 +40,50 @@ const retryAfterMs: Partial<Record<RefusalCode, number>> = {
 
 const { Status, ErrorInfo, BadRequest, RetryInfo } = google.rpc;
 
-/** At most some 6 KiB. */
+/**
+ * The message for both `grpc-message` and the details: Python's `rpc_status` rejects a status in
+ * which they differ. A long one loses its middle, which is the echoed input; the cause comes last.
+ */
+export function statusMessage(message: string): string {
+  // Percent-encoding throws at half a surrogate pair.
+  const whole = wellFormed(message);
+  if (encodeURI(whole).length <= maxMessageLength) return whole;
+  const half = (maxMessageLength - "...".length) / 2;
+  const characters = Array.from(whole);
+  const head = charactersWithin(characters, half);
+  const tail = charactersWithin(characters.reverse(), half).reverse();
+  return `${head.join("")}...${tail.join("")}`;
+}
+
+function charactersWithin(characters: readonly string[], encodedLength: number): string[] {
+  let length = 0;
+  const end = characters.findIndex((each) => (length += encodeURI(each).length) > encodedLength);
+  return characters.slice(0, end);
+}
+
+/** Drops violations, and then shortens the attributes, until the details fit. */
 export function statusDetails(failed: FailedStatus): Buffer {
+  const shortened = { ...failed, message: statusMessage(failed.message) };
+  let room = { violations: violationsMost, textBytes: factBytes };
+  for (;;) {
+    const bytes = encodeStatus(shortened, room);
+    if (bytes.length <= maxDetailsBytes || room.textBytes === 0) return bytes;
+    const { violations, textBytes } = room;
+    room =
+      violations > 1
+        ? { violations: violations - 1, textBytes }
+        : { violations, textBytes: textBytes >> 1 };
+  }
+}
+
+function encodeStatus(
+  failed: FailedStatus,
+  { violations, textBytes }: { readonly violations: number; readonly textBytes: number },
+): Buffer {
   const { code, message, refusal } = failed;
-  const details = [packed("ErrorInfo", ErrorInfo.encode(errorInfo(failed)).finish())];
+  const details = [packed("ErrorInfo", ErrorInfo.encode(errorInfo(failed, textBytes)).finish())];
   if (refusal?.code === "validation_failed") {
-    const fieldViolations = refusal.facts.violations.slice(0, violationsMost).map(fieldViolation);
+    const fieldViolations = refusal.facts.violations.slice(0, violations).map(fieldViolation);
     details.push(packed("BadRequest", BadRequest.encode({ fieldViolations }).finish()));
   }
   const retryMs = refusal === undefined ? undefined : retryAfterMs[refusal.code];
@@ -50,13 +91,15 @@ export function statusDetails(failed: FailedStatus): Buffer {
     const retryDelay = { seconds: Math.floor(retryMs / 1000), nanos: (retryMs % 1000) * 1_000_000 };
     details.push(packed("RetryInfo", RetryInfo.encode({ retryDelay }).finish()));
   }
-  const bytes = Status.encode({ code, message: fitting(message, messageBytes), details }).finish();
-  return Buffer.from(bytes);
+  return Buffer.from(Status.encode({ code, message, details }).finish());
 }
 
-function errorInfo({ reason, requestId, refusal }: FailedStatus): google.rpc.ErrorInfo.$Properties {
+function errorInfo(
+  { reason, requestId, refusal }: FailedStatus,
+  textBytes: number,
+): google.rpc.ErrorInfo.$Properties {
   const facts = Object.entries(refusal?.facts ?? {}).flatMap(([name, fact]) =>
-    isPlain(fact) ? [[name, fitting(String(fact), factBytes)] as const] : [],
+    isPlain(fact) ? [[name, fitting(String(fact), textBytes)] as const] : [],
   );
   const metadata = {
     ...Object.fromEntries(facts),

@@ -13,6 +13,7 @@ import type { DeadlineLimit, OnLimit } from "../../observability/limit-names.ts"
 import { callerOf, type Caller, type Origin } from "../../services/caller.ts";
 import type { FailedSignIns } from "../failed-sign-ins.ts";
 import { decisionIn, type RefusedSignIns } from "../refused-sign-ins.ts";
+import type { TrustedProxies } from "../trusted-proxies.ts";
 import { internalError, wireStatus } from "../wire-status.ts";
 import { bearerToken } from "./bearer-token.ts";
 import { callOrigin } from "./call-origin.ts";
@@ -29,6 +30,8 @@ export interface UnaryParts {
   readonly certified?: (peer: string) => Principal | undefined;
   /** The fingerprint of that certificate, whoever has issued it. */
   readonly shownBy?: (peer: string) => string | undefined;
+  /** Whose X-Forwarded-For names the client; by default the header is ignored. */
+  readonly proxies?: TrustedProxies;
   /** Holds the answers to who failed too often; without it nobody waits. */
   readonly failedSignIns?: Pick<FailedSignIns, "hold">;
   /** Keeps why somebody was not let in. */
@@ -113,6 +116,7 @@ export function answerUnary(
 }
 
 const decisionTrailer = "holdfast-decision-id";
+const maxDenialsOfError = 3;
 
 /** One call, and what is learnt of it on the way that its caller is told at the end. */
 class UnaryExchange {
@@ -175,7 +179,9 @@ class UnaryExchange {
 
   #refused(error: unknown): UnaryOutcome {
     const status = toStatus(error, this.#failed(), this.#parts);
-    if (this.#denials !== undefined) status.metadata.set(decisionTrailer, this.#denials);
+    // The last denial is the one that ended the call; the trailers have no room for a whole batch.
+    const denials = this.#denials?.split(", ").slice(-maxDenialsOfError).join(", ");
+    if (denials !== undefined) status.metadata.set(decisionTrailer, denials);
     return { ok: false, status };
   }
 

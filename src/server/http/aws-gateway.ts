@@ -13,6 +13,7 @@ import type { CredentialStore } from "../credential-store.ts";
 import type { FailedSignIns } from "../failed-sign-ins.ts";
 import { originOf } from "../origin.ts";
 import { decisionIn, type RefusedSignIns } from "../refused-sign-ins.ts";
+import { noProxies, type TrustedProxies } from "../trusted-proxies.ts";
 import { sendAnswer, type Answered, type AwsAnswer } from "./aws-answer.ts";
 import {
   secretsManagerFace,
@@ -55,6 +56,8 @@ export interface AwsGatewayParts {
   readonly region: string;
   /** The names this endpoint is called by, without a port. */
   readonly hostNames: readonly string[];
+  /** Whose X-Forwarded-For names the client; by default the header is ignored. */
+  readonly proxies?: TrustedProxies;
   /** Whether the node is without keys: it answers nobody then. */
   readonly isLocked?: () => boolean;
   readonly clock: Clock;
@@ -99,32 +102,29 @@ export type GatewayHandler = (request: IncomingMessage, response: ServerResponse
  */
 export function awsGateway(parts: AwsGatewayParts): GatewayHandler {
   const hosts = new Set(parts.hostNames.map((name) => bareHost(name.toLowerCase())));
-  const { bodiesBytes: bytes = defaultBodiesBytes } = parts;
+  const { bodiesBytes: bytes = defaultBodiesBytes, proxies = noProxies } = parts;
   const budget = new BodyBudget({ bytes, networkBytes: bytes / networkShare });
   return async (request, response) => {
     const requestId = parts.entropy.uuid();
     const endMs = parts.clock.monotonicMs() + (parts.deadlineMs ?? defaultDeadlineMs);
     const face = isForSts(request.headers) ? stsFace : secretsManagerFace;
+    const origin = originOf(proxies.clientOf(request), request.headers["user-agent"]);
+    const { sourceIp: address } = origin;
     try {
       if (parts.isLocked?.() === true) throw refuseCall("node_locked", {});
       const { read, claim } = readHead(request, { region: parts.region, hosts, face });
       const leftMs = endMs - parts.clock.monotonicMs();
-      const body = await readBody(request, { limitBytes: bodyLimitBytes, budget, leftMs });
+      const body = await readBody(request, { limitBytes: bodyLimitBytes, budget, leftMs, address });
       const onDenied = denialsTold(response);
-      const asked = {
-        requestId,
-        origin: requestOrigin(request),
-        signal: hangUp(response),
-        onDenied,
-      };
+      const asked = { requestId, origin, signal: hangUp(response), onDenied };
       const answered = await answerCall(parts, { read, claim, face, body, asked, endMs });
       sendAnswer(request, response, answered);
     } catch (error) {
-      const shown = await timely(error, parts, { request, response });
+      const shown = await timely(error, parts, { address, response });
       if (!(shown instanceof CallerGone)) {
         parts.onTurnedAway?.(shown, {
           requestId,
-          ...requestOrigin(request),
+          ...origin,
           ...claimsOf(request),
           deadline: "unnamed_deadline",
         });
@@ -133,10 +133,6 @@ export function awsGateway(parts: AwsGatewayParts): GatewayHandler {
       if (answer !== undefined) sendAnswer(request, response, { answer, requestId });
     }
   };
-}
-
-function requestOrigin({ socket, headers }: IncomingMessage): Origin {
-  return originOf(socket.remoteAddress, headers["user-agent"]);
 }
 
 /**
@@ -196,7 +192,7 @@ function signingIn<Proof>(accessKeyId: string | undefined, prove: () => Proof): 
 }
 
 interface Exchange {
-  readonly request: IncomingMessage;
+  readonly address: string | undefined;
   readonly response: ServerResponse;
 }
 
@@ -204,11 +200,10 @@ interface Exchange {
 async function timely(
   error: unknown,
   { failedSignIns, refusedSignIns }: Pick<AwsGatewayParts, "failedSignIns" | "refusedSignIns">,
-  { request, response }: Exchange,
+  { address, response }: Exchange,
 ): Promise<unknown> {
   if (!(error instanceof FailedSignIn)) return error;
   const { refused, accessKeyId } = error;
-  const address = request.socket.remoteAddress;
   const held = await failedSignIns.hold({ address, accessKeyId, refused });
   const shown = refusedSignIns?.explained(held, { accessKeyId }) ?? held;
   const decision = decisionIn(shown);

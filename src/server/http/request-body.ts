@@ -37,6 +37,8 @@ export interface BodyLimits {
   readonly budget: BodyBudget;
   /** Until its last byte. Absent: as long as the connection may take for a request. */
   readonly leftMs?: number;
+  /** Whose share of the budget it takes; by default the socket's peer. */
+  readonly address?: string | undefined;
 }
 
 /**
@@ -54,9 +56,9 @@ export function checkBodyLength(request: IncomingMessage, limitBytes: number): v
  */
 export async function readBody(
   request: IncomingMessage,
-  { limitBytes, budget, leftMs }: BodyLimits,
+  { limitBytes, budget, leftMs, address = request.socket.remoteAddress }: BodyLimits,
 ): Promise<Body> {
-  const network = callerNetwork(request.socket.remoteAddress);
+  const network = callerNetwork(address);
   const chunks: Uint8Array[] = [];
   let length = 0;
   const keep: KeepChunk = (chunk) => {

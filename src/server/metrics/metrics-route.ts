@@ -8,12 +8,14 @@ import type { CredentialStore } from "../credential-store.ts";
 import type { FailedSignIns } from "../failed-sign-ins.ts";
 import { refusalAnswer, sendAnswer } from "../http/aws-answer.ts";
 import type { RouteHandler } from "../http/listen.ts";
+import { noProxies, type TrustedProxies } from "../trusted-proxies.ts";
 
 export interface MetricsRouteParts {
   readonly metrics: Pick<NodeMetrics, "page">;
   readonly credentials: Pick<CredentialStore, "bearerToken">;
   readonly failedSignIns: Pick<FailedSignIns, "hold">;
   readonly entropy: Pick<Entropy, "uuid">;
+  readonly proxies?: TrustedProxies;
 }
 
 const loopback = /^(?:127\.|::1$|::ffff:127\.)/;
@@ -32,11 +34,13 @@ export function metricsRoute(parts: MetricsRouteParts): RouteHandler {
 }
 
 async function refusalOf(
-  { socket, headers }: IncomingMessage,
-  { credentials, failedSignIns }: MetricsRouteParts,
+  request: IncomingMessage,
+  { credentials, failedSignIns, proxies = noProxies }: MetricsRouteParts,
 ): Promise<RefusedError | undefined> {
-  const address = socket.remoteAddress;
-  if (loopback.test(address ?? "")) return undefined;
+  const { socket, headers } = request;
+  const address = proxies.clientOf(request);
+  // A proxy on this machine does not make its clients local, nor is a remote proxy's loopback ours.
+  if ([socket.remoteAddress, address].every((hop) => loopback.test(hop ?? ""))) return undefined;
   const token = bearer.exec(headers.authorization ?? "")?.[1];
   if (token !== undefined && credentials.bearerToken(token) !== undefined) return undefined;
   const code =

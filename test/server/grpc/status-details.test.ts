@@ -66,6 +66,12 @@ describeOverServers("the details of a gRPC status", () => {
     ]);
   });
 
+  it("have the message of the status itself, however long it was", async () => {
+    const ended = await callRefusedWith(refuseCall("secret_exists", { name: "é".repeat(3_000) }));
+
+    assert.equal(detailsOf(ended).message, ended.details);
+  });
+
   it("name the field, whatever the value says of fields", async () => {
     const value = "' at 'name' failed to satisfy constraint: none; ";
     const ended = await call(
@@ -162,7 +168,7 @@ describeOverServers("the details of a gRPC status", () => {
       const { grpc: code, awsType: reason } = wireStatus[refusal.code];
       const bytes = statusDetails({ code, message, reason, requestId: "id", refusal });
 
-      assert.ok(bytes.length < 8_192, `${bytes.length} bytes`);
+      assert.ok(bytes.length <= 1_728, `${bytes.length} bytes`);
       const metadata = new grpc.Metadata();
       metadata.set("grpc-status-details-bin", bytes);
       const read = detailsOf({ code, details: message, metadata });

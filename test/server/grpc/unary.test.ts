@@ -139,7 +139,10 @@ describeOverServers("unary", (server) => {
     const { error } = await client.get({ secretId: `a${"😀".repeat(2048)}` }, bearer);
 
     assert.equal(error?.code, grpc.status.INVALID_ARGUMENT);
-    assert.match(error.details, /^1 validation error detected: Value 'a(?:😀){511}\.\.\.' at/u);
+    assert.match(
+      error.details,
+      /^1 validation error detected: Value 'a😀+\.\.\.😀+\.\.\.' at 'secretId' .* 2048$/u,
+    );
   });
 
   it("cuts a sentence that would take the connection with it", async () => {
@@ -151,8 +154,9 @@ describeOverServers("unary", (server) => {
     const { error } = await client.get({ secretId: "db" }, bearer);
 
     assert.equal(error?.code, grpc.status.ALREADY_EXISTS);
-    assert.ok(Buffer.byteLength(error.details) > 8_000);
-    assert.ok(Buffer.byteLength(error.details) <= 8_192);
+    assert.match(error.details, /secret é+\.\.\.é+ already exists\.$/);
+    assert.ok(encodeURI(error.details).length > 1_000);
+    assert.ok(encodeURI(error.details).length <= 1_024);
   });
 
   it("tells the log, and nobody else, when an answer cannot be sent", async () => {

@@ -54,6 +54,49 @@ describeOverServers("clients of other makes", function () {
     assert.match(refused.errors, /Code: NotFound[^]*google\.rpc\.ErrorInfo/);
   });
 
+  it("grpcurl: lists, describes and calls every service by reflection alone", async function () {
+    const grpcurl = programInPath(this, "grpcurl", { install: "see .ci/run" });
+    await using region = await serveRegion(secretOfLength, { reflection: "on" });
+    await using folder = await temporaryFolder();
+    const ask = async (words: readonly string[], request?: object): Promise<string> => {
+      const { status, output, errors } = await run(grpcurl, [
+        ...["-cacert", fileIn(folder.path, "ca.pem", region.ca), "-max-time", "20"],
+        ...["-H", `authorization: Bearer ${token}`],
+        ...(request === undefined ? [] : ["-d", JSON.stringify(request)]),
+        ...[region.endpoint, ...words],
+      ]);
+      assert.equal(status, 0, errors);
+      return output;
+    };
+
+    assert.match(await ask(["list"]), /grpc\.health\.v1\.Health[^]*holdfast\.v1\.Watch/);
+    assert.match(await ask(["describe"]), /rpc GetSecretValue \( \.holdfast\.v1\.GetSecretValue/);
+    assert.match(
+      await ask(["describe", "holdfast.v1.GetSecretValueRequest"]),
+      /string secret_id = 1/,
+    );
+    assert.match(await ask(["grpc.health.v1.Health/Check"], {}), /"status": "NOT_SERVING"/);
+    for (const request of [{ secret_id: "2" }, { secretId: "2" }]) {
+      assert.deepEqual(JSON.parse(await ask([method], request)), { name: "2", secretString: "éé" });
+    }
+  });
+
+  it("nghttp: gets its response without an HPACK table", async function () {
+    const nghttp = programInPath(this, "nghttp", { install: "apt-get install nghttp2-client" });
+    await using region = await serveRegion(secretOfLength);
+    await using folder = await temporaryFolder();
+
+    const { output } = await run(nghttp, [
+      ...["-v", "-c", "0", "-m", "2", "-d", messageIn(folder.path, "20")],
+      ...headers({ "content-type": "application/grpc", te: "trailers" }),
+      ...headers({ authorization: `Bearer ${token}` }),
+      `https://${region.endpoint}/${method}`,
+    ]);
+
+    assert.equal(output.match(/grpc-status: 0/g)?.length, 2, output);
+    assert.doesNotMatch(output, /COMPRESSION_ERROR/);
+  });
+
   it("grpcio: has hundreds of calls at once on one connection, with deadlines", async function () {
     const python = requireProgram(this, {
       places: ["/usr/bin/python3"],

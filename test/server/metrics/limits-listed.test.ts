@@ -21,7 +21,7 @@ type CountersOf<Settings, Other extends keyof Settings = never> = Readonly<
   Record<Exclude<keyof Settings, Other>, LimitName | readonly LimitName[]>
 >;
 
-const connections: CountersOf<HttpsLimits, "onLimit" | "timeoutCheckMs"> = {
+const connections: CountersOf<HttpsLimits, "onLimit" | "proxies" | "timeoutCheckMs"> = {
   connections: "connections",
   connectionsPerAddress: "connections_per_address",
   handshakes: "handshakes",

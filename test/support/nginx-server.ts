@@ -1,0 +1,27 @@
+// A real nginx in the foreground, with the `http` block that a test gives it.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Context } from "mocha";
+import { requireProgram, startServer, type RunningServer } from "./private-server.ts";
+
+export function nginxProgram(test: Context): string {
+  return requireProgram(test, {
+    places: ["/usr/sbin/nginx", "/opt/homebrew/bin/nginx"],
+    install: "apt-get install nginx-light",
+  });
+}
+
+export function startNginx(program: string, folder: string, http: string): Promise<RunningServer> {
+  const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+    .map((kind) => `${kind}_temp_path ${join(folder, kind)};`)
+    .join("\n");
+  const file = join(folder, "nginx.conf");
+  writeFileSync(
+    file,
+    `daemon off; master_process off; pid ${join(folder, "nginx.pid")}; error_log stderr notice;
+     events {}
+     http { access_log off; ${temporary}\n${http} }`,
+  );
+  // It logs its version once its ports are open.
+  return startServer(program, ["-e", "stderr", "-c", file], { ready: /nginx\/\d/ });
+}
