@@ -114,6 +114,7 @@ export class Operators {
     if (state === undefined || !mayChangeMembership(state)) return;
     if (objectionTo(state.configuration, change) !== undefined) return;
     const { voters } = enterChange(state.configuration, change);
+    if (!this.#region.mayEntrust(voters)) return;
     const addresses = { peer: "a:1", grpc: "a:2", https: "a:3" };
     const newcomers = nodeId === undefined ? [] : [{ nodeId, addresses, tokenDigest }];
     await leader.proposeChange(

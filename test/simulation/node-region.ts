@@ -134,6 +134,14 @@ export class Region {
     return healthy.length * 2 > voters.size && this.#isMajorityIntact(voters, undefined);
   }
 
+  /**
+   * Whether a change to these voters may still be proposed. A paused leader handles the request
+   * long after the operator chose it: by then they may have lost their data, or be down permanently.
+   */
+  mayEntrust(voters: ReadonlySet<NodeId>): boolean {
+    return !this.#isCalm && this.#isMajorityIntact(voters, undefined);
+  }
+
   /** Nodes that were removed stop, once nobody counts on them any more. */
   dismissRemoved(): void {
     const needed = new Set(this.#electorates().flatMap((voters) => [...voters]));

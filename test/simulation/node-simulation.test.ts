@@ -2,7 +2,7 @@
 // `npm run simulate -- --seed 10` plays that one alone, with all that led to it.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { runFleet } from "./simulation-fleet.ts";
+import { runFleet, verdictOf } from "./simulation-fleet.ts";
 
 /** Of simulated clusters. */
 const hours = 60;
@@ -14,13 +14,14 @@ const firstSeed = 1;
  * leader that it had an entry, which a newer leader's had replaced before it landed. 420087: an
  * only voter led in a term, and died before it had saved it; its successor led in the same. 504992:
  * a node applied what it knew to be committed before anybody had heard that it started again. 178:
- * a follower that the quorum needed waited for its snapshot behind a dead one.
+ * a follower that the quorum needed waited for its snapshot behind a dead one. 810001631: a
+ * paused leader woke when faults ended, and replaced the only voter by a learner that stayed down.
  *
  * Two have failed, and come to something else by now. 1291: a damaged row of a new leader, which
  * had not read it yet. 200161: a process that was held up heard of its failed disk after faults had
  * ended.
  */
-const knownSeeds = [178, 1064, 241465, 410224, 420087, 504992, 1291, 200161];
+const knownSeeds = [178, 1064, 241465, 410224, 420087, 504992, 810001631, 1291, 200161];
 
 describe("a region of nodes", () => {
   it("stays right through every fault, and recovers when they end", async function () {
@@ -43,5 +44,18 @@ describe("a region of nodes", () => {
     assert.ok(summary.restarts > 30 * hours, `${String(summary.restarts)} restarts`);
     assert.ok(summary.snapshots > 5 * hours, `${String(summary.snapshots)} snapshots`);
     assert.ok(summary.repeated > 0, "some seeds were played twice, and came to the same");
+  });
+});
+
+describe("the last line of a failed simulation", () => {
+  it("names every seed and its finding, without the stack", () => {
+    const failed = (seed: number, finding: string): Parameters<typeof verdictOf>[0][number] => ({
+      seed,
+      failure: { finding, event: 1, faults: [], history: [] },
+    });
+
+    const line = verdictOf([failed(7, "Violation: liveness\n    at must"), failed(8, "it hangs")]);
+
+    assert.equal(line, "FAILED seed 7: Violation: liveness; seed 8: it hangs");
   });
 });

@@ -1,8 +1,8 @@
-// `npm run simulate -- [--seeds N] [--first-seed S] [--hours H] [--seed S] [--planted NAME|all]`:
-// hunts for bugs for as long as it is told to, and says what it has seen.
+// `npm run simulate -- [--seeds N] [--first-seed S] [--hours H] [--seed S] [--planted NAME|all]
+// [--workers N]`: hunts for bugs for as long as it is told to, and says what it has seen.
 import { parseArgs } from "node:util";
 import { plantAndHunt } from "./planted-hunt.ts";
-import { runFleet, shrinkInWorker, type FleetSummary } from "./simulation-fleet.ts";
+import { runFleet, shrinkInWorker, verdictOf, type FleetSummary } from "./simulation-fleet.ts";
 import type { SeedOutcome } from "./node-simulation.ts";
 
 const seedMs = 10 * 60_000;
@@ -16,6 +16,7 @@ async function main(): Promise<number> {
       hours: { type: "string" },
       "first-seed": { type: "string", default: "1" },
       seed: { type: "string" },
+      workers: { type: "string" },
       planted: { type: "string" },
       shrink: { type: "boolean", default: true },
     },
@@ -33,6 +34,7 @@ async function main(): Promise<number> {
   const begun = performance.now();
   const summary = await runFleet({
     budget,
+    ...(values.workers !== undefined && { workers: numberOf(values.workers, 1) }),
     stopAt: "first failure",
     onOutcome: (outcome, sofar) => {
       showProgress(outcome, sofar, performance.now() - begun);
@@ -40,6 +42,7 @@ async function main(): Promise<number> {
   });
   console.log(`\n${figuresOf(summary, performance.now() - begun)}`);
   for (const failure of summary.failures) await showFailure(failure, values.shrink);
+  if (summary.failures.length > 0) console.log(`\n${verdictOf(summary.failures)}`);
   return summary.failures.length === 0 ? 0 : 1;
 }
 
@@ -75,7 +78,11 @@ async function showFailure(outcome: SeedOutcome, isShrinking: unknown): Promise<
   console.log(failure.history.join("\n"));
   console.log(`Again: npm run simulate -- --seed ${String(seed)}`);
   if (isShrinking !== true || failure.event === 0) return;
-  const { without, safetyShare, outcome: least } = await shrinkInWorker(seed, 4 * seedMs);
+  const shrunk = await shrinkInWorker(seed, 4 * seedMs).catch((error: unknown) => {
+    console.log(`\nShrinking failed: ${String(error)}`);
+  });
+  if (shrunk === undefined) return;
+  const { without, safetyShare, outcome: least } = shrunk;
   if (least.failure === undefined) return;
   const { faults, event, finding, history } = least.failure;
   console.log(`\nIt still fails without: ${without.join(", ")}`);

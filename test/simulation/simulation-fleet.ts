@@ -58,6 +58,14 @@ export async function runFleet(options: FleetOptions): Promise<FleetSummary> {
   return fleet.summary();
 }
 
+/** One line with every failed seed and its finding: a log's tail must be enough to replay them. */
+export function verdictOf(failures: readonly Pick<SeedOutcome, "seed" | "failure">[]): string {
+  const findings = failures.map(
+    ({ seed, failure }) => `seed ${String(seed)}: ${failure?.finding.split("\n")[0] ?? ""}`,
+  );
+  return `FAILED ${findings.join("; ")}`;
+}
+
 /** Looks for the least of a seed that still fails. */
 export async function shrinkInWorker(seed: number, workerMs: number): Promise<ShrunkFailure> {
   const worker = new Worker(usualWorker);
