@@ -4,13 +4,12 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { refuseCall } from "../base/errors.ts";
-import type { EpochMs, LogIndex, NodeId, Term } from "../base/ids.ts";
+import type { EpochMs, LogIndex, NodeId } from "../base/ids.ts";
 import { later } from "../base/later.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
 import { ownFeatureLevel } from "../machine/feature-level.ts";
 import type { MemberAddresses } from "../machine/member-record.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import { holdsUpTo } from "../raft/snapshot.ts";
 import { knownLeader } from "../raft/state.ts";
 import { DiskSpace, type DiskSpaceParts } from "../storage/disk-space.ts";
 import { DiskError } from "../storage/leveldb/database.ts";
@@ -45,11 +44,11 @@ import { readRoundsOfALife } from "./node-reads.ts";
 import type { NodeStatus } from "./node-status.ts";
 import type { ReadRounds } from "./read-rounds.ts";
 import { recoveredState } from "./recovered-state.ts";
+import type { RegionClock } from "./region-clock.ts";
 import type { RegionMembership } from "./membership/region-membership.ts";
 import { resign } from "./membership/resign.ts";
 import { SelfWatch, walkedAtStart, type WatchedNode } from "./self-watch.ts";
-import { SnapshotReceiver } from "./snapshots/snapshot-receiver.ts";
-import { SnapshotSender } from "./snapshots/snapshot-sender.ts";
+import { NodeSnapshots } from "./snapshots/node-snapshots.ts";
 import { StateClock } from "./state-clock.ts";
 
 export interface RaftNodeParts extends Omit<WatchedNode, "storage" | "clock"> {
@@ -112,9 +111,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   readonly #proposals = new Proposals(proposalLimits);
   readonly #leaderNews = new LeaderNews(() => knownLeader(this.#driver.state));
   readonly #reads: ReadRounds;
-  readonly #snapshots: SnapshotSender;
-  /** The stream whose snapshot is taken: a newer one takes the place of an older one. */
-  #receiving: SnapshotReceiver | undefined;
+  readonly #snapshots: NodeSnapshots;
   readonly #clock: StateClock;
   readonly #proposer: Proposer;
   readonly #upkeep: DataUpkeep;
@@ -138,7 +135,11 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     this.#incarnation = parts.entropy.uuid();
     this.#appliedListeners.add(parts.onProgress);
     const lastAt = (): EpochMs => store.state.counters().lastAt;
-    this.#clock = new StateClock({ clock: parts.clock, lastAt, onBehind: parts.onClockBehind });
+    this.#clock = new StateClock({
+      clock: this.regionClock,
+      lastAt,
+      onBehind: parts.onClockBehind,
+    });
     this.#proposer = new Proposer({
       proposals: this.#proposals,
       clock: this.#clock,
@@ -152,7 +153,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     this.#reads = readRoundsOfALife(parts, (readId) => {
       this.#driver.give({ kind: "read", readId });
     });
-    this.#snapshots = this.#snapshotSender();
+    this.#snapshots = this.#nodeSnapshots();
     this.#upkeep = this.#dataUpkeep(onFatal);
     this.#driver = new RaftDriver({
       store,
@@ -162,6 +163,8 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         seed: parts.entropy.below(2 ** 32),
       }),
       send: (to, message, sizeBytes) => {
+        // A new leader knows the clocks of a majority before it stamps its first command.
+        if (message.kind === "vote_response") this.#watch.reportTo([to]);
         this.#engine.links.get(to)?.send(encodeMessage(message), sizeBytes);
       },
       atEndOfTurn: setImmediate,
@@ -181,12 +184,12 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         this.#reads.onLeadership();
         parts.onProgress();
       },
-      sendSnapshot: this.#sendSnapshot.bind(this),
+      sendSnapshot: this.#snapshots.send.bind(this.#snapshots),
       compaction: parts.compaction,
       onSynced: parts.onSynced,
       // A log that is kept for a slow one must not fill the disk.
       snapshotHeld: (state) =>
-        this.#watch.space === "enough" ? this.#snapshots.heldIndex(state) : undefined,
+        this.#watch.space === "enough" ? this.#snapshots.sender.heldIndex(state) : undefined,
       onSlowDisk: this.#watch.handOver.bind(this.#watch),
       onReplaced: (index) => {
         this.#proposals.forget(index);
@@ -216,6 +219,10 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
 
   get view(): QueryView {
     return this.#store.state;
+  }
+
+  get regionClock(): RegionClock {
+    return this.#watch.regionClock;
   }
 
   get membership(): RegionMembership {
@@ -282,7 +289,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   /** Stops talking, waits for the batch under way, closes the data. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const timer of this.#timers.splice(0)) clearInterval(timer);
-    this.#snapshots.close();
+    this.#snapshots.sender.close();
     this.#closeListener?.();
     this.#engine.close();
     await this.#driver.stop();
@@ -312,7 +319,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         this.#driver.give({ kind: "message", from, message });
       },
       onReport: this.#watch.take.bind(this.#watch),
-      snapshotReceiver: () => this.#snapshotReceiver(),
+      snapshotReceiver: () => this.#snapshots.receiver(),
       onForwarded: this.#parts.onForwarded,
       onRefused: this.#parts.onPeerRefused,
       onTooLong: this.#parts.onPeerTooLong,
@@ -333,57 +340,13 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     this.#timers.push(setInterval(syncFloor, floorSyncMs));
   }
 
-  #sendSnapshot(to: NodeId, term: Term): void {
-    const isWanted = (): boolean => {
-      const { role, term: current } = this.#driver.state;
-      if (role.kind !== "leader" || current !== term) return false;
-      return role.progress.get(to)?.mode === "snapshot";
-    };
-    this.#snapshots.send(to, term, isWanted).then(
-      (outcome) => {
-        this.#driver.give({ kind: "snapshot_ended", to, term, outcome });
-      },
-      (error: unknown) => {
-        this.#parts.onFatal(error);
-      },
-    );
-  }
-
-  #snapshotSender(): SnapshotSender {
-    const { clock, entropy, onPeerRefused } = this.#parts;
-    return new SnapshotSender({
-      openSource: () => this.#store.openSnapshot(entropy.uuid()),
-      offer: (to, term, source) => {
-        const link = this.#engine.links.get(to);
-        if (link === undefined) throw new Error("the follower is not known any more");
-        return link.openSnapshot(term, source.meta);
-      },
-      pause: (ms) => pause(ms),
-      later,
-      monotonicMs: () => clock.monotonicMs(),
-      onFailed: (to, reason) => {
-        onPeerRefused(`a snapshot for node "${to}" did not arrive: ${reason}`);
-      },
+  #nodeSnapshots(): NodeSnapshots {
+    return new NodeSnapshots({
+      ...this.#parts,
+      store: this.#store,
+      driver: () => this.#driver,
+      linkTo: (peer) => this.#engine.links.get(peer),
     });
-  }
-
-  #snapshotReceiver(): SnapshotReceiver {
-    const isCurrent = (): boolean => this.#receiving === receiver;
-    const receiver: SnapshotReceiver = new SnapshotReceiver({
-      objectionTo: (term) => {
-        const { state } = this.#driver;
-        // The term first becomes known by the leader's own word, and durable.
-        return term === state.term ? undefined : `this node is in term ${state.term}`;
-      },
-      isHeld: ({ position }) => holdsUpTo(this.#driver.state, position),
-      begin: () => {
-        this.#receiving = receiver;
-      },
-      isCurrent,
-      stage: (meta) => this.#store.stageSnapshot(meta),
-      install: (stage) => this.#driver.install(stage),
-    });
-    return receiver;
   }
 
   #startTicking(): void {

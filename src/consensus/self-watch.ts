@@ -18,6 +18,7 @@ import type { OpenOptions } from "../storage/recovery.ts";
 import { scrubFiles } from "../storage/scrub.ts";
 import { Checkpoints, describeDivergence, isCheckpoint } from "./checkpoints.ts";
 import { CommonSettings } from "./common-settings.ts";
+import { RegionClock, type RegionClockDeps } from "./region-clock.ts";
 import { RegionSpace } from "./region-space.ts";
 import { encodeReport, type PeerReport } from "./peers/report-codec.ts";
 
@@ -52,6 +53,8 @@ export interface SelfWatchParts {
   readonly settings: WatchSettings;
   readonly send: (to: NodeId, frame: Fields<"PeerFrame">, sizeBytes: number) => void;
   readonly monotonicMs: () => number;
+  readonly clock: Clock;
+  readonly onClockSkew: RegionClockDeps["onSkew"];
   /** This node is without the region's keys. */
   readonly isLocked: () => boolean;
   /** This node leads, and is locked or low on space: somebody else had better lead. */
@@ -87,11 +90,13 @@ export interface WatchedNode {
   readonly commonSettings?: Uint8Array | undefined;
   /** That node is configured otherwise. */
   readonly onOtherSettings?: ((node: NodeId) => void) | undefined;
+  readonly onClockSkew?: RegionClockDeps["onSkew"];
 }
 
 type InsideOfNode = Pick<SelfWatchParts, "store" | "disk" | "send" | "onBetterLeader" | "onFatal">;
 
 export class SelfWatch {
+  readonly regionClock: RegionClock;
   readonly #parts: SelfWatchParts;
   readonly #checkpoints: Checkpoints;
   readonly #space: RegionSpace;
@@ -103,6 +108,9 @@ export class SelfWatch {
 
   private constructor(parts: SelfWatchParts) {
     this.#parts = parts;
+    const { self, clock, onClockSkew: onSkew } = parts;
+    const voters = (): ReadonlySet<NodeId> => this.#configuration().voters;
+    this.regionClock = new RegionClock({ self, clock, voters, onSkew });
     this.#checkpoints = new Checkpoints(parts.self, parts.settings.graceMs);
     this.#space = new RegionSpace(parts.self);
     this.#space.note(parts.disk?.space ?? "enough");
@@ -119,6 +127,8 @@ export class SelfWatch {
       directory: storage.directory,
       settings: watch ?? usualWatch,
       monotonicMs: () => clock.monotonicMs(),
+      clock,
+      onClockSkew: node.onClockSkew,
       isLocked: () => isLocked?.() === true,
       onSpace: (space) => onSpace?.(space),
       commonSettings: new CommonSettings(node.commonSettings ?? new Uint8Array(), (other) =>
@@ -158,7 +168,9 @@ export class SelfWatch {
   }
 
   /** A member tells how it fares. */
-  take(from: NodeId, { space, isLocked, checkpoints, commonSettings }: PeerReport): void {
+  take(from: NodeId, report: PeerReport): void {
+    const { space, isLocked, checkpoints, commonSettings, wallClockMs } = report;
+    if (wallClockMs !== undefined) this.regionClock.record(from, wallClockMs);
     this.#parts.commonSettings.take(from, commonSettings);
     this.#lockedPeers.set(from, isLocked);
     this.#space.take(from, space);
@@ -176,7 +188,9 @@ export class SelfWatch {
   }
 
   async #look(): Promise<void> {
-    this.#tell();
+    const everyone = members(this.#configuration());
+    this.reportTo(everyone);
+    this.regionClock.check(everyone);
     this.#compare();
     const before = this.#space.own;
     const { disk, onSpace, onBetterLeader } = this.#parts;
@@ -198,15 +212,16 @@ export class SelfWatch {
     this.#parts.onBetterLeader(isFit);
   }
 
-  #tell(): void {
-    const { self, send } = this.#parts;
+  reportTo(peers: Iterable<NodeId>): void {
+    const { self, send, clock } = this.#parts;
     const frame = encodeReport({
       space: this.#space.own,
       isLocked: this.#parts.isLocked(),
       checkpoints: this.#checkpoints.latest(),
       commonSettings: this.#parts.commonSettings.own,
+      wallClockMs: clock.now(),
     });
-    for (const peer of members(this.#configuration())) {
+    for (const peer of peers) {
       if (peer !== self) send(peer, frame, reportBytes);
     }
   }

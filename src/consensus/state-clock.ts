@@ -2,6 +2,7 @@
 // have time go back afterwards, nor stand still until the clocks have come to where it was.
 import type { Clock } from "../base/clock.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
+import { toleratedSkewMs } from "./region-clock.ts";
 
 export interface StateClockParts {
   readonly clock: Clock;
@@ -10,9 +11,6 @@ export interface StateClockParts {
   /** Told once when the wall clock is found so many milliseconds behind, until it has caught up. */
   readonly onBehind?: ((ms: number) => void) | undefined;
 }
-
-/** Clocks of a region may differ by so much without a word. */
-const toleratedMs = 10_000;
 
 /** While the wall clock is behind, it gains on the state's time as fast as that goes on. */
 const pace = 1 / 2;
@@ -55,7 +53,7 @@ export class StateClock implements Clock {
   }
 
   #tell(behindMs: number): void {
-    if (this.#isTold || behindMs < toleratedMs) return;
+    if (this.#isTold || behindMs < toleratedSkewMs) return;
     this.#isTold = true;
     this.#parts.onBehind?.(behindMs);
   }

@@ -24,7 +24,7 @@ import { markOfLimits } from "./limits-section.ts";
 import { regionCredentials } from "./region-credentials.ts";
 import { addNodeFigures } from "./metrics/node-figures.ts";
 import { handlersOf, servicesOn } from "./node-services.ts";
-import { raftNotices } from "./raft-notices.ts";
+import { raftNotices, recoveryWindowsOf } from "./raft-notices.ts";
 import { nodeRegions } from "./regions/open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
 import { startRotations } from "./rotation-section.ts";
@@ -128,7 +128,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
       onProgress();
     },
   });
-  const services = servicesOn({ configuration, clock, node, keys, trail: audit });
+  const services = servicesOn({ configuration, clock: node.regionClock, node, keys, trail: audit });
   const regions = nodeRegions({ ...around, certificates: around.certificates.peer, services });
   const rates = new RateLimits({ clock, perSecond: configuration.limits.requestsPerSecond });
   const handlers = { ...handlersOf(services), ...regions.handlers };
@@ -148,6 +148,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
       dispatcher,
       nodeId,
       onFatal,
+      ...recoveryWindowsOf(node, log),
       audit: { ...audit, sign: (signer) => audit.sign(signer, node.status().applied) },
       firstStart: firstStartFile === undefined ? undefined : () => loadFirstStart(firstStartFile),
     }),

@@ -42,6 +42,7 @@ export function healthOf(parts: StandingParts): NodeHealth {
 export function statusOf(parts: StandingParts & BackupStatusDeps): StatusResponse {
   const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(parts);
   const { clusterId, members } = parts.node.membership.members();
+  const skews = parts.node.regionClock.skews();
   const expiries = parts.certificates.states().map(({ expiresAt }) => expiresAt);
   const [backup, hold] = [backupStatusOf(parts), holdOf(parts.node.view)];
   return {
@@ -54,7 +55,10 @@ export function statusOf(parts: StandingParts & BackupStatusDeps): StatusRespons
     appliedIndex: applied,
     stateDigest: Buffer.from(digestBytes(parts.node.stateDigest())).toString("hex"),
     clusterId,
-    members: members.map(shownMember),
+    members: members.map((member) => {
+      const clockSkewMs = skews.get(member.nodeId);
+      return { ...shownMember(member), ...(clockSkewMs !== undefined && { clockSkewMs }) };
+    }),
     certificateExpiresAt: epochMs(Math.min(...expiries)),
     ...(backup && { backup }),
     ...(hold && { hold }),

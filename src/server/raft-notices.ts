@@ -1,10 +1,16 @@
 // What the log hears of a node's part in its Raft group.
 import type { RaftNode } from "../consensus/raft-node.ts";
 import type { Log } from "../observability/log.ts";
+import type { RecoveryWindowsDeps } from "../services/upkeep/recovery-windows.ts";
 
 type Notices = Pick<
   Parameters<typeof RaftNode.start>[0],
-  "onClockBehind" | "onOtherSettings" | "onPeerRefused" | "onInternalError" | "onSpace"
+  | "onClockBehind"
+  | "onClockSkew"
+  | "onOtherSettings"
+  | "onPeerRefused"
+  | "onInternalError"
+  | "onSpace"
 >;
 
 export function raftNotices(log: Log): Notices {
@@ -12,6 +18,18 @@ export function raftNotices(log: Log): Notices {
     onClockBehind: (ms) => {
       log.warn("This node's clock is behind the region's time, which slows down until it is not", {
         reason: `a clock was fast, or this one is slow, by ${Math.round(ms / 1_000)} s`,
+      });
+    },
+    onClockSkew: (member, skewMs) => {
+      if (skewMs === undefined) {
+        log.notice("A member's clock agrees with the region's again", {
+          reason: `node "${member}"`,
+        });
+        return;
+      }
+      const skew = `${Math.round(Math.abs(skewMs) / 1_000)} s ${skewMs > 0 ? "ahead of" : "behind"}`;
+      log.warn("Clock skew detected; the region follows the time that a majority has reached", {
+        reason: `node "${member}" is ${skew} that time; check time synchronization on all members`,
       });
     },
     onOtherSettings: (node) => {
@@ -28,6 +46,17 @@ export function raftNotices(log: Log): Notices {
     onSpace: (space) => {
       if (space === "low") log.warn("This node is low on disk space: it takes nothing new");
       else log.notice("This node has disk space again");
+    },
+  };
+}
+
+export function recoveryWindowsOf({ regionClock }: RaftNode, log: Log): RecoveryWindowsDeps {
+  return {
+    isTimeConfirmed: () => regionClock.isConfirmed(),
+    onTimeGap: (ms) => {
+      log.warn("Time passed that no second clock confirms; purges wait that much longer", {
+        reason: `${Math.round(ms / 1_000)} s of downtime, or a step of the clock`,
+      });
     },
   };
 }

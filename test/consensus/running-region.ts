@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { storedSecretArn } from "../../src/base/arn.ts";
-import { systemClock } from "../../src/base/clock.ts";
+import { systemClock, type Clock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { clusterId, nodeId, type NodeId } from "../../src/base/ids.ts";
 import { compactionLimits, type CompactionLimits } from "../../src/consensus/compaction.ts";
@@ -56,6 +56,9 @@ export class RunningRegion implements AsyncDisposable {
   levelOf: (node: NodeId) => number | undefined = () => undefined;
   /** How nodes that start from now on are configured, and who found whom to be otherwise. */
   settingsOf: (node: NodeId) => Uint8Array | undefined = () => undefined;
+  clockOf: (node: NodeId) => Clock = () => systemClock;
+  /** Which node has warned of whose clock. */
+  readonly skewed = new Set<string>();
   readonly otherwise = new Set<string>();
   readonly forwarded: { readonly at: NodeId; readonly request: ReceivedRequest }[] = [];
   onForwarded: (at: NodeId, request: ReceivedRequest) => Promise<ForwardedAnswer> = (_, { body }) =>
@@ -216,7 +219,11 @@ export class RunningRegion implements AsyncDisposable {
         this.otherwise.add(`${self} of ${other}`);
         notify();
       },
-      clock: systemClock,
+      onClockSkew: (member) => {
+        this.skewed.add(`${self} of ${member}`);
+        notify();
+      },
+      clock: this.clockOf(self),
       entropy: systemEntropy,
       onForwarded: (request) => {
         this.forwarded.push({ at: self, request });

@@ -31,6 +31,8 @@ describe("a secret whose recovery window ends before its former copy has heard",
     await home.call("DeleteSecret", { secretId, recoveryWindowInDays: 7 });
     timers = new SetTimers();
     new DeletionUpkeep({
+      isTimeConfirmed: () => true,
+      onTimeGap: () => undefined,
       services: home.parts,
       caller: home.service.caller,
       later: timers.later,

@@ -67,7 +67,11 @@ describe("a cluster on hold", () => {
 
   it("purges no deleted secret until it is resumed", async () => {
     const [node, timers] = [await serviceNode(), new SetTimers()];
-    const upkeep = new DeletionUpkeep(leading(node, timers));
+    const upkeep = new DeletionUpkeep({
+      ...leading(node, timers),
+      isTimeConfirmed: () => true,
+      onTimeGap: () => undefined,
+    });
     await withDeletedSecret(node);
     putOnHold(node);
     const purges = async () => (await node.call("ResumeCluster", { dryRun: true })).purges;

@@ -136,7 +136,7 @@ export class Region {
 
   /**
    * Whether a change to these voters may still be proposed. A paused leader handles the request
-   * long after the operator chose it: by then they may have lost their data, or be down permanently.
+   * long after the operator chose it: by then they may have lost their data, or stay down.
    */
   mayEntrust(voters: ReadonlySet<NodeId>): boolean {
     return !this.#isCalm && this.#isMajorityIntact(voters, undefined);

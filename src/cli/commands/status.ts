@@ -21,7 +21,14 @@ export function addStatus(parent: Command): void {
         message: await client.clusterStatus(),
         columns: {
           list: "Members",
-          members: ["NodeId", "Standing", "PeerAddress", "GrpcAddress", "HttpsAddress"],
+          members: [
+            "NodeId",
+            "Standing",
+            "PeerAddress",
+            "GrpcAddress",
+            "HttpsAddress",
+            "ClockSkewMs",
+          ],
         },
       }));
     });

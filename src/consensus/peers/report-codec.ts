@@ -16,16 +16,19 @@ export interface PeerReport {
   readonly checkpoints: readonly Checkpoint[];
   /** Empty when it does not tell, as an earlier release does not. */
   readonly commonSettings: Uint8Array;
+  /** Absent from a release that does not report it. */
+  readonly wallClockMs?: number;
 }
 
 /** Nobody tells more than a few; more are somebody's mistake. */
 const checkpointsMax = 16;
 
 export function encodeReport(report: PeerReport): Fields<"PeerFrame"> {
-  const { space, isLocked, checkpoints, commonSettings } = report;
+  const { space, isLocked, checkpoints, commonSettings, wallClockMs } = report;
   return {
     report: {
       commonSettings,
+      wallClockMs,
       lowSpace: space === "low",
       locked: isLocked,
       checkpoints: checkpoints.map(({ index, digest }) => ({ index, digest: digestBytes(digest) })),
@@ -40,7 +43,9 @@ export function decodeReport(report: Fields<"PeerReport">): PeerReport {
   if (told.length > checkpointsMax) {
     throw new MalformedBytesError("Cannot read a report: it tells too much");
   }
+  const wallClockMs = counterOf(report.wallClockMs, "a wall clock");
   return {
+    ...(wallClockMs > 0 && { wallClockMs }),
     space: lowSpace === true ? "low" : "enough",
     isLocked: locked === true,
     checkpoints: told.map(checkpointFrom),

@@ -10,7 +10,7 @@ import type { LinkFigures, NodeRegions } from "../regions/open-regions.ts";
 import { eventLoopDelay } from "./event-loop-delay.ts";
 
 export interface FiguredNode {
-  readonly node: Pick<RaftNode, "status">;
+  readonly node: Pick<RaftNode, "status" | "regionClock">;
   readonly keys: Pick<KeyringHolder, "status">;
   readonly audit: Pick<NodeAudit, "health">;
   readonly certificates: Pick<NodeCertificates, "states">;
@@ -54,6 +54,10 @@ function raftFigures({ node }: FiguredNode): readonly Figure[] {
       "The last entry that was applied.",
       () => node.status().applied,
     ),
+    gauge("holdfast_clock_skew_seconds", "A member's clock minus the majority's time.", {
+      labels: ["member"],
+      read: () => [...node.regionClock.skews()].map(([member, ms]) => [{ member }, ms / 1_000]),
+    }),
   ];
 }
 

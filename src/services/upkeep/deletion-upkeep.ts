@@ -10,11 +10,16 @@ import type { Caller } from "../caller.ts";
 import { LeaderRounds, lookMs, restMs } from "./leader-rounds.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
 import type { ServiceParts } from "../parts.ts";
+import {
+  RecoveryWindows,
+  type IsWindowOver,
+  type RecoveryWindowsDeps,
+} from "./recovery-windows.ts";
 import { placeSecrets } from "../secrets/place-secrets.ts";
 import { tellVersions } from "../secrets/tell-versions.ts";
 import { stateTime } from "../state-time.ts";
 
-export interface DeletionUpkeepParts {
+export interface DeletionUpkeepParts extends RecoveryWindowsDeps {
   readonly services: ServiceParts;
   /** The node itself, for one call. */
   readonly caller: (options: WaitOptions) => Caller;
@@ -31,11 +36,13 @@ const scanned = { secrets: 200, restMs: 100 } as const;
 export class DeletionUpkeep {
   readonly #parts: DeletionUpkeepParts;
   readonly #rounds: LeaderRounds;
+  readonly #windows: RecoveryWindows;
   /** Where the scan has come to that goes on while there is no index, by the order of creation. */
   #scannedUpTo: number | undefined;
 
   constructor(parts: DeletionUpkeepParts) {
     this.#parts = parts;
+    this.#windows = new RecoveryWindows(parts);
     const round = (): Promise<number> => {
       const { view } = parts.services.group;
       return view.isIndexComplete() ? this.#purgeByIndex() : this.#purgeByScan();
@@ -66,7 +73,8 @@ export class DeletionUpkeep {
       const entries = await view.indexed({ ...page, after });
       const now = stateTime(this.#parts.services);
       const due = entries.filter(({ term }) => Number(term) <= now);
-      if (!(await this.#purge(due))) return lookMs;
+      // Time is accounted for while any secret waits, not only when one is due.
+      if (!(await this.#purge(entries.slice(0, Math.max(due.length, 1))))) return lookMs;
       const next = entries[due.length];
       if (next !== undefined) return clamp(Number(next.term) - now);
       if (entries.length < purgeSecretsMax) return lookMs;
@@ -90,20 +98,21 @@ export class DeletionUpkeep {
   /** Removes those of them that are due. Whether this node may go on. */
   async #purge(names: readonly { readonly name: string }[]): Promise<boolean> {
     const { services, caller } = this.#parts;
-    const now = stateTime(this.#parts.services);
     const { view } = services.group;
-    const due = names.flatMap(({ name }): SecretRecord[] => {
+    const deleted = names.flatMap(({ name }): SecretRecord[] => {
       const secret = view.secret(name);
-      if (secret?.deletion === undefined || secret.deletion.scheduledFor > now) return [];
-      return [secret];
+      return secret?.deletion === undefined ? [] : [secret];
     });
     if (!this.#rounds.mayGoOn()) return false;
-    if (due.length === 0) return true;
+    if (deleted.length === 0) return true;
     const options = { deadlineMs: services.clock.monotonicMs() + patienceMs };
     const call = { parts: services, caller: caller(options) };
+    const isOver = await this.#windows.update(call);
+    const due = deleted.filter((secret) => isEmptied(secret) || isOver(secret));
+    if (due.length === 0) return true;
     const targets = due.map(({ name, arn }) => ({ name, arn }));
     await propose(call, { kind: "purge_secrets", targets });
-    const emptied = await emptyUnheard(call, due);
+    const emptied = await emptyUnheard(call, due, isOver);
     for (const secret of due) {
       const { name, arn } = secret;
       const isGone = view.secret(name)?.arn !== arn || emptied.includes(name);
@@ -120,14 +129,14 @@ export class DeletionUpkeep {
 async function emptyUnheard(
   call: Pick<OperationCall, "parts" | "caller">,
   due: readonly SecretRecord[],
+  isOver: IsWindowOver,
 ): Promise<readonly string[]> {
   const isUnheard = (secret: SecretRecord): boolean =>
     secret.placement !== undefined && !isReplica(secret) && !isEmptied(secret);
   const names = due.filter(isUnheard).map(({ name }) => name);
   return placeSecrets(call, names, (secret) => {
     const now = stateTime(call.parts);
-    const isDue = secret.deletion !== undefined && secret.deletion.scheduledFor <= now;
-    if (!isDue || !isUnheard(secret)) return undefined;
+    if (!isOver(secret) || !isUnheard(secret)) return undefined;
     return { kind: "document", secret: emptied(secret, now), values: [], policy: undefined };
   });
 }

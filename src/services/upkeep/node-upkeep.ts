@@ -16,8 +16,9 @@ import type { Dispatcher } from "../dispatcher.ts";
 import { KeyUpkeep } from "../keys/key-upkeep.ts";
 import { nodeCaller } from "./node-caller.ts";
 import type { ServiceParts } from "../parts.ts";
+import type { RecoveryWindowsDeps } from "./recovery-windows.ts";
 
-export interface NodeUpkeepParts {
+export interface NodeUpkeepParts extends RecoveryWindowsDeps {
   readonly services: ServiceParts;
   readonly dispatcher: Dispatcher;
   readonly nodeId: NodeId;
@@ -87,7 +88,7 @@ export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
     later,
     onFatal,
   };
-  const deletions = new DeletionUpkeep(leading);
+  const deletions = new DeletionUpkeep({ ...parts, ...leading });
   const keys = new KeyUpkeep(leading);
   return {
     poll: () => {

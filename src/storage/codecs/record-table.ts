@@ -60,5 +60,6 @@ export const recordTables = {
   "region-listener": recordTable("region-listener", "RegionListener"),
   "region-ticket": recordTable("region-ticket", "RegionTicket"),
   identityHome: recordTable("identity-home", "IdentityHome"),
+  timeGaps: recordTable("time-gaps", "TimeGaps"),
   orphan: recordTable("orphan", "Orphan"),
 };

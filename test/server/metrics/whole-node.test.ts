@@ -52,6 +52,7 @@ describe("the metrics of a whole node", function () {
     assert.ok(value("holdfast_log_sync_seconds_count") > 2);
     assert.equal(value("holdfast_sealed"), 0);
     assert.equal(value("holdfast_disk_low"), 0);
+    assert.match(page, /^holdfast_clock_skew_seconds\{member="[^"]+"\} 0$/m);
   });
 
   it("tells how late its event loop is", () => {

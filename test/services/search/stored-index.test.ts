@@ -181,6 +181,8 @@ describe("the upkeep of a node's data", () => {
     }
     const timers = new SetTimers();
     const upkeep = new DeletionUpkeep({
+      isTimeConfirmed: () => true,
+      onTimeGap: () => undefined,
       services: {
         ...parts,
         clock,

@@ -3,8 +3,11 @@ import { beforeEach, describe, it } from "mocha";
 import { refuseCall } from "../../../src/base/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
+import { ownFeatureLevel } from "../../../src/machine/feature-level.ts";
+import type { MemberRecord } from "../../../src/machine/member-record.ts";
 import type { PurgeSecrets } from "../../../src/secrets/commands/purge-secrets.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
+import { votersOnly } from "../../../src/raft/configuration.ts";
 import { DeletionUpkeep } from "../../../src/services/upkeep/deletion-upkeep.ts";
 import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
 import { SetTimers } from "../../support/set-timers.ts";
@@ -17,17 +20,27 @@ let node: ServiceNode;
 let timers: SetTimers;
 let fatal: unknown[];
 let upkeep: DeletionUpkeep;
+let isTimeConfirmed: boolean;
+let gaps: number[];
 beforeEach(async () => {
   node = await serviceNode({ limits: { secretsPerRegion: 10_000 } });
-  timers = new SetTimers();
   fatal = [];
+  gaps = [];
+  isTimeConfirmed = true;
+  startProcess();
+});
+
+function startProcess(): void {
+  timers = new SetTimers();
   upkeep = new DeletionUpkeep({
+    isTimeConfirmed: () => isTimeConfirmed,
+    onTimeGap: (ms) => gaps.push(ms),
     services: node.parts,
     caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
     later: timers.later,
     onFatal: (error) => fatal.push(error),
   });
-});
+}
 
 let tokens = 0;
 
@@ -268,5 +281,90 @@ describe("DeletionUpkeep", () => {
 
     assert.ok(purges().length <= 1);
     assert.deepEqual(timers.waits, []);
+  });
+});
+
+describe("DeletionUpkeep without a second clock that agrees", () => {
+  function withVoters(...voters: readonly string[]): void {
+    const { view } = node.group;
+    view.configuration = () => votersOnly(voters.map(nodeId));
+    view.member = () => ({ featureLevel: ownFeatureLevel }) as MemberRecord;
+  }
+
+  async function runFor(ms: number): Promise<void> {
+    node.clock.advance(ms);
+    await timers.run();
+  }
+
+  beforeEach(async () => {
+    isTimeConfirmed = false;
+    withVoters("n1");
+    await deleteNamed("db", 7);
+    await timers.run();
+  });
+
+  it("purges on time in a single node that keeps running", async () => {
+    await runFor(7 * dayMs - 1);
+    assert.deepEqual(left(), ["db"]);
+
+    await runFor(1);
+
+    assert.deepEqual([left(), gaps], [[], []]);
+  });
+
+  it("does not count a step of the clock toward the window, and reports it", async () => {
+    await runFor(dayMs);
+    node.clock.leap(20 * dayMs);
+    await runFor(6 * dayMs - 1);
+    assert.deepEqual([left(), gaps], [["db"], [20 * dayMs]]);
+
+    await runFor(1);
+
+    assert.deepEqual(left(), []);
+  });
+
+  it("purges nothing when it restarts with a clock that is ahead, however often", async () => {
+    node.clock.leap(20 * dayMs);
+    for (let restarts = 0; restarts < 100; restarts += 1) {
+      startProcess();
+      await runFor(2 * minute);
+    }
+
+    await node.call("RestoreSecret", { secretId: "db" });
+    assert.deepEqual(left(), ["db"]);
+  });
+
+  it("does not extend the window of a secret that was deleted after the step", async () => {
+    node.clock.leap(20 * dayMs);
+    await timers.run();
+    await node.call("RestoreSecret", { secretId: "db" });
+    await deleteNamed("later", 7);
+
+    await runFor(7 * dayMs);
+
+    assert.deepEqual(left(), ["db"]);
+  });
+
+  it("purges nothing while voters disagree, and goes on once they agree", async () => {
+    withVoters("n1", "n2", "n3");
+    await runFor(8 * dayMs);
+    assert.deepEqual(left(), ["db"]);
+
+    isTimeConfirmed = true;
+    await timers.run();
+
+    assert.deepEqual(left(), []);
+  });
+
+  it("keeps the whole window of a secret that was deleted by the slower of two clocks", async () => {
+    withVoters("n1", "n2", "n3");
+    node.clock.leap(20 * dayMs);
+    isTimeConfirmed = true;
+    await runFor(7 * dayMs - 1);
+    assert.deepEqual(left(), ["db"]);
+
+    await runFor(1);
+
+    assert.deepEqual(left(), []);
   });
 });
