@@ -419,7 +419,7 @@ const sentences: { [Code in RefusalCode]: (facts: RefusalFacts[Code]) => string 
       ? "This region knows no other."
       : `Say which region does not answer: one of ${regions.join(", ")}.`,
   identities_elsewhere: ({ region }) =>
-    `Principals, policies and the names of keys are those of ${region} here. Change them there.`,
+    `Principals, policies, key aliases and shared rotation functions are those of ${region} here. Change them there.`,
   region_unreachable: ({ reason }) => `The other region cannot be reached: ${reason}`,
   region_ticket_refused: ({ reason }) => regionTicketSentences[reason],
   region_join_impossible: ({ reason }) =>

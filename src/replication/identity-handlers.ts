@@ -85,7 +85,8 @@ export function giveIdentityHome(call: OperationCall, to: string | undefined): P
   return changeIdentityHome(call, (home, region) => {
     const givenTo = to ?? home.before;
     const isGivable = home.region === region && home.givenTo === undefined && givenTo !== undefined;
-    return isGivable && home.regions.includes(givenTo) ? { ...home, givenTo } : undefined;
+    if (!isGivable || !home.regions.includes(givenTo)) return undefined;
+    return { ...home, givenTo, returnable: to !== undefined };
   });
 }
 

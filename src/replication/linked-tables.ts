@@ -12,6 +12,9 @@ import type { PlannedRecords } from "../services/change-records.ts";
 import { putKey } from "../services/keys/change-key.ts";
 import { recordTables, type RecordTable } from "../storage/codecs/record-table.ts";
 
+/** Rises when a table is linked: a follower then receives every record again. */
+export const identityFormat = 1;
+
 export interface TakingRecords {
   readonly view: StateView;
   readonly records: PlannedRecords;
@@ -21,6 +24,8 @@ export interface TakingRecords {
 
 export interface LinkedTable {
   readonly name: string;
+  /** The first `identityFormat` that has the table; absent: all do. */
+  readonly since?: number;
   /** Fresh bytes, which the caller wipes; nothing for what is this region's alone. */
   readonly pack: (content: Uint8Array, keyring: Keyring) => Uint8Array | undefined;
   /** Writes down what another region has packed. Throws `MalformedBytesError`. */
@@ -29,7 +34,7 @@ export interface LinkedTable {
   readonly goes: (taking: TakingRecords, content: Uint8Array) => boolean;
 }
 
-const { accessKey, accessToken, firstStart, key, keyAlias } = recordTables;
+const { accessKey, accessToken, firstStart, key, keyAlias, rotationFunction } = recordTables;
 /** When something was last used is each region's own to know. */
 const unused = { lastUsedDay: undefined };
 
@@ -105,6 +110,23 @@ const keyAliases: LinkedTable = {
 /** Who was good for the start only is so no more once somebody has taken over anywhere. */
 const firstStarts: LinkedTable = { ...alike(firstStart), goes: () => false };
 
+/** A region's own registration wins there: a function may have an address in each region. */
+const rotationFunctions: LinkedTable = {
+  name: rotationFunction.name,
+  since: 1,
+  pack: (content) => {
+    const known = rotationFunction.decode(content);
+    if (known.scope === "local") return undefined;
+    return rotationFunction.encode({ ...known, scope: "shared" });
+  },
+  take: ({ records }, name, packed) => {
+    const own = records.get(rotationFunction, name);
+    if (own !== undefined && own.scope !== "shared") return;
+    records.put(rotationFunction, name, rotationFunction.decode(packed));
+  },
+  goes: (_taking, content) => rotationFunction.decode(content).scope === "shared",
+};
+
 export const linkedTables: readonly LinkedTable[] = [
   alike(recordTables.policy),
   alike(recordTables.group),
@@ -116,6 +138,7 @@ export const linkedTables: readonly LinkedTable[] = [
   firstStarts,
   keys,
   keyAliases,
+  rotationFunctions,
 ];
 
 /** Records that are the same, byte for byte, wherever they are. */

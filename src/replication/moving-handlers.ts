@@ -15,7 +15,6 @@ import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
 import { knownRegions, ownAddresses, requireHeardOf, requireKnown } from "./known-regions.ts";
 import { giveHomes, isInScope, takeHomes, type Gift, type MoveOptions } from "./move-homes.ts";
 import { reached, type RegionWire } from "./region-wire.ts";
-import { lagOf } from "./sending/region-lag.ts";
 import type { RegionLinks } from "./sending/region-links.ts";
 
 export interface MovingParts {
@@ -66,7 +65,8 @@ function answering(call: OperationCall, wire: RegionWire): Gift["requireAnswer"]
   const ask = async (region: string): Promise<unknown> => {
     const { view } = call.parts.group;
     const known = requireKnown(call, region);
-    const { owed } = await lagOf(region, view);
+    // Not an announcement: what the region knows to be missing stays on record there.
+    const owed = 1;
     const addresses = [...(await ownAddresses(view))];
     return reached(() => wire.ask(known, "offer", { secrets: [], addresses, owed }));
   };

@@ -2,6 +2,7 @@
 import { refuseCall } from "../base/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
+import type { QueryView } from "../machine/state-view.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { decidingRegion } from "../services/access/identity-home.ts";
 import { changeRecords } from "../services/change-records.ts";
@@ -24,7 +25,7 @@ import { movingHandlers } from "./moving-handlers.ts";
 import { countOrphans } from "./orphan-handlers.ts";
 import { ownLinkKeys } from "./sending/own-link-keys.ts";
 import { cardFrom, ownCard } from "./region-card.ts";
-import { lagOf } from "./sending/region-lag.ts";
+import { lagOf, type RegionLag } from "./sending/region-lag.ts";
 import type { RegionLinks } from "./sending/region-links.ts";
 import { ticketId, type RegionServiceParts } from "./receiving/link-handlers.ts";
 import { ticketFrom, ticketText, type RegionTicketContent } from "./region-ticket.ts";
@@ -66,7 +67,7 @@ function listRegions({ service, links }: RegionHandlerParts): Handler<"ListRegio
       return {
         ...shownRegion(known),
         heardAt: heard(heardAt),
-        trouble,
+        trouble: trouble ?? replicationTrouble(view, known.region, lag),
         ...lag,
         behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
       };
@@ -82,6 +83,18 @@ function listRegions({ service, links }: RegionHandlerParts): Handler<"ListRegio
       identityRegions: home?.regions ?? [],
     };
   };
+}
+
+/** What is wrong although the region responds. */
+function replicationTrouble(view: QueryView, region: string, lag: RegionLag): string | undefined {
+  if (!view.isIndexComplete()) return "The index is being rebuilt; the counts are incomplete.";
+  const [name] = lag.failedSecrets;
+  if (name === undefined) return undefined;
+  const copy = view.secret(name)?.placement?.copies.find((each) => each.region === region);
+  return (
+    `Failed replicas: ${lag.failed}, such as ${name} (${copy?.failure ?? ""}). ` +
+    `Fix the cause; "holdfast region compare ${region}" retries them immediately.`
+  );
 }
 
 function shownRegion({ region, clusterId, addresses, knownSince }: KnownRegion) {

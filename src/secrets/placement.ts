@@ -116,6 +116,14 @@ export function regionsToTell(secret: Pick<SecretRecord, "arn" | "placement">): 
     .map(({ region }) => region);
 }
 
+/** The regions whose last response to this one was a failure. */
+export function failedRegions(secret: Pick<SecretRecord, "arn" | "placement">): readonly string[] {
+  const isHome = !isReplica(secret);
+  return (secret.placement?.copies ?? [])
+    .filter(({ task, failure }) => (isHome || task === "lead") && failure !== undefined)
+    .map(({ region }) => region);
+}
+
 /** Whether the region decides about the secret, or has a copy as far as is known here. */
 export function isHolder(
   { arn, placement = firstPlacement(arn) }: Pick<SecretRecord, "arn" | "placement">,

@@ -47,6 +47,10 @@ export class PlannedRecords {
     this.#write({ table: table.name, id, content: undefined });
   }
 
+  isWritten(table: Pick<RecordTable<unknown>, "name">, id: string): boolean {
+    return this.#writes.has(recordKey({ table: table.name, id }));
+  }
+
   get expected(): readonly RecordExpectation[] {
     return [...this.#expected.values()];
   }

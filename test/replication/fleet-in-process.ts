@@ -46,6 +46,7 @@ import type {
   OperationName,
   ResponseOf,
 } from "../../src/services/operations/operations.ts";
+import { rotationHandlers } from "../../src/services/rotation/rotation-handlers.ts";
 import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
 import { recordTables } from "../../src/storage/codecs/record-table.ts";
 import { unsealKeyOf } from "../services/service-node.ts";
@@ -137,6 +138,7 @@ export class RegionInProcess {
     this.#dispatcher = new Dispatcher(this.parts, {
       ...secretHandlers,
       ...keyHandlers,
+      ...rotationHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
       ...orphanHandlers,
       ...identityHandlers,

@@ -45,7 +45,7 @@ function addStatus(region: Command): void {
         message: await client.regions("ListRegions", {}),
         columns: {
           list: "Regions",
-          members: ["Region", "HeardAt", "Owed", "Changes", "BehindSeconds", "Trouble"],
+          members: ["Region", "HeardAt", "Owed", "Failed", "Changes", "BehindSeconds", "Trouble"],
         },
       }));
     });

@@ -36,6 +36,7 @@ import { forgottenFrom } from "../forgotten-times.ts";
 import { ownAddresses } from "../known-regions.ts";
 import type { LinkAnswer, LinkCall, LinkRequest } from "../link-codec.ts";
 import { missingVersions } from "../offered-secret.ts";
+import { maxNamedFailures } from "../sending/failed-replicas.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
 import { outcomes, receiveItem, type ItemAnswer, type ReceivedItem } from "./receive-items.ts";
@@ -69,20 +70,21 @@ const orphanBytesMost = 1_048_576;
 export const linkHandlers: {
   readonly [Call in Exclude<LinkCall, "join">]: LinkHandler<Call>;
 } = {
-  offer: async (parts, { secrets = [], owed }, from) => {
+  offer: async (parts, { secrets = [], owed, failed, identityFormat }, from) => {
     const { view, call } = await prepareLeaderCall(parts);
     parts.onHeard(from.region);
     const names = (secrets ?? []).map(({ name }) => textOr(name));
     // Who owes something and names nothing only asks whether anybody answers.
     const isAnnouncement = names.length > 0 || counterOf(owed, "a count of documents") === 0;
-    if (isAnnouncement) await noteAnnounced(call, from.region, names);
+    const missing = new Set([...names, ...(failed ?? []).slice(0, maxNamedFailures)]);
+    if (isAnnouncement) await noteAnnounced(call, from.region, [...missing]);
     const cursor = cursorOf(parts, from.region);
     return {
       sequence: cursor.sequence,
       previous: cursor.previous,
       wanted: await wantedOf(call, from.region, secrets ?? []),
       addresses: [...(await ownAddresses(view))],
-      identities: standingFor(view, from),
+      identities: standingFor(view, from, identityFormat ?? 0),
     };
   },
 

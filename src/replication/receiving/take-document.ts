@@ -9,6 +9,7 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { PlacementChange } from "../../secrets/commands/place-secret.ts";
 import { owedByNewHome, type Placement } from "../../secrets/placement.ts";
+import type { SecretRotation } from "../../secrets/rotation.ts";
 import type {
   NewVersion,
   SecretRecord,
@@ -112,7 +113,7 @@ export function takeDocument(
         arn,
         kmsKeyId,
         versions,
-        ...rotationHere(secret, region),
+        ...rotationHere(secret, local, region),
         placement: placementHere(placement, receiver),
       },
       values: [...brought.values()].map(({ versionId, value }) => ({ versionId, value })),
@@ -167,20 +168,33 @@ function versionsHere(
 }
 
 /** A function is that of the region a secret is rotated in: it is called only by the home. */
-function rotationHere({ rotation }: SecretRecord, region: string): Pick<SecretRecord, "rotation"> {
+function rotationHere(
+  { arn, rotation }: SecretRecord,
+  local: SecretRecord | undefined,
+  region: string,
+): Pick<SecretRecord, "rotation"> {
   if (rotation === undefined) return {};
   const functionArn = rotation.functionArn.replace(/^(arn:[^:]*:[^:]*):[^:]*:/, `$1:${region}:`);
-  const principal = principalHere(rotation.principal);
+  const isSame =
+    local?.arn === inRegion(arn, region) && local.rotation?.functionArn === functionArn;
+  const principal = principalHere(rotation, isSame ? local.rotation : undefined);
   return { rotation: { ...rotation, functionArn, principal } };
 }
 
 /**
  * Whoever is in records may do here what the records of this region say. An administrator or a node
- * may do everything, but in its own region: nobody is that by another region's word.
+ * may do everything, but in its own region: nobody is that by another region's word. What this
+ * region's administrator set up stays in its name while the secret is away, unless a user sets it
+ * up again or the function changes.
  */
-function principalHere(principal: Uint8Array): Uint8Array {
+function principalHere(
+  { principal }: SecretRotation,
+  known: SecretRotation | undefined,
+): Uint8Array {
   const kind = principalIn(principal)?.kind;
-  return kind === "user" || kind === "session" ? principal : new Uint8Array();
+  if (kind === "user" || kind === "session") return principal;
+  const isOwn = known !== undefined && principalIn(known.principal)?.kind === "administrator";
+  return isOwn ? known.principal : new Uint8Array();
 }
 
 /** Whoever is made the home owes every other region the document from now on. */

@@ -11,8 +11,14 @@ import { PlannedRecords } from "../../services/change-records.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { identityHome, isLater, isSameReign, underReign } from "../identity-standing.ts";
-import { linkedTables, type TakingRecords } from "../linked-tables.ts";
+import {
+  identityHome,
+  isLater,
+  isSameReign,
+  underReign,
+  type Reign,
+} from "../identity-standing.ts";
+import { identityFormat, linkedTables, type TakingRecords } from "../linked-tables.ts";
 import { placeOf, recordsOf } from "../sending/tell-identities.ts";
 
 /** What is named of all that was replaced. */
@@ -22,13 +28,21 @@ const namedMost = 1_000;
 export function standingFor(
   view: QueryView,
   from: Pick<KnownRegion, "region" | "clusterId">,
+  format: number,
 ): Fields<"IdentityStanding"> | undefined {
   const home = identityHome(view);
   if (home?.regions.includes(from.region) !== true) return undefined;
   const { region, epoch, revision, digest } = home;
-  // Revisions are those of one cluster: after a restore they mean something else.
-  const isHeard = home.heardFrom === from.clusterId;
+  const isHeard = home.heardFrom === sourceOf(from, format);
   return { region, epoch, takesGone: true, ...(isHeard && { revision, digest }) };
+}
+
+/**
+ * What revisions are relative to. After a restore they mean something else, and after an upgrade of
+ * either region they may have skipped a table.
+ */
+function sourceOf({ clusterId }: Pick<KnownRegion, "clusterId">, format: number): string {
+  return format === 0 ? clusterId : `${clusterId} ${Math.min(format, identityFormat)}`;
 }
 
 export interface IdentityHearing {
@@ -55,22 +69,27 @@ export async function takeIdentities(
   const replaced = takeRecords(taking, piece.records ?? []);
   if (piece.tellsGone === true) removeGone(taking, piece.gone ?? []);
   else if (piece.isWhole === true) {
-    replaced.push(...(await removeOthers(taking, view, new Set(piece.present))));
+    replaced.push(...(await removeOthers(taking, view, piece)));
   }
   // Later it is what the deciding region itself has changed.
   const isFirst = home.digest.length === 0;
-  const regions = piece.regions ?? [];
-  const next =
-    piece.isWhole === true
-      ? { ...underReign({ regions }, reign), digest: bytesOr(piece.digest) }
-      : home;
   records.put(recordTables.identityHome, identityHomeId, {
-    ...next,
-    heardFrom: from.clusterId,
+    ...homeAfter(home, { from: from.region, reign }, piece),
+    heardFrom: sourceOf(from, piece.format ?? 0),
     revision: counterOf(piece.revision, "a revision"),
     replaced: isFirst ? [...home.replaced, ...replaced].slice(0, namedMost) : home.replaced,
   });
   return records;
+}
+
+function homeAfter(
+  home: IdentityHome,
+  { from, reign }: { readonly from: string; readonly reign: Reign },
+  { isWhole, regions, returnable, digest }: Fields<"IdentityPiece">,
+): IdentityHome {
+  if (isWhole !== true) return home;
+  const before = returnable === true ? from : undefined;
+  return { ...underReign({ regions: regions ?? [] }, reign), before, digest: bytesOr(digest) };
 }
 
 function isFollowed(
@@ -95,8 +114,9 @@ function takeRecords(taking: TakingRecords, told: readonly Fields<"LinkedRecord"
     const isSame = own !== undefined && hasSameBytes(own, content);
     own?.fill(0);
     if (isSame) continue;
-    if (known !== undefined) replaced.push(placeOf({ table, id }));
     table.take(taking, id, content);
+    const isReplaced = known !== undefined && taking.records.isWritten(table, id);
+    if (isReplaced) replaced.push(placeOf({ table, id }));
   }
   return replaced;
 }
@@ -114,10 +134,11 @@ function removeGone(taking: TakingRecords, gone: readonly string[]): void {
 async function removeOthers(
   taking: TakingRecords,
   view: QueryView,
-  present: ReadonlySet<string>,
+  piece: Fields<"IdentityPiece">,
 ): Promise<readonly string[]> {
+  const present = new Set(piece.present);
   const removed: string[] = [];
-  for (const table of linkedTables) {
+  for (const table of linkedTables.filter(({ since = 0 }) => since <= (piece.format ?? 0))) {
     for await (const { id, content } of recordsOf(view, table.name)) {
       const place = placeOf({ table, id });
       if (present.has(place) || !table.goes(taking, content)) continue;

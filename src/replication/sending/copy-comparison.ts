@@ -8,7 +8,7 @@ import { repairCopies, type Comparison } from "./repair-copies.ts";
 
 /** When a leader first reaches a region, and then once a day. */
 const everyMs = 86_400_000;
-/** After a copy has failed: what was in its way may be gone, such as a key that was disabled. */
+/** After a comparison that found secrets without a primary region. */
 const afterFailureMs = 3_600_000;
 /** After a comparison that did not come to its end. */
 const backoff = { firstMs: 60_000, mostMs: 3_600_000 };
@@ -21,7 +21,7 @@ export class CopyComparison {
   #underWay: Promise<void> | undefined;
   #comparedAt: number | undefined;
   #comparedWith: string | undefined;
-  /** Whether a copy has failed since it was begun. */
+  /** Whether the last one found secrets without a primary region. */
   #hasFailed = false;
   #attempts = 0;
   #restsUntil = 0;
@@ -34,11 +34,6 @@ export class CopyComparison {
   /** Why the last one did not come to its end, or what it found that only people can mend. */
   get trouble(): string | undefined {
     return this.#trouble;
-  }
-
-  /** A copy could not be taken. */
-  noteFailure(): void {
-    this.#hasFailed = true;
   }
 
   /** Called when the region has been told everything. */

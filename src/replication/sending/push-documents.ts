@@ -11,10 +11,12 @@ import { counterOf } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../storage/codecs/message-fields.ts";
 import { ownAddresses } from "../known-regions.ts";
 import type { LinkAnswer } from "../link-codec.ts";
+import { identityFormat } from "../linked-tables.ts";
 import { offerBytes, offerOf } from "../offered-secret.ts";
 import { outcomes, type ItemAnswer } from "../receiving/receive-items.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { deliver, writeAnswers, type ParcelPosition } from "./deliver-parcel.ts";
+import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
 import {
   packedParcel,
   type OfferedSecret,
@@ -98,6 +100,8 @@ async function offerSecrets(
     secrets: secrets.map(({ offered }) => offered),
     addresses: [...(await ownAddresses(view))],
     owed: owed.length,
+    failed: [...(await failedReplicas(view, to.region, maxNamedFailures))],
+    identityFormat,
   });
   return {
     secrets,

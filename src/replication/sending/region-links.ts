@@ -6,8 +6,10 @@ import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
 import { changeRecords, readRecord } from "../../services/change-records.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
+import { requireKeyring } from "../../services/require-keyring.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { CopyComparison } from "./copy-comparison.ts";
+import { retryFailedReplicas } from "./failed-replicas.ts";
 import { knownRegions } from "../known-regions.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { pushRound, type PushParts, type PushRound } from "./push-documents.ts";
@@ -37,6 +39,8 @@ const beatMs = 1_000;
 const backoff = { firstMs: 250, mostMs: 5_000 };
 /** In a row, before the trail has it that a region is out of reach: longer than its elections. */
 const failuresOfCut = 6;
+/** Between two retries of failed replicas: the cause may be gone, such as a disabled key. */
+const retry = { firstMs: 10_000, maxMs: 3_600_000 };
 
 interface Link {
   heardAt: number | undefined;
@@ -44,6 +48,8 @@ interface Link {
   failures: number;
   readonly comparison: CopyComparison;
   goOnAfter: IndexPlace | undefined;
+  /** When failed replicas are retried next, and the delay before that; absent: none has failed. */
+  retry: { readonly atMs: number; readonly delayMs: number } | undefined;
   underWay: Promise<void> | undefined;
   /** Whether something has changed since the round under way began. */
   isOutdated: boolean;
@@ -130,11 +136,12 @@ export class RegionLinks {
     const { clock, entropy, trail } = service.services;
     try {
       const round = await this.#push(region, link);
+      if (round === undefined) return beatMs;
       link.heardAt = clock.now();
       link.trouble = undefined;
       if (link.failures >= failuresOfCut) trail.tell("ReachRegion", { region });
       link.failures = 0;
-      return round?.hasMore === true ? 0 : beatMs;
+      return round.hasMore ? 0 : beatMs;
     } catch (error) {
       if (!isLinkTrouble(error)) onFatal(error);
       link.trouble = error instanceof Error ? error.message : String(error);
@@ -146,13 +153,13 @@ export class RegionLinks {
     }
   }
 
-  /** Nothing while this node cannot: another region is not to be told half of it. */
+  /** Nothing for a region that was forgotten. Throws `node_locked` while this node is sealed. */
   async #push(region: string, link: Link): Promise<PushRound | undefined> {
     const { service, wire } = this.#parts;
     const { group, keys, clock } = service.services;
-    const keyring = keys.keyring();
     const known = readRecord(group.view, recordTables.region, region);
-    if (keyring === undefined || known === undefined) return undefined;
+    if (known === undefined) return undefined;
+    const keyring = requireKeyring(keys);
     const options = { deadlineMs: clock.monotonicMs() + patienceMs };
     const call = { parts: service.services, caller: service.caller(options) };
     await group.readBarrier(options);
@@ -160,10 +167,22 @@ export class RegionLinks {
     const parts: PushParts = { call, clusterId: service.clusterId, keys: own, wire };
     const round = await pushRound(parts, known, link.goOnAfter);
     link.goOnAfter = round.goOnAfter;
-    if (round.hasFailed) link.comparison.noteFailure();
+    if (round.hasFailed) link.retry ??= this.#retryAfter(retry.firstMs);
+    await this.#retryIfDue(call, region, link);
     await this.#noteAddresses(call, known, round.addresses);
     if (!round.hasMore) link.comparison.beginIfDue(known);
     return round;
+  }
+
+  async #retryIfDue(call: PushParts["call"], region: string, link: Link): Promise<void> {
+    if (link.retry === undefined || call.parts.clock.monotonicMs() < link.retry.atMs) return;
+    const delayMs = Math.min(2 * link.retry.delayMs, retry.maxMs);
+    const failed = await retryFailedReplicas(call, region);
+    link.retry = failed === 0 ? undefined : this.#retryAfter(delayMs);
+  }
+
+  #retryAfter(delayMs: number): Link["retry"] {
+    return { atMs: this.#parts.service.services.clock.monotonicMs() + delayMs, delayMs };
   }
 
   async #noteAddresses(
@@ -189,6 +208,7 @@ export class RegionLinks {
       failures: 0,
       comparison: new CopyComparison(this.#parts),
       goOnAfter: undefined,
+      retry: undefined,
       underWay: undefined,
       isOutdated: false,
       stopWaiting: () => undefined,

@@ -26,6 +26,7 @@ import {
   stride,
 } from "../document-digests.ts";
 import { takenOver } from "../move-homes.ts";
+import { owedAgain } from "./failed-replicas.ts";
 import type { PushParts } from "./push-documents.ts";
 
 /** What one command changes at most. */
@@ -228,12 +229,4 @@ function isInSync(secret: SecretRecord, region: string): boolean {
   const copy = placement?.copies.find((each) => each.region === region);
   if (placement === undefined || copy === undefined || isReplica(secret)) return false;
   return copy.task === "copy" && copy.failure === undefined && !isOwed(copy, placement);
-}
-
-function owedAgain({ placement, changedAt }: SecretRecord, region: string) {
-  if (placement === undefined) return undefined;
-  const copies = placement.copies.map((copy) =>
-    copy.region === region ? { ...copy, answered: undefined, behindSince: changedAt } : copy,
-  );
-  return { kind: "placed", placement: { ...placement, copies } } as const;
 }

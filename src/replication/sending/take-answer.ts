@@ -54,7 +54,8 @@ const successors: Readonly<
       return copy.failure === failure ? undefined : withCopy(placement, { ...copy, failure });
     }
     const kept = copy.overwrites === true ? { overwrites: true as const } : {};
-    return withCopy(placement, { ...answeredCopy(answered), ...kept, failure });
+    const { behindSince } = copy;
+    return withCopy(placement, { ...answeredCopy(answered), ...kept, failure, behindSince });
   },
   [outcomes.ITEM_OUTCOME_SUPERSEDED]: superseded,
   [outcomes.ITEM_OUTCOME_AHEAD]: (answered) => {

@@ -18,7 +18,7 @@ import {
   underReign,
   type Reign,
 } from "../identity-standing.ts";
-import { linkedTables, type LinkedTable } from "../linked-tables.ts";
+import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { PushParts } from "./push-documents.ts";
 
@@ -51,15 +51,17 @@ export async function identitiesFor(
   const known = counterOf(standing.revision, "a revision");
   // Whoever knows more than there is knows another past of this region.
   const since = known > (group.view.counters().recordRevision ?? 0) ? 0 : known;
-  const { region, epoch } = reign;
   const gone = goneSince(listing, standing);
   const changes = changesSince(since, { listing, gone, keyring: requireKeyring(keys) });
-  return { region, epoch, regions: [...home.regions], ...changes };
+  return { ...reign, regions: [...home.regions], format: identityFormat, ...changes };
 }
 
 /** Whoever it is given to decides with the last word it hears. */
-function reignFor({ region, epoch, givenTo }: IdentityHome, to: string): Reign {
-  return givenTo === to ? { region: to, epoch: epoch + 1 } : { region, epoch };
+function reignFor(
+  { region, epoch, givenTo, returnable = false }: IdentityHome,
+  to: string,
+): Reign & { readonly returnable?: boolean } {
+  return givenTo === to ? { region: to, epoch: epoch + 1, returnable } : { region, epoch };
 }
 
 /** As many as fit; with the last of them, all that there is. */

@@ -1,6 +1,6 @@
 // Under which terms the search index holds a secret. The index only narrows a search down: what it
 // finds is held against the whole search again, so a term may be cut short.
-import { isReplica, regionsToTell } from "../placement.ts";
+import { failedRegions, isReplica, regionsToTell } from "../placement.ts";
 import { rotationDueAt } from "../rotation.ts";
 import type { SecretRecord } from "../secret.ts";
 import { keyIdOf } from "../data-keys.ts";
@@ -17,6 +17,7 @@ import { keyRefsOf } from "../versions.ts";
  *   small letters, as `search-words.ts` breaks them up.
  * - `tag-key`, `tag-value`: as they are.
  * - `owed`: the regions that have yet to hear of the secret as it is, as `owedTerm` writes them.
+ * - `replica-failed`: the regions to which replication has failed, in the same form.
  * - `key`: the ids of the KMS keys that its versions are sealed under, and the key that was chosen
  *   for it, as the caller gave it.
  */
@@ -32,6 +33,7 @@ export type IndexName =
   | "tag-key"
   | "tag-value"
   | "owed"
+  | "replica-failed"
   | "key";
 
 export interface IndexEntry {
@@ -175,6 +177,11 @@ const rules: Readonly<Record<IndexName, IndexRule>> = {
   owed: {
     isSame: (one, other) => one.placement === other.placement,
     texts: (secret) => regionsToTell(secret).map(owedTerm),
+    isWhole: true,
+  },
+  "replica-failed": {
+    isSame: (one, other) => one.placement === other.placement,
+    texts: (secret) => failedRegions(secret).map(owedTerm),
     isWhole: true,
   },
   key: {

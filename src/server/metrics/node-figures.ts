@@ -124,7 +124,7 @@ function rotationFigures({ rotations }: FiguredNode): readonly Figure[] {
 }
 
 function regionFigures({ regions, clock }: FiguredNode): readonly Figure[] {
-  // All three are read for the same answer, and the index is walked once.
+  // All are read for the same answer, and the index is walked once.
   let underWay: Promise<readonly LinkFigures[]> | undefined;
   const linked = (): Promise<readonly LinkFigures[]> =>
     (underWay ??= regions.figures().finally(() => {
@@ -140,6 +140,10 @@ function regionFigures({ regions, clock }: FiguredNode): readonly Figure[] {
     gauge("holdfast_region_owed_secrets", "Secrets that another region is to hear of.", {
       labels,
       read: read(({ owed }) => owed),
+    }),
+    gauge("holdfast_region_failed_secrets", "Secrets whose replica in another region has failed.", {
+      labels,
+      read: read(({ failed }) => failed),
     }),
     gauge("holdfast_region_lag_seconds", "How long another region has been behind.", {
       labels,

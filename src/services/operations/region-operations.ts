@@ -43,6 +43,8 @@ const listRegions = operation(
           behindSince: optional(timestamp),
           changes: optional(integer()),
           behindSeconds: optional(integer()),
+          failed: optional(integer()),
+          failedSecrets: optional(names),
         }),
       ),
     ),

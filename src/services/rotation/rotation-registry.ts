@@ -3,14 +3,15 @@
 import { refuseCall } from "../../base/errors.ts";
 import type { RotationFunction } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { changeRecords } from "../change-records.ts";
+import { decidingRegion, identityHomeId, requireDecidesHere } from "../access/identity-home.ts";
+import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { functionAddress, type FunctionRules } from "./function-address.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../operations/operations.ts";
 import { rotationFunctionArn } from "./rotation-functions.ts";
 import { stateTime } from "../state-time.ts";
 
-const { rotationFunction: table } = recordTables;
+const { rotationFunction: table, identityHome } = recordTables;
 
 /** Throws `rotation_function_place_invalid`. Under a name that is there, it takes its place. */
 export const registerRotationFunction: Handler<"RegisterRotationFunction"> = async (
@@ -22,7 +23,8 @@ export const registerRotationFunction: Handler<"RegisterRotationFunction"> = asy
   const problem = placeProblem(request, parts.functionRules);
   if (problem !== undefined) throw refuseCall("rotation_function_place_invalid", { problem });
   await changeRecords(call, (records) => {
-    records.put(table, request.name, { ...request, createdAt: stateTime(parts) });
+    const scope = scopeHere(records, parts.identity.region);
+    records.put(table, request.name, { ...request, scope, createdAt: stateTime(parts) });
   });
   return { arn: rotationFunctionArn(parts.identity, request.name) };
 };
@@ -42,14 +44,26 @@ export const listRotationFunctions: Handler<"ListRotationFunctions"> = async (ca
   return { functions };
 };
 
-/** Throws `rotation_function_unknown`. */
+/** A region that follows another's identities registers functions for itself alone. */
+function scopeHere(records: PlannedRecords, region: string): "local" | "shared" | undefined {
+  const home = records.get(identityHome, identityHomeId);
+  if (home === undefined) return undefined;
+  return decidingRegion(home) === region ? "shared" : "local";
+}
+
+/** Throws `rotation_function_unknown`, and `identities_elsewhere` for another region's function. */
 export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (call, { name }) => {
   await requireAllowedNow(call, "RemoveRotationFunction", undefined);
   await changeRecords(call, (records) => {
-    if (records.get(table, name) === undefined) {
-      throw refuseCall("rotation_function_unknown", { name });
-    }
+    const { region } = call.parts.identity;
+    const found = records.get(table, name);
+    if (found === undefined) throw refuseCall("rotation_function_unknown", { name });
+    if (found.scope === "shared") requireDecidesHere(records, region);
     records.remove(table, name);
+    // It may have hidden a shared function, which only a full transfer brings.
+    const home = records.get(identityHome, identityHomeId);
+    if (home === undefined || home.region === region) return;
+    records.put(identityHome, identityHomeId, { ...home, heardFrom: "" });
   });
   return {};
 };

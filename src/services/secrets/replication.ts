@@ -181,7 +181,8 @@ function statusOf(
   copy: RegionCopy,
   placement: Placement,
 ): Pick<ReplicationStatus[number], "status" | "statusMessage"> {
-  if (isOwed(copy, placement)) return { status: "InProgress" };
+  // A retry does not hide the failure: it stays until the region has applied the secret.
   if (copy.failure !== undefined) return { status: "Failed", statusMessage: copy.failure };
+  if (isOwed(copy, placement)) return { status: "InProgress" };
   return { status: "InSync", statusMessage: "Replication succeeded" };
 }

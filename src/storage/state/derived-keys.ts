@@ -29,6 +29,7 @@ const indexes: Readonly<Record<IndexName, KeyText>> = {
   "tag-key": "ik",
   "tag-value": "iv",
   owed: "io",
+  "replica-failed": "ix",
   key: "is",
 };
 

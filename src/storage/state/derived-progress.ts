@@ -4,7 +4,7 @@ import { logIndex, type LogIndex } from "../../base/ids.ts";
 import { counterOf, decodeAs, encodeAs, internal } from "../codecs/internal-codec.ts";
 
 /** Bumped whenever the rows would be others: the next start makes them anew. */
-export const derivedFormat = 3;
+export const derivedFormat = 4;
 
 export interface DerivedProgress {
   readonly format: number;

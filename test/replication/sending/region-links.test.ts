@@ -82,6 +82,41 @@ describe("the links of a region", () => {
     assert.ok(isCopied("db"));
   });
 
+  it("retry a failed replica with growing delays until its key is enabled again", async () => {
+    const europe = fleet.region(there);
+    const keyId = (await europe.call("CreateKey", {})).keyMetadata?.keyId ?? "";
+    await europe.call("DisableKey", { keyId });
+    await look();
+    const addReplicaRegions = [{ region: there, kmsKeyId: keyId }];
+    await america.call("CreateSecret", {
+      name: "db",
+      clientRequestToken: versionToken(1),
+      secretString: "first",
+      addReplicaRegions,
+    });
+    const after = async (ms: number): Promise<void> => {
+      fleet.clock.advance(ms);
+      for (let round = 0; round < 3; round += 1) await look();
+    };
+    await after(0);
+    await after(10_000);
+    await europe.call("EnableKey", { keyId });
+
+    await after(10_000);
+    assert.ok(!isCopied("db"));
+    await after(10_000);
+    assert.ok(isCopied("db"));
+  });
+
+  it("do not claim contact with a region while this node is sealed", async () => {
+    america.lock();
+
+    await look();
+
+    assert.equal(links.stateOf(there).heardAt, undefined);
+    assert.match(links.stateOf(there).trouble ?? "", /locked|sealed/);
+  });
+
   it("hand over the last secret although hundreds before it cannot be handed over", async () => {
     const { keyMetadata } = await america.call("CreateKey", {});
     const keyId = keyMetadata?.keyId ?? "";

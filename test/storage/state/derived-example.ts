@@ -33,6 +33,7 @@ export const indexNames: readonly IndexName[] = [
   "tag-key",
   "tag-value",
   "owed",
+  "replica-failed",
   "key",
 ];
 
