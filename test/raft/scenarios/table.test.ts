@@ -23,16 +23,21 @@ const text = readFileSync(join(folder, "scenarios", "README.md"), "utf8");
 const sections = text.split(/^## /m).flatMap(sectionOf);
 
 function sectionOf(part: string): readonly Section[] {
-  const head = /^(\S+): (\d+) \((\d+) had, (\d+) new, (\d+) none\)\n/.exec(part);
+  const head = /^(\S+): (\d+) \((\d+) unit, (\d+) scenario, (\d+) none\)\n/.exec(part);
   if (head === null) return [];
-  const [, title = "", all, had, fresh, none] = head;
-  const counts = { all: Number(all), had: Number(had), new: Number(fresh), none: Number(none) };
+  const [, title = "", all, unit, scenario, none] = head;
+  const counts = {
+    all: Number(all),
+    unit: Number(unit),
+    scenario: Number(scenario),
+    none: Number(none),
+  };
   return [{ title, counts, rows: part.split("\n").flatMap(rowOf) }];
 }
 
 function rowOf(line: string): readonly Row[] {
   const [, theirs = "", , ours = ""] = line.split("|").map((cell) => cell.trim());
-  const kind = /^(had|new|none): /.exec(ours)?.[1];
+  const kind = /^(unit|scenario|none): /.exec(ours)?.[1];
   if (kind === undefined) return [];
   return [{ theirs: quotedIn(theirs), kind, text: ours.slice(kind.length + 2) }];
 }
@@ -64,7 +69,7 @@ describe("the table of scenarios", () => {
 
       assert.equal(names.length, counts["all"]);
       assert.equal(new Set(names).size, names.length, "each is there once");
-      for (const kind of ["had", "new", "none"]) {
+      for (const kind of ["unit", "scenario", "none"]) {
         const those = rows.filter((row) => row.kind === kind).flatMap(({ theirs }) => theirs);
         assert.equal(those.length, counts[kind], kind);
       }
@@ -85,8 +90,8 @@ describe("the table of scenarios", () => {
         const isHere = files.some((file) => file.startsWith("scenarios/"));
         const transcript = /^`(transcripts\/[^`]+)`$/.exec(row.text)?.[1];
         const isPlayed = transcript !== undefined && existsSync(join(folder, transcript));
-        if (row.kind === "new") assert.ok(isHere, row.text);
-        if (row.kind === "had") assert.ok(!isHere && (files.length > 0 || isPlayed), row.text);
+        if (row.kind === "scenario") assert.ok(isHere, row.text);
+        if (row.kind === "unit") assert.ok(!isHere && (files.length > 0 || isPlayed), row.text);
         if (row.kind === "none") assert.ok(files.length === 0 && row.text.length > 10, row.text);
       }
     });
@@ -98,10 +103,10 @@ describe("the table of scenarios", () => {
     const words = text.slice(0, 600).replaceAll("\n", " ");
 
     assert.ok(
-      words.includes(`${String(sum("all"))} scenarios, ${String(sum("had"))} of which`),
+      words.includes(`${String(sum("all"))} scenarios, ${String(sum("unit"))} of which`),
       words,
     );
-    assert.ok(words.includes(`${String(sum("new"))} of which are in this folder`));
+    assert.ok(words.includes(`${String(sum("scenario"))} of which are in this folder`));
     assert.ok(words.includes(`${String(sum("none"))} of which do not apply`));
     assert.equal(sections.length, 12);
   });
