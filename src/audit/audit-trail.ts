@@ -12,7 +12,7 @@ import type { AuditEvent, AuditFields } from "./audit-event.ts";
 import type { AuditSink } from "./audit-sink.ts";
 import { ChainedLines, eventText, type ChainHead } from "./chain.ts";
 import type { RecalledHead } from "./recalled-heads.ts";
-import { serviceEvent, type ServiceEventParts } from "./service-event.ts";
+import { serviceEvent, type ServiceEventName, type ServiceEventParts } from "./service-event.ts";
 import { surplusFiles } from "./surplus-files.ts";
 import { takeUpTrail, type TrailEnd } from "./take-up-trail.ts";
 import type { TrailFolder } from "./trail-folder.ts";
@@ -33,6 +33,8 @@ export interface AuditTrailParts extends ServiceEventParts {
   readonly later: (ms: number, callback: () => void) => () => void;
   /** Told when the disk takes no records any more, and when it does again. */
   readonly onDisk: (state: DiskState, error?: unknown) => void;
+  /** Notified when another process changed the open file. The trail continues in a new one. */
+  readonly onFileChanged?: (error: Error) => void;
 }
 
 export type DiskState = "whole" | "broken";
@@ -75,7 +77,16 @@ export class AuditTrail {
     this.#parts = parts;
     this.#foundSeq = end.head.seq;
     this.#head = end.head;
-    this.#writer = new TrailWriter(parts, end);
+    this.#writer = new TrailWriter(
+      {
+        ...parts,
+        onChanged: (change, writtenBytes) => {
+          this.#waiting.add(this.#own("LoseAuditFile", { file: change.file, writtenBytes }));
+          parts.onFileChanged?.(change);
+        },
+      },
+      end,
+    );
   }
 
   /** Goes on where the files end. Rejects when they cannot be read, or not be written to. */
@@ -276,7 +287,7 @@ export class AuditTrail {
     this.#surplus = surplus.files;
   }
 
-  #own(name: "MissAuditRecords" | "RemoveAuditFiles", told: AuditFields): WaitingEvent {
+  #own(name: ServiceEventName, told: AuditFields): WaitingEvent {
     return { text: eventText(serviceEvent(this.#parts, name, told)) };
   }
 

@@ -61,6 +61,7 @@ const sources = {
   SignAuditTrail: holdfast,
   RemoveAuditFiles: holdfast,
   MissAuditRecords: holdfast,
+  LoseAuditFile: holdfast,
 } as const;
 
 export type ServiceEventName = keyof typeof sources;

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { appendFile, readdir, readFile, rename, rm, truncate, writeFile } from "node:fs/promises";
 import { describe, it } from "mocha";
 import type { AuditTrail } from "../../src/audit/audit-trail.ts";
 import { openTrailFolder } from "../../src/audit/trail-folder.ts";
@@ -260,5 +261,54 @@ describe("AuditTrail", () => {
     const files = (await folder.names()).map((name) => ({ name, read: () => folder.read(name) }));
     const { records, problem } = await verifyTrail({ files, extent: "whole" });
     assert.deepEqual([files.length, records, problem], [1, 3, undefined]);
+  });
+});
+
+describe("an audit file that changes while it is open", () => {
+  const name = "audit-n1-00000001.jsonl";
+  const changes: Readonly<Record<string, (folder: string, file: string) => Promise<void>>> = {
+    deleted: (_, file) => rm(file),
+    renamed: (folder, file) => rename(file, `${folder}.old`),
+    truncated: (_, file) => truncate(file),
+    extended: (_, file) => appendFile(file, "half a li"),
+    "replaced by a copy": async (folder, file) => {
+      await writeFile(`${folder}.copy`, await readFile(file));
+      await rename(`${folder}.copy`, file);
+    },
+    "deleted with its folder": (folder) => rm(folder, { recursive: true }),
+    // What an unmount looks like from the path.
+    "moved away with its folder": (folder) => rename(folder, `${folder}.old`),
+  };
+  for (const [what, change] of Object.entries(changes)) {
+    it(`is ${what}: the next record goes to a new file, and the loss is reported`, async () => {
+      await using place = await temporaryFolder();
+      const path = `${place.path}/audit`;
+      const errors: string[] = [];
+      const onFileChanged = ({ message }: Error): void => void errors.push(message);
+      const trail = await openTrail(await openTrailFolder(path), { onFileChanged });
+      await recordAll(trail, ["before"]);
+      await change(path, `${path}/${name}`);
+
+      await recordAll(trail, ["after"]);
+      await trail.close();
+
+      const next = new MemoryFolder();
+      const last = (await readdir(path)).sort().at(-1) ?? "";
+      next.files.set(last, await readFile(`${path}/${last}`));
+      assert.deepEqual(written(next), ["after", "LoseAuditFile"]);
+      assert.match(errors.join(), new RegExp(name));
+      assert.match((await verify(next)).problem?.sentence ?? "", /records before 2 are missing/);
+    });
+  }
+
+  it("refuses to confirm a record while no new file can be made", async () => {
+    await using place = await temporaryFolder();
+    const path = `${place.path}/audit`;
+    const trail = await openTrail(await openTrailFolder(path));
+    await rm(path, { recursive: true });
+    await writeFile(path, "");
+
+    await assertRefused(trail.recordFirst(anEvent("unrecorded")), "audit_unavailable");
+    await trail.close();
   });
 });

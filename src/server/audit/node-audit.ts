@@ -129,6 +129,9 @@ async function openTrail(
       keptBytes: audit.keptMiB * mebibyte,
       sinks: sinksOf(parts),
       later,
+      onFileChanged: (error) => {
+        log.error("The open audit file changed: the trail continues in a new file", { error });
+      },
       onDisk: (disk, error) => {
         if (disk === "whole") log.notice("The audit trail is written again");
         else log.error("The audit trail cannot be written: no secret is given out", { error });
