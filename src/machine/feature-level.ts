@@ -37,6 +37,9 @@ export const paddingFeatureLevel = 11;
 /** The first level whose nodes keep when a copy in another region was last read. */
 export const copyReadsFeatureLevel = 12;
 
+/** The first level whose nodes keep who asked for a replica to overwrite another secret. */
+export const overwriterFeatureLevel = 13;
+
 const neededLevels: Readonly<Record<CommandKind, number>> = {
   initialize_keys: 1,
   create_secret: 1,

@@ -3,6 +3,7 @@
 import { storedSecretArn } from "../base/arn.ts";
 import type { Orphan } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
 import type { Resource } from "../services/authorization.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { decodeSecret } from "../storage/codecs/row-codec.ts";
@@ -16,11 +17,17 @@ export async function secretOfOrphan(
   { name, arn }: Pick<Orphan, "name" | "arn">,
 ): Promise<Resource> {
   const resource = { named: name, arn: storedSecretArn(arn) };
-  const secret = view.secret(name);
-  if (secret?.arn === resource.arn) return { ...resource, secret };
   const { settings, policy } = (await lastSettings(view, { name, arn })) ?? {};
-  if (settings === undefined) return resource;
-  return { ...resource, secret: decodeSecret(settings), keptPolicy: policy };
+  const secret = view.secret(name);
+  const kept = settings && decodeSecret(settings);
+  if (secret?.arn === resource.arn && !wasOverwritten(kept, secret)) return { ...resource, secret };
+  return kept === undefined ? resource : { ...resource, secret: kept, keptPolicy: policy };
+}
+
+/** A promoted replica keeps its ARN, and so does the replica that later overwrites it. */
+function wasOverwritten(kept: SecretRecord | undefined, { placement }: SecretRecord): boolean {
+  const before = kept?.placement;
+  return before?.copies.length === 0 && before.family !== placement?.family;
 }
 
 /** Of all settings that were kept of a secret, those that were kept last. */

@@ -51,9 +51,14 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
 /** A value is read as by GetSecretValue: whoever may not do that may not do this. */
 const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
   const { orphan, secret } = await requireOrphan(call, "GetOrphan", id);
-  requireAllowed(call, "GetSecretValue", secret);
   const { name, versionId, binary } = orphan;
-  if (orphan.settings !== undefined) return { name, ...settingsOf(orphan, orphan.settings) };
+  const { parts, caller } = call;
+  requireAllowed({ parts, caller, asked: { versionId } }, "GetSecretValue", secret);
+  if (orphan.settings !== undefined) {
+    requireAllowed(call, "DescribeSecret", secret);
+    if (orphan.policy !== undefined) requireAllowed(call, "GetResourcePolicy", secret);
+    return { name, ...settingsOf(orphan, orphan.settings) };
+  }
   using value = openedOrphan(call, orphan);
   const bytes = value.reveal();
   const shown = binary ? { secretBinary: Uint8Array.from(bytes) } : { secretString: textOf(bytes) };

@@ -6,11 +6,13 @@ import { labelsOn } from "../secrets/labels.ts";
 import { emptyVersion, type RotationRun } from "../secrets/rotation.ts";
 import { currentLabel, pendingLabel, type SecretTarget } from "../secrets/secret.ts";
 import { changeRotation } from "../services/rotation/change-rotation.ts";
+import { requireRotatable, versionsUnderOtherKeys } from "../services/keys/key-of-secret.ts";
 import { updateSecretVersionStage } from "../services/secrets/change-secret.ts";
 import { findSecret } from "../services/secrets/find-secret.ts";
 import { callWith, type OperationCall } from "../services/operation-call.ts";
 import { getRandomPassword, getSecretValue } from "../services/secrets/read-secret.ts";
 import { putSecretValue } from "../services/secrets/write-secret.ts";
+import { RotationError } from "./functions/rotation-function.ts";
 import type {
   PasswordWish,
   SecretsPort,
@@ -76,6 +78,7 @@ export class HostedSecrets implements SecretsPort {
   ): Promise<void> {
     const { target, ownCall } = this.#parts;
     await this.confirm();
+    this.#requireKeyAccess();
     const request = { secretId: target.arn, clientRequestToken, secretString, versionStages };
     const call = ownCall();
     await call.parts.trail.recorded("PutSecretValue", call.caller, request, (caller) =>
@@ -134,6 +137,25 @@ export class HostedSecrets implements SecretsPort {
       const planned = beforeTelling(rotation, run, { now, isLate });
       return isKept ? planned : undefined;
     });
+  }
+
+  /** The engine decrypts by its own rights; a move between keys needs the principal's. */
+  #requireKeyAccess(): void {
+    const { target, ownCall, callInName } = this.#parts;
+    const own = ownCall();
+    const secret = own.parts.group.view.secret(target.name);
+    if (secret === undefined || versionsUnderOtherKeys(own, secret).length === 0) return;
+    try {
+      requireRotatable(callInName(), secret);
+    } catch (error) {
+      if (!(error instanceof RefusedError || error instanceof RotationError)) throw error;
+      throw new RotationError(
+        "misconfigured",
+        "The value is encrypted under a key that is no longer the secret's, and the principal " +
+          "who configured the rotation may not decrypt it. Re-encrypt it with " +
+          '"holdfast secret update NAME --kms-key KEY", then rotate again.',
+      );
+    }
   }
 
   /** Ends the rotation with its version as the current one. Throws `OvertakenError`. */

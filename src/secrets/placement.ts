@@ -48,6 +48,8 @@ export interface RegionCopy {
   readonly kmsKeyId: string | undefined;
   /** Whether the first copy may take the place of another secret of the name. */
   readonly overwrites?: true;
+  /** With `overwrites`: the encoded principal that asked for it, whom that region authorizes. */
+  readonly overwrittenBy?: string;
   /** The last document the region has answered for. */
   readonly answered: DocumentMark | undefined;
   /** Why the answer was no, as a sentence. */
@@ -273,6 +275,7 @@ function isSameCopy(one: RegionCopy, other: RegionCopy | undefined): boolean {
   if (other === undefined) return false;
   return (
     hasSameMark(one.answered, other.answered) &&
+    one.overwrittenBy === other.overwrittenBy &&
     (["region", "task", "kmsKeyId", "overwrites", "failure", "behindSince"] as const).every(
       (member) => one[member] === other[member],
     )

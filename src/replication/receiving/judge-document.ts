@@ -26,6 +26,8 @@ export interface HeardSecret {
   readonly isByHolder: boolean;
   /** Whether it may take the place of another secret of the name. */
   readonly overwrites: boolean;
+  /** Whether the principal that asked to overwrite may delete `local`, and create its successor. */
+  readonly mayReplace: (local: SecretRecord) => boolean;
 }
 
 export type Judgement =
@@ -33,6 +35,7 @@ export type Judgement =
   /** There is nothing of it here. */
   | { readonly kind: "nothing" }
   | { readonly kind: "name_exists" }
+  | { readonly kind: "overwrite_denied" }
   /** Another home has decided about it since. */
   | { readonly kind: "superseded"; readonly mark: DocumentMark }
   /** The same home has said more before: it has forgotten some. */
@@ -42,7 +45,8 @@ export function judgeDocument(local: SecretRecord | undefined, heard: HeardSecre
   if (local === undefined) return { kind: "take" };
   const known = sameSecret(local, heard);
   if (known !== undefined && mayDecide(heard)) return judgeOrder(known, heard.mark);
-  return heard.overwrites && standsAlone(local) ? { kind: "take" } : { kind: "name_exists" };
+  if (!heard.overwrites || !standsAlone(local)) return { kind: "name_exists" };
+  return heard.mayReplace(local) ? { kind: "take" } : { kind: "overwrite_denied" };
 }
 
 /** Of a copy that is to be removed: `take` means that it is to be done. */

@@ -242,7 +242,7 @@ async function receivedFrom(
   const now = epochMs(Math.max(clock.now(), lastAt));
   const { versions: versionsMost } = limits.secret;
   const here = { view: group.view, now };
-  const place = { ...identity, from: from.region, versionsMost };
+  const place = { ...identity, authorize: services.authorize, from: from.region, versionsMost };
   const slices = new WorkSlices(clock, caller.deadlineMs);
   try {
     const said = decodeAs(internal.ParcelContent, content, "the content of a parcel");

@@ -22,6 +22,7 @@ import { judgeDocument, judgeRemoval, type HeardSecret, type Judgement } from ".
 import { isOfForgottenTime } from "../forgotten-times.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
 import { orphansOf, type Successor } from "../orphans.ts";
+import { mayReplace, type OverwriteDeps } from "./overwrite-access.ts";
 import {
   bringsKnownValue,
   heardDocument,
@@ -41,7 +42,7 @@ export interface ReceivedItem {
   readonly orphans: readonly RecordWrite[];
 }
 
-export interface Hearing extends Receiver {
+export interface Hearing extends Receiver, Pick<OverwriteDeps, "authorize" | "account"> {
   /** How many versions a secret has before old ones are pruned. */
   readonly versionsMost: number;
   /** Of whoever speaks. */
@@ -173,6 +174,11 @@ function answerTo(judged: Judgement, { region }: Hearing, name: string): ItemAns
     case "name_exists":
       // AWS: the StatusMessage of ReplicationStatus.
       return failed(`Replication failed: Secret name ${name} already exists in region ${region}.`);
+    case "overwrite_denied":
+      return failed(
+        `Replication failed: Secret name ${name} already exists in region ${region}, and ` +
+          "overwriting it needs secretsmanager:DeleteSecret and secretsmanager:CreateSecret there.",
+      );
     case "superseded":
       return { outcome: outcomes.ITEM_OUTCOME_SUPERSEDED, mark: markTo(judged.mark) };
     case "ahead":
@@ -181,7 +187,7 @@ function answerTo(judged: Judgement, { region }: Hearing, name: string): ItemAns
 }
 
 function heardSecret(
-  { keyring }: Hearing,
+  hearing: Hearing,
   local: SecretRecord | undefined,
   { suffix, family: word, mark, document }: Fields<"ParcelItem">,
 ): Omit<HeardSecret, "isByHolder"> {
@@ -191,7 +197,8 @@ function heardSecret(
     family,
     mark: markFrom(mark),
     overwrites: document?.overwrites === true,
-    isOwnFamily: local !== undefined && keyring.familyOf(local.arn, 1) === family,
+    mayReplace: (secret) => mayReplace(hearing, secret, document?.overwrittenBy ?? undefined),
+    isOwnFamily: local !== undefined && hearing.keyring.familyOf(local.arn, 1) === family,
   };
 }
 

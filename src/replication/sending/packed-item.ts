@@ -84,6 +84,7 @@ export function packedItem(
         policy,
         kmsKeyId: copy.kmsKeyId,
         overwrites: copy.overwrites === true,
+        overwrittenBy: copy.overwrittenBy,
         values: values.plain,
         valueless: values.valueless,
       },

@@ -53,9 +53,9 @@ const successors: Readonly<
     if (copy.task === "lead") {
       return copy.failure === failure ? undefined : withCopy(placement, { ...copy, failure });
     }
-    const kept = copy.overwrites === true ? { overwrites: true as const } : {};
     const { behindSince } = copy;
-    return withCopy(placement, { ...answeredCopy(answered), ...kept, failure, behindSince });
+    // A request to overwrite, and who made it, stay for the next attempt.
+    return withCopy(placement, { ...copy, ...answeredCopy(answered), failure, behindSince });
   },
   [outcomes.ITEM_OUTCOME_SUPERSEDED]: superseded,
   [outcomes.ITEM_OUTCOME_AHEAD]: (answered) => {
@@ -83,7 +83,7 @@ function superseded({ here, placement, copy, answer }: AnsweredCopy): Placement 
 function answeredCopy({ placement, copy, sent: { mark } }: AnsweredCopy): RegionCopy {
   const isInSync = compareMarks(mark, placement) === 0;
   return {
-    ...without(copy, "overwrites"),
+    ...without(without(copy, "overwrites"), "overwrittenBy"),
     // Who leads now is one of those that have a copy, seen from here.
     task: copy.task === "lead" ? "copy" : copy.task,
     answered: mark,

@@ -9,11 +9,16 @@ import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
-import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
+import {
+  currentLabel,
+  pendingLabel,
+  type SecretRecord,
+  type VersionId,
+} from "../../secrets/secret.ts";
 import type { Resource } from "../authorization.ts";
 import { askerOf, type OperationCall } from "../operation-call.ts";
 import { noSuchKey } from "./change-key.ts";
-import { findKey, keyResource, keySearch, keyWithId } from "./find-key.ts";
+import { defaultKey, findKey, keyResource, keySearch, keyWithId } from "./find-key.ts";
 import { defaultMaterial, materialThatOpens, newestMaterial } from "./key-material-of.ts";
 
 /** The version that a key is used for. */
@@ -81,13 +86,56 @@ export function openingMaterial(
 
 /**
  * Whoever has a secret copied into another region has its values opened for that, as with AWS:
- * there they are under another key. Throws `kms_access_denied`.
+ * there they are under another key. That includes the values to come, under the secret's chosen
+ * key. Throws `kms_access_denied`.
  */
-export function requireOpening(call: OperationCall, { arn, versions }: SecretRecord): void {
+export function requireOpening(call: OperationCall, secret: SecretRecord): void {
+  const { arn, versions, kmsKeyId = "" } = secret;
   const search = keySearch(call.parts);
+  const chosen = kmsKeyId === "" ? undefined : findKey(search, kmsKeyId);
+  const isInUse = [...versions.values()].some(({ keyRef }) => keyIdOf(keyRef) === chosen?.id);
+  if (chosen !== undefined && !isInUse) {
+    requireUse(call, chosen, { actions: ["Decrypt"], arn, versionId: validation });
+  }
   for (const [versionId, { keyRef }] of versions) {
     const key = keyWithId(search, keyIdOf(keyRef));
     if (key !== undefined) requireUse(call, key, { actions: ["Decrypt"], arn, versionId });
+  }
+}
+
+/** The labels whose versions a rotation copies fields from: a pending version becomes current. */
+export const rotatedLabels: readonly string[] = [currentLabel, pendingLabel];
+
+/**
+ * The versions among `versionIds` that are under another key than the secret's chosen one. A
+ * rotation would copy their other fields to the chosen key.
+ */
+export function versionsUnderOtherKeys(
+  { parts }: Pick<OperationCall, "parts">,
+  { versions, labels, kmsKeyId = "" }: SecretRecord,
+  versionIds: readonly VersionId[] = rotatedLabels.flatMap((label) => labels.get(label) ?? []),
+): readonly { readonly versionId: VersionId; readonly key: Key }[] {
+  const search = keySearch(parts);
+  const chosen = kmsKeyId === "" ? defaultKey(search) : findKey(search, kmsKeyId);
+  return versionIds.flatMap((versionId) => {
+    const keyRef = versions.get(versionId)?.keyRef ?? "";
+    const key = keyRef === "" ? undefined : keyWithId(search, keyIdOf(keyRef));
+    const isOther = key !== undefined && key.id !== chosen?.id && key.state !== "Destroyed";
+    return isOther ? [{ versionId, key }] : [];
+  });
+}
+
+/**
+ * A caller who leads a rotation to copy a value from one key to another must be able to decrypt
+ * that value. `secret` is as the request would leave it. Throws `kms_access_denied`.
+ */
+export function requireRotatable(
+  call: OperationCall,
+  secret: SecretRecord,
+  versionIds?: readonly VersionId[],
+): void {
+  for (const { versionId, key } of versionsUnderOtherKeys(call, secret, versionIds)) {
+    requireUse(call, key, { actions: ["Decrypt"], arn: secret.arn, versionId });
   }
 }
 

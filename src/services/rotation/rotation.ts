@@ -33,6 +33,7 @@ import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../operations/operations.ts";
 import { encodePrincipal } from "../principal-codec.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
+import { requireRotatable } from "../keys/key-of-secret.ts";
 import { sealFor } from "../keys/seal-for-secret.ts";
 import { openStored } from "../secrets/read-version.ts";
 import { findRotationFunction, resolveFunctionName } from "./rotation-functions.ts";
@@ -94,6 +95,7 @@ function planRotation(
     };
   }
   requireInvocable(call, functionArn);
+  requireRotatable(call, secret);
   if (secret.versions.has(versionId)) {
     throw refuseCall("token_in_use", { token: versionId, arn: secret.arn });
   }

@@ -10,6 +10,7 @@ import { pendingLabel, type SecretChange, type SecretRecord } from "../../secret
 import type { RequestOf, ResponseOf } from "../operations/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
 import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import { requireRotatable, rotatedLabels } from "../keys/key-of-secret.ts";
 import { tellGivenUp } from "../rotation/tell-given-up.ts";
 import { completeTags, requireDistinctKeys } from "./request-tags.ts";
 import { tellVersions } from "./tell-versions.ts";
@@ -27,6 +28,8 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
     throw refuseCall("label_change_missing", {});
   }
   if (hasNothingPending(secret, request)) return { arn, name };
+  const isRotated = secret.rotation !== undefined && rotatedLabels.includes(versionStage);
+  if (isRotated && moveToVersionId !== undefined) requireRotatable(call, secret, [moveToVersionId]);
   const reply = await propose(call, {
     kind: "update_version_stage",
     name,

@@ -1,8 +1,10 @@
 // Copies of a secret in other regions (AWS: "Replicate secrets across Regions"). What is asked here
 // is written down with the secret; replication/ sees to it that the other regions hear of it.
 import type { SecretArn } from "../../base/arn.ts";
+import { textOf } from "../../base/bytes.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
+import { featureLevel, overwriterFeatureLevel } from "../../machine/feature-level.ts";
 import {
   copyRegions,
   firstPlacement,
@@ -22,6 +24,7 @@ import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
 import { requireOpening } from "../keys/key-of-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../operations/operations.ts";
+import { encodePrincipal } from "../principal-codec.ts";
 import { placeSecrets } from "./place-secrets.ts";
 import { shownDay } from "./shown-secret.ts";
 
@@ -79,11 +82,21 @@ export async function addCopies(
     );
     const added = fresh.map((copy): RegionCopy => ({
       ...owedCopy(copy, "copy", at),
-      ...(isForced && { overwrites: true }),
+      ...(isForced && overwriting(call)),
     }));
     return { kind: "placed", placement: grown(placement, at, [...kept, ...added]) };
   });
   return statusNow(call, name);
+}
+
+/** The other region decides whether this caller may replace what it has under the name. */
+function overwriting({
+  parts,
+  caller,
+}: Pick<OperationCall, "parts" | "caller">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
+  if (featureLevel(parts.group.view) < overwriterFeatureLevel) return { overwrites: true };
+  const principal = encodePrincipal({ ...caller.principal, credential: undefined }, caller);
+  return { overwrites: true, overwrittenBy: textOf(principal) ?? "" };
 }
 
 function firstPlacementOf({ keyring }: Pick<OperationCall, "keyring">, arn: SecretArn): Placement {

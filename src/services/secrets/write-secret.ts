@@ -11,7 +11,7 @@ import { mayBeRetry } from "../../secrets/commands/create-secret.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
-import { requireChoice } from "../keys/key-of-secret.ts";
+import { requireChoice, requireRotatable } from "../keys/key-of-secret.ts";
 import { movedDataKeys } from "../keys/move-data-keys.ts";
 import { sealFor } from "../keys/seal-for-secret.ts";
 import {
@@ -126,6 +126,9 @@ export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
     const chosen =
       request.kmsKeyId === undefined ? undefined : requireChoice(call, request.kmsKeyId, arn);
     const kmsKeyId = chosen ?? secret.kmsKeyId;
+    if (chosen !== undefined && secret.rotation !== undefined) {
+      requireRotatable(call, { ...secret, kmsKeyId });
+    }
     const dataKeys = chosen === undefined ? [] : movedDataKeys(call, secret, chosen);
     return propose(call, {
       kind: "update_secret",

@@ -60,6 +60,7 @@ function copyTo(copy: RegionCopy): Fields<"RegionCopyRow"> {
     task: taskCodes[task],
     kmsKeyId,
     overwrites,
+    overwrittenBy: copy.overwrittenBy,
     answered: answered && markTo(answered),
     failure,
     behindSinceMs: behindSince,
@@ -73,7 +74,7 @@ function copyFrom(row: Fields<"RegionCopyRow">): RegionCopy {
     region: idOf(row.region, "the region of a copy"),
     task: taskFrom(row.task),
     kmsKeyId: row.kmsKeyId ?? undefined,
-    ...(row.overwrites === true && { overwrites: true }),
+    ...overwritingFrom(row),
     answered: row.answered ? markFrom(row.answered) : undefined,
     failure: row.failure ?? undefined,
     behindSince:
@@ -82,6 +83,14 @@ function copyFrom(row: Fields<"RegionCopyRow">): RegionCopy {
         : epochMs(counterOf(behindSinceMs, "the age of a copy")),
     ...(typeof accessedDay === "number" && { accessedDay }),
   };
+}
+
+function overwritingFrom({
+  overwrites,
+  overwrittenBy,
+}: Fields<"RegionCopyRow">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
+  if (overwrites !== true) return {};
+  return { overwrites, ...(typeof overwrittenBy === "string" && { overwrittenBy }) };
 }
 
 function taskFrom(code: Maybe<TaskCode>): CopyTask {
