@@ -80,6 +80,7 @@ export interface RaftNodeParts extends Omit<WatchedNode, "storage" | "clock"> {
   /** The state is so many milliseconds ahead of the wall clock of this node, which leads. */
   readonly onClockBehind?: (ms: number) => void;
   readonly onPeerRefused: (reason: string) => void;
+  readonly onHandshakeFailure?: (reason: string) => void;
   /** A message of another node was longer than one may be. */
   readonly onPeerTooLong?: () => void;
   readonly onInternalError: (error: unknown) => void;
@@ -301,15 +302,15 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   }
 
   async #connect(): Promise<void> {
-    const { storage, certificates, listenAddress, onFatal, onInternalError } = this.#parts;
+    const { storage, listenAddress, onFatal, onInternalError } = this.#parts;
     const engine = this.#engine;
     const listener = await listenForPeers({
+      ...this.#parts,
       identity: storage.identity,
       standingOf: (node) => engine.standingOf(node),
       votersOnDisk: () => engine.votersOnDisk(this.#driver.appliedDurably),
       onGreeting: engine.onGreeting.bind(engine),
       onJoin: (attempt) => engine.admit(attempt),
-      certificates,
       incarnation: this.#incarnation,
       address: listenAddress,
       monotonicMs: () => this.#parts.clock.monotonicMs(),
@@ -320,7 +321,6 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       },
       onReport: this.#watch.take.bind(this.#watch),
       snapshotReceiver: () => this.#snapshots.receiver(),
-      onForwarded: this.#parts.onForwarded,
       onRefused: this.#parts.onPeerRefused,
       onTooLong: this.#parts.onPeerTooLong,
       // Such as a snapshot that cannot be put down: whatever comes next could not either.

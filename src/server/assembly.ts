@@ -18,7 +18,7 @@ import { openNodeAudit } from "./audit/node-audit.ts";
 import { backupFigures } from "./backups/backup-status.ts";
 import { loadAdministrator, loadFirstStart, type Configuration } from "./config.ts";
 import { foundOrJoin } from "./found-or-join.ts";
-import { nodeCertificates } from "./certificates/node-certificates.ts";
+import { nodeCertificates, requirePeerIdentity } from "./certificates/node-certificates.ts";
 import { administratorCredentials } from "./credential-store.ts";
 import { markOfLimits } from "./limits-section.ts";
 import { regionCredentials } from "./region-credentials.ts";
@@ -58,6 +58,7 @@ export async function startNode(
       : { ...loadAdministrator(administratorFile), account },
   );
   const certificates = nodeCertificates(configuration, { log, clock });
+  requirePeerIdentity(configuration, certificates.peer);
   const metrics = new NodeMetrics();
   const around: Surroundings = { configuration, log, clock, certificates, metrics, onFatal };
   const parts = await startParts(around);

@@ -110,7 +110,7 @@ export const configurationSchema = z.strictObject({
     )
     .default([])
     .describe(
-      "Peer addresses of other members, for data written before regions stored their own addresses.",
+      "Peer addresses of other members, tried in turn with the stored ones. Needed when all members move at once.",
     ),
   members: z
     .never({ error: "is not used any more: a region knows its members; leave it out" })

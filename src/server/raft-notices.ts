@@ -1,4 +1,5 @@
 // What the log hears of a node's part in its Raft group.
+import { LruCache } from "../base/lru-cache.ts";
 import type { RaftNode } from "../consensus/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import type { RecoveryWindowsDeps } from "../services/upkeep/recovery-windows.ts";
@@ -11,10 +12,21 @@ type Notices = Pick<
   | "onPeerRefused"
   | "onInternalError"
   | "onSpace"
+  | "onHandshakeFailure"
 >;
 
+/** Peers reconnect ten times a second, so each cause is logged once a minute. */
+const repeatAfterMs = 60_000;
+
 export function raftNotices(log: Log): Notices {
+  const loggedAt = new LruCache<string, number>(256);
   return {
+    onHandshakeFailure: (reason) => {
+      const now = performance.now();
+      if (now - (loggedAt.get(reason) ?? -Infinity) < repeatAfterMs) return;
+      loggedAt.set(reason, now);
+      log.warn("A TLS handshake with a peer failed: check tls.peer on both nodes", { reason });
+    },
     onClockBehind: (ms) => {
       log.warn("This node's clock is behind the region's time, which slows down until it is not", {
         reason: `a clock was fast, or this one is slow, by ${Math.round(ms / 1_000)} s`,

@@ -37,6 +37,8 @@ export class RunningRegion implements AsyncDisposable {
   readonly running = new Map<NodeId, RaftNode>();
   /** Why peers were turned away, by any node. */
   readonly refused: string[] = [];
+  /** Failed TLS handshakes, each after the id of the node that reported it. */
+  readonly handshakeFailures = new Set<string>();
   /** How many messages were longer than one may be. */
   tooLong = 0;
   readonly fatal: unknown[] = [];
@@ -232,6 +234,10 @@ export class RunningRegion implements AsyncDisposable {
       onProgress: notify,
       onPeerRefused: (reason) => {
         this.refused.push(reason);
+        notify();
+      },
+      onHandshakeFailure: (reason) => {
+        this.handshakeFailures.add(`${self} ${reason}`);
         notify();
       },
       onPeerTooLong: () => {

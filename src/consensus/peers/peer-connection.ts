@@ -10,7 +10,12 @@ import { callHead, type CallEnding } from "../../http2/client-call.ts";
 import { Http2Client, type ClientLimits } from "../../http2/http2-client.ts";
 import { withHead } from "../../http2/message-reader.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
-import { peerServerName, type PeerTrust } from "./peer-identity.ts";
+import {
+  handshakeFailure,
+  peerServerName,
+  type OnHandshakeFailure,
+  type PeerTrust,
+} from "./peer-identity.ts";
 import { peerLimits } from "./peer-limits.ts";
 import { isRefusal, oneAtATime } from "./peer-lookup.ts";
 import {
@@ -65,7 +70,8 @@ class PeerCallError extends Error {
 }
 
 export class PeerConnection {
-  readonly #address: string;
+  readonly address: string;
+  readonly #onHandshakeFailure: OnHandshakeFailure | undefined;
   readonly #trust: PeerTrust;
   /** By the path of their method. */
   readonly #heads = new Map<string, Buffer>();
@@ -74,8 +80,9 @@ export class PeerConnection {
   #isClosed = false;
 
   /** `address`: `host:port`. */
-  constructor(address: string, trust: PeerTrust) {
-    this.#address = address;
+  constructor(address: string, trust: PeerTrust, onHandshakeFailure?: OnHandshakeFailure) {
+    this.address = address;
+    this.#onHandshakeFailure = onHandshakeFailure;
     this.#trust = trust;
   }
 
@@ -161,14 +168,19 @@ export class PeerConnection {
 
   #socket(): Socket {
     try {
-      return connect({
-        ...hostAndPort(this.#address),
+      const socket = connect({
+        ...hostAndPort(this.address),
         ...this.#trust,
         lookup: this.#lookup,
         rejectUnauthorized: true,
         servername: peerServerName,
         ALPNProtocols: ["h2"],
-      }).setNoDelay(true);
+      });
+      socket.once("error", (error: Error) => {
+        const reason = handshakeFailure(socket, error);
+        if (reason !== undefined) this.#onHandshakeFailure?.(`to ${this.address}: ${reason}`);
+      });
+      return socket.setNoDelay(true);
     } catch (error) {
       // The address is what a peer has said, such as a port that cannot be: nobody is there.
       return new Socket().destroy(error as Error);

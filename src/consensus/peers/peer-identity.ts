@@ -127,3 +127,17 @@ function contextInUse(certificates: PeerCertificates): SecureContext {
 export function callerOf(identity: NodeIdentity, socket: TLSSocket): NodeId | undefined {
   return nodeOfCertificate(identity, socket.getPeerCertificate().subjectaltname);
 }
+
+/** Receives the direction, the remote address and the cause of a failed TLS handshake. */
+export type OnHandshakeFailure = (reason: string) => void;
+
+/** Why TLS failed. Undefined for network errors, such as a TCP health check that disconnects. */
+export function handshakeFailure(
+  socket: TLSSocket,
+  error: NodeJS.ErrnoException,
+): string | undefined {
+  // Node.js declares an Error here, but stores the verification code or message, or null.
+  const verification = socket.authorizationError as unknown;
+  if (typeof verification === "string") return `the certificate was rejected (${verification})`;
+  return error.code?.startsWith("ERR_SSL_") === true ? error.code : undefined;
+}

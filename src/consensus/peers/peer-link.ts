@@ -16,7 +16,7 @@ import {
   type ExchangeStream,
   type Patience,
 } from "./peer-connection.ts";
-import { credentialsOf, type PeerTrust } from "./peer-identity.ts";
+import { credentialsOf, type OnHandshakeFailure, type PeerTrust } from "./peer-identity.ts";
 import {
   peerProtocol,
   peerService,
@@ -44,6 +44,8 @@ export interface PeerLinkParts {
   readonly peer: NodeId;
   /** `host:port`. */
   readonly address: string;
+  /** Where else the peer may be. The two addresses are tried in turn until one responds. */
+  readonly otherAddress?: string | undefined;
   readonly trust: PeerTrust;
   /** Fresh for every start of this process. */
   readonly incarnation: string;
@@ -55,11 +57,13 @@ export interface PeerLinkParts {
   readonly onBroken: (peer: NodeId) => void;
   /** The peer says that this node was removed from the region. */
   readonly onRemoved?: (dismissal: Dismissal) => void;
+  readonly onHandshakeFailure?: OnHandshakeFailure | undefined;
 }
 
 export class PeerLink {
   readonly #parts: PeerLinkParts;
-  readonly #connection: PeerConnection;
+  #connection: PeerConnection;
+  #otherConnection: PeerConnection | undefined;
   readonly #hello: Fields<"Hello">;
   #stream: ExchangeStream | undefined;
   #isGreeted = false;
@@ -81,7 +85,11 @@ export class PeerLink {
       addresses: parts.ownAddresses && addressesTo(parts.ownAddresses),
       featureLevel: parts.featureLevel,
     };
-    this.#connection = new PeerConnection(parts.address, parts.trust);
+    const { address, otherAddress, trust, onHandshakeFailure } = parts;
+    const connectionTo = (to: string): PeerConnection =>
+      new PeerConnection(to, trust, onHandshakeFailure);
+    this.#connection = connectionTo(address);
+    this.#otherConnection = otherAddress === undefined ? undefined : connectionTo(otherAddress);
     this.#connect();
   }
 
@@ -120,7 +128,7 @@ export class PeerLink {
 
   /** A stream for one snapshot, on a connection of its own that ends with it. */
   openSnapshot(term: Term, meta: SnapshotMeta): ClientDuplexStream<SnapshotFrame, SnapshotReply> {
-    const client = peerClient(this.#parts.address, credentialsOf(this.#parts.trust));
+    const client = peerClient(this.#connection.address, credentialsOf(this.#parts.trust));
     const stream = client.SendSnapshot(new Metadata());
     stream.on("close", () => {
       client.close();
@@ -139,6 +147,7 @@ export class PeerLink {
     clearTimeout(this.#retry);
     if (this.#stream !== undefined) this.#break(this.#stream);
     this.#connection.close();
+    this.#otherConnection?.close();
   }
 
   #connect(): void {
@@ -190,6 +199,9 @@ export class PeerLink {
   #break(stream: ExchangeStream, end: ExchangeEnd = "broken"): void {
     if (this.#stream !== stream) return;
     const waitMs = this.#isGreeted ? reconnectMs.afterOpen : reconnectMs.again;
+    if (!this.#isGreeted && this.#otherConnection !== undefined) {
+      [this.#connection, this.#otherConnection] = [this.#otherConnection, this.#connection];
+    }
     this.#stream = undefined;
     this.#isGreeted = false;
     this.#isRefused = end === "refused";

@@ -9,7 +9,7 @@ import type { AddressBook } from "../../storage/state/member-rows.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { Dismissal } from "../membership/dismissals.ts";
 import type { PeerGreeting } from "./peer-greeting.ts";
-import { trustInNode, type PeerCertificates } from "./peer-identity.ts";
+import { trustInNode, type OnHandshakeFailure, type PeerCertificates } from "./peer-identity.ts";
 import { PeerLink } from "./peer-link.ts";
 
 export interface PeerLinksParts {
@@ -18,7 +18,7 @@ export interface PeerLinksParts {
   readonly incarnation: string;
   readonly ownAddresses: MemberAddresses | undefined;
   readonly featureLevel: number;
-  /** Where others are, as far as nothing better is known. */
+  /** Addresses from the configuration or the join, tried in turn with the stored ones. */
   readonly given: ReadonlyMap<NodeId, string>;
   readonly view: Pick<StateView, "configuration" | "member" | "removedNode">;
   /** Where others were when this node last ran. */
@@ -27,6 +27,7 @@ export interface PeerLinksParts {
   readonly onBook: (book: AddressBook) => void;
   readonly onBroken: (peer: NodeId) => void;
   readonly onRemoved: (dismissal: Dismissal) => void;
+  readonly onHandshakeFailure?: OnHandshakeFailure | undefined;
 }
 
 /**
@@ -143,11 +144,14 @@ export class PeerLinks {
   }
 
   #open(peer: NodeId, address: string): PeerLink {
-    const { identity, certificates } = this.#parts;
+    const { identity, certificates, given } = this.#parts;
+    // Either may be stale: all nodes may have moved at once, or the configuration may be old.
+    const configured = this.#greeted.has(peer) ? undefined : given.get(peer);
     return new PeerLink({
       ...this.#parts,
       peer,
       address,
+      otherAddress: configured === address ? undefined : configured,
       trust: trustInNode(certificates, identity, peer),
     });
   }

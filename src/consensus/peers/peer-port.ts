@@ -11,7 +11,13 @@ import type { ConnectionOptions } from "../../http2/http2-connection.ts";
 import { serveCall } from "../../http2/served-calls.ts";
 import { ServedConnections } from "../../http2/served-connections.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
-import { callerOf, contextOptions, type PeerCertificates } from "./peer-identity.ts";
+import {
+  callerOf,
+  contextOptions,
+  handshakeFailure,
+  type OnHandshakeFailure,
+  type PeerCertificates,
+} from "./peer-identity.ts";
 import { peerLimits } from "./peer-limits.ts";
 import { peerMessageBytesMax, peerService, type PeerHandlers } from "./peer-service.ts";
 
@@ -22,6 +28,7 @@ export interface PeerPortParts {
   readonly address: string;
   /** A message was longer than one may be. */
   readonly onTooLong?: (() => void) | undefined;
+  readonly onHandshakeFailure?: OnHandshakeFailure | undefined;
 }
 
 export interface PeerPort {
@@ -46,7 +53,7 @@ export async function openPeerPort(
   parts: PeerPortParts,
   handlersFor: (caller: NodeId | undefined) => PeerHandlers,
 ): Promise<PeerPort> {
-  const server = tlsServer(parts.certificates);
+  const server = tlsServer(parts);
   const connections = new ServedConnections({ limits: peerLimits, ageMs: Infinity });
   // Also those that still shake hands: their peers would go on talking to a node that has gone.
   const sockets = new Set<Socket>();
@@ -75,7 +82,7 @@ export async function openPeerPort(
 }
 
 /** With the certificates that are in use at each handshake. Open connections go on with theirs. */
-function tlsServer(certificates: PeerCertificates): Server {
+function tlsServer({ certificates, onHandshakeFailure }: PeerPortParts): Server {
   const server = createServer({
     ...contextOptions(certificates),
     requestCert: true,
@@ -86,7 +93,9 @@ function tlsServer(certificates: PeerCertificates): Server {
   certificates.onReplaced?.(() => {
     server.setSecureContext(contextOptions(certificates));
   });
-  return server.on("tlsClientError", (_error, socket) => {
+  return server.on("tlsClientError", (error, socket) => {
+    const reason = handshakeFailure(socket, error);
+    if (reason !== undefined) onHandshakeFailure?.(`from a peer: ${reason}`);
     socket.destroy();
   });
 }

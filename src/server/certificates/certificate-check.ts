@@ -40,10 +40,36 @@ export function objectionToTexts(texts: CertificateTexts): string | undefined {
       return "there is no authority in the file of authorities";
     }
     createSecureContext({ cert: texts.cert, key: texts.key, ca: texts.ca ?? [] });
-    return undefined;
+    return missingUsage(
+      own,
+      texts.ca === undefined ? ["serverAuth"] : ["serverAuth", "clientAuth"],
+    );
   } catch (error) {
     return sentenceOf(error);
   }
+}
+
+const usageOids = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" };
+
+/** A certificate without the extension may be used for anything (RFC 5280, 4.2.1.12). */
+function missingUsage(
+  certificate: X509Certificate,
+  required: readonly (keyof typeof usageOids)[],
+): string | undefined {
+  const usages = certificate.keyUsage as readonly string[] | undefined;
+  const missing = required.find((usage) => usages?.includes(usageOids[usage]) === false);
+  if (missing === undefined) return undefined;
+  return `its extended key usage lacks ${missing}; issue it with ${required.join(" and ")}`;
+}
+
+/** Why no other node would accept this peer certificate as that of the node named by `uri`. */
+export function peerCertificateProblem(texts: CertificateTexts, uri: string): string | undefined {
+  if (ownCertificate(texts).subjectAltName !== `URI:${uri}`) {
+    return `its only subject alternative name must be URI:${uri}`;
+  }
+  return isIssuedBy(certificatesIn(texts.cert), certificatesIn(texts.ca ?? ""))
+    ? undefined
+    : "it was not issued by a CA in tls.peer.ca";
 }
 
 /** Why these had better not take the place of others, which still work. */

@@ -55,9 +55,7 @@ export class LiveCertificates {
     const found = readTexts(files);
     const objection = typeof found === "string" ? found : objectionToTexts(found);
     if (typeof found === "string" || objection !== undefined) {
-      throw new ConfigurationError(
-        `tls.${use}: ${files.cert} cannot be used with its key: ${objection ?? ""}.`,
-      );
+      throw new ConfigurationError(`tls.${use}: ${files.cert} cannot be used: ${objection ?? ""}.`);
     }
     this.#current = found;
     this.#validity = validityOf(ownCertificate(found));

@@ -1,10 +1,11 @@
 // All certificates of a node. Their files are looked at every few seconds and when somebody asks,
 // by their content: it does not matter how they are replaced, or on what file system.
 import type { Clock } from "../../base/clock.ts";
-import type { PeerCertificates } from "../../consensus/peers/peer-identity.ts";
+import { nodeUri, type PeerCertificates } from "../../consensus/peers/peer-identity.ts";
 import type { Log } from "../../observability/log.ts";
-import type { Configuration } from "../config.ts";
+import { ConfigurationError, type Configuration } from "../config.ts";
 import type { ServerIdentity } from "../tls-connections.ts";
+import { peerCertificateProblem } from "./certificate-check.ts";
 import { LiveCertificates, type CertificateState } from "./live-certificates.ts";
 
 export interface NodeCertificates {
@@ -48,6 +49,15 @@ export function nodeCertificates(
       clearInterval(timer);
     },
   };
+}
+
+/** Throws `ConfigurationError` for a peer certificate that the other nodes would reject. */
+export function requirePeerIdentity(configuration: Configuration, peer: PeerCertificates): void {
+  const problem = peerCertificateProblem(peer, nodeUri(configuration, configuration.nodeId));
+  if (problem === undefined) return;
+  throw new ConfigurationError(
+    `tls.peer: ${configuration.tls.peer.cert} cannot be used: ${problem}.`,
+  );
 }
 
 /** Never to be copied: what it tells changes. */

@@ -4,13 +4,17 @@ import { after, before, beforeEach, describe, it } from "mocha";
 import {
   createAuthority,
   issuePeerLeaf,
+  issueServerLeaf,
   openAuthority,
   type Authority,
   type PemPair,
 } from "../../../cluster/local/certificates.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { epochMs } from "../../../src/base/ids.ts";
-import type { CertificateTexts } from "../../../src/server/certificates/certificate-check.ts";
+import {
+  peerCertificateProblem,
+  type CertificateTexts,
+} from "../../../src/server/certificates/certificate-check.ts";
 import { LiveCertificates } from "../../../src/server/certificates/live-certificates.ts";
 import { ConfigurationError } from "../../../src/server/config.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
@@ -137,6 +141,29 @@ describe("LiveCertificates", () => {
     }
     assert.match(log.told[0] ?? "", /^The peer certificate expires soon: replace its files: good/);
     assert.match(log.told[2] ?? "", /^The peer certificate has expired: replace its files/);
+  });
+
+  it("rejects a peer certificate that lacks clientAuth, at start and as a replacement", async () => {
+    const serverOnly = { ca, ...(await issueServerLeaf(authority, "n1")) };
+    const live = opened();
+    const files = written(folder.path, serverOnly);
+
+    live.look();
+
+    assert.match(log.told.join(), /lacks clientAuth/);
+    assert.throws(
+      () => new LiveCertificates({ use: "peer", files, log, clock }),
+      /tls\.peer: .* lacks clientAuth; issue it with serverAuth and clientAuth/,
+    );
+  });
+
+  it("names what other nodes would reject in a peer certificate", async () => {
+    const uri = "spiffe://holdfast/cluster/c0ffee/region/us-east-1/node/n1";
+    const { cert: otherCa } = await createAuthority("another");
+
+    assert.equal(peerCertificateProblem({ ca, ...first }, uri), undefined);
+    assert.match(peerCertificateProblem({ ca, ...(await issue("n2")) }, uri) ?? "", /node\/n1$/);
+    assert.match(peerCertificateProblem({ ca: otherCa, ...first }, uri) ?? "", /tls\.peer\.ca/);
   });
 
   it("does not begin with what cannot be used", () => {
