@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { z } from "zod";
 import type { FleetShape } from "./shape.ts";
-import { writeWholeFile } from "./whole-file.ts";
+import { writeWholeFile } from "../../src/base/whole-file.ts";
 
 /**
  * What a node is, seen from outside. The first three are its own word. `new`: it waits for a ticket

@@ -1,11 +1,11 @@
 // env/<region>.env: what a shell sources to become the administrator of a region; and the same for
 // a guest, who may do nothing until somebody grants it something.
 import { existsSync, readFileSync } from "node:fs";
-import { variablesIn } from "../../src/client/env-file.ts";
+import { renderEnvFile, variablesIn } from "../../src/base/env-file.ts";
 import { presentNodes, type ClusterNode, type ClusterRegion } from "./cluster-file.ts";
 import type { Credentials } from "./credentials.ts";
 import type { RegionPlaces } from "./places.ts";
-import { writeWholeFile } from "./whole-file.ts";
+import { writeWholeFile } from "../../src/base/whole-file.ts";
 
 export interface RegionEnvironment {
   readonly HOLDFAST_ENDPOINT: string;
@@ -59,13 +59,6 @@ export function guestEnvironmentOf(
 ): GuestEnvironment {
   const HOLDFAST_PRINCIPAL_ARN = credentials.principalArn;
   return { ...environmentOf(region, credentials, otherFiles), HOLDFAST_PRINCIPAL_ARN };
-}
-
-/** Lines for any POSIX shell. In single quotes, only a single quote means anything. */
-export function renderEnvFile(environment: RegionEnvironment): string {
-  return Object.entries(environment)
-    .map(([name, value]) => `export ${name}='${String(value).replaceAll("'", `'\\''`)}'\n`)
-    .join("");
 }
 
 /** Makes these nodes of the region those that are asked. Older fleets have no guest. */

@@ -21,7 +21,8 @@ import {
 } from "./cluster-file.ts";
 import type { NodeSettings } from "./ample-limits.ts";
 import { administratorOf, firstStartOf, mintCredentials, type Credentials } from "./credentials.ts";
-import { environmentOf, guestEnvironmentOf, renderEnvFile } from "./env-file.ts";
+import { renderEnvFile } from "../../src/base/env-file.ts";
+import { environmentOf, guestEnvironmentOf } from "./env-file.ts";
 import { findFreePorts } from "./free-ports.ts";
 import {
   foundSoon,
@@ -34,7 +35,7 @@ import {
 import { nodePlaces, placesOf, regionPlaces, type PemPaths, type RegionPlaces } from "./places.ts";
 import { giveRegionListeners } from "./region-listeners.ts";
 import { localAccount, nodeIdsOf, type FleetShape } from "./shape.ts";
-import { writeWholeFile } from "./whole-file.ts";
+import { writeWholeFile } from "../../src/base/whole-file.ts";
 
 /** Forgets the fleet of a home, and nothing else that lies there. */
 export function forgetFleet(home: string): void {

@@ -2,7 +2,7 @@
 // out again, so that a node whose data is lost cannot begin a second time under its old name.
 import { readFileSync } from "node:fs";
 import type { ConfigurationFile } from "../../src/server/config.ts";
-import { writeWholeFile } from "./whole-file.ts";
+import { writeWholeFile } from "../../src/base/whole-file.ts";
 
 export type NodeStart = NonNullable<ConfigurationFile["start"]>;
 

@@ -18,6 +18,9 @@ const sources = {
   CreateKeyring: holdfast,
   // It shows another certificate from now on, or trusts other authorities.
   ReplaceCertificate: holdfast,
+  CreateCertificateAuthority: holdfast,
+  // A joining node received its certificates, and the unseal key if the region uses a key file.
+  EnrollNode: holdfast,
   // A new region took up the principals and policies that it was given.
   TakeUpFirstStart: holdfast,
   BecomeLeader: holdfast,

@@ -16,6 +16,9 @@ export const accessLimitWords = {
 export const joinTokenSentences = {
   unknown: "The join token is not known, or was used already. Ask for a new one.",
   expired: "The join token has expired. Ask for a new one.",
+  used: "The join token was used already. Ask for a new one.",
+  malformed_request: "The joining node sent a malformed request. Run the same release on both.",
+  no_authority: "The region does not issue certificates. Join with a configuration file.",
   of_another_node: "The join token is for another node.",
   of_another_authority:
     "The join token is of a region whose nodes have another authority than those of tls.peer.ca.",

@@ -9,6 +9,7 @@ import { UsageError } from "./usage-error.ts";
 export interface NodeOptions {
   readonly socket?: string;
   readonly config?: string;
+  readonly dataDir?: string;
   readonly node?: string;
 }
 
@@ -23,20 +24,24 @@ export function withNodeOptions(command: Command): Command {
   return command
     .addOption(new Option("--socket <path>", "the node's operator socket").env("HOLDFAST_SOCKET"))
     .option("--config <file>", "or its configuration, which says where that is")
+    .option("--data-dir <dir>", 'or the directory that "holdfast server" runs it in')
     .option("--node <id>", "or its id, in a local fleet (HOLDFAST_HOME, or .holdfast here)");
 }
 
 /** Nothing when no option names a node. Throws `UsageError`. */
-export function findNode({ socket, config, node }: NodeOptions): FoundNode | undefined {
+export function findNode({ socket, config, dataDir, node }: NodeOptions): FoundNode | undefined {
   if (node !== undefined) return ofDataDir(dataDirOf(node));
   if (config !== undefined) return ofConfiguration(config);
+  if (dataDir !== undefined) return ofConfiguration(join(dataDir, "config.json"));
   return socket === undefined ? undefined : { socket: resolve(socket), userId: undefined };
 }
 
 export function requireNode(options: NodeOptions): FoundNode {
   const found = findNode(options);
   if (found !== undefined) return found;
-  throw new UsageError("Expected --socket, --config or --node: this command is about one node");
+  throw new UsageError(
+    "Expected --data-dir, --socket, --config or --node: this command is about one node",
+  );
 }
 
 function ofConfiguration(file: string): FoundNode {

@@ -20,6 +20,7 @@ import { addRotationCommands } from "./commands/secret-rotation.ts";
 import { addWatchCommand } from "./commands/secret-watch.ts";
 import { addValueCommands } from "./commands/secret-values.ts";
 import { addSealCommands } from "./commands/seal.ts";
+import { addServerCommands } from "./commands/server.ts";
 import { addRotationOrders } from "./commands/rotation.ts";
 import { addStatus } from "./commands/status.ts";
 import { exitCodes, reportFailure, usageSentence } from "./failure-report.ts";
@@ -89,6 +90,7 @@ export function buildProgram(onAction: (command: Command) => void): Command {
   addAccessCommands(program.command("access").description("see and change who may do what"));
   addRandomPassword(program);
   addStatus(program);
+  addServerCommands(program.command("server").description("run a node"));
   addSealCommands(program);
   withOurErrors(program);
   return program;

@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import type { ClientOptions, RegionAccess } from "./client.ts";
 import { parseEndpoints } from "./endpoints.ts";
-import { variablesIn } from "./env-file.ts";
+import { variablesIn } from "../base/env-file.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

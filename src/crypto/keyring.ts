@@ -267,6 +267,20 @@ export class Keyring implements Disposable {
     );
   }
 
+  /** Encrypts the private key of the region's CA, bound to the CA's certificate. */
+  sealAuthorityKey(certificate: string, key: Plaintext): Uint8Array {
+    const { keyRef, material } = this.#newest();
+    const context = this.#accessKeyContext(certificate, keyRef, purposes.authorityKey);
+    return seal({ key: material, keyRef, context, plaintext: key.reveal() }, this.#entropy);
+  }
+
+  /** Throws `OpenError` unless `sealAuthorityKey` of this region made it for the certificate. */
+  openAuthorityKey(certificate: string, sealed: Uint8Array): Plaintext {
+    return this.#openWithFirst(sealed, (keyRef) =>
+      this.#accessKeyContext(certificate, keyRef, purposes.authorityKey),
+    );
+  }
+
   /** What was derived of secrets that it opened, and is kept elsewhere, goes when its keys do. */
   attach(derived: Disposable): void {
     this.#attached.push(derived);

@@ -26,6 +26,8 @@ export const purposes = {
   accessKey: "access-key",
   /** Key material seals the secret of one principal's access key. */
   principalAccessKey: "principal-access-key",
+  /** Key material encrypts the private key of the region's CA. */
+  authorityKey: "ca-key",
   /** Key material seals what a session is, for whoever is in it to show. */
   sessionToken: "session-token",
   /** A data key seals one value. */

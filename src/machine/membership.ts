@@ -182,7 +182,7 @@ export function hasSameAddresses(one: MemberAddresses, other: MemberAddresses): 
 }
 
 /** Whether an id is, or once was, a member's. */
-function isUsed(view: StateView, node: NodeId): boolean {
+export function isUsed(view: StateView, node: NodeId): boolean {
   return members(view.configuration()).has(node) || view.removedNode(node) !== undefined;
 }
 

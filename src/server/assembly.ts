@@ -5,6 +5,7 @@ import { systemClock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { refuseCall } from "../base/errors.ts";
 import { compactionLimits } from "../consensus/compaction.ts";
+import type { ForwardedAnswer, ReceivedRequest } from "../consensus/raft-group.ts";
 import { RaftNode } from "../consensus/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
@@ -13,11 +14,14 @@ import { BackupService } from "../services/create-backup.ts";
 import { Dispatcher } from "../services/dispatcher.ts";
 import { startUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-proposal.ts";
+import type { ServiceParts } from "../services/parts.ts";
 import { RateLimits } from "../services/rate-limits.ts";
 import { openNodeAudit } from "./audit/node-audit.ts";
 import { backupFigures } from "./backups/backup-status.ts";
 import { loadAdministrator, loadFirstStart, type Configuration } from "./config.ts";
 import { foundOrJoin } from "./found-or-join.ts";
+import { enrollNode, isEnrollment } from "./certificates/enrollment.ts";
+import { ManagedCertificates } from "./certificates/managed-certificates.ts";
 import { nodeCertificates, requirePeerIdentity } from "./certificates/node-certificates.ts";
 import { administratorCredentials } from "./credential-store.ts";
 import { markOfLimits } from "./limits-section.ts";
@@ -32,6 +36,8 @@ import type { Parts, Surroundings } from "./node-parts.ts";
 import { openWires } from "./open-wires.ts";
 
 export interface RunningNode {
+  readonly services: ServiceParts;
+  readonly managedCertificates: Pick<ManagedCertificates, "isCurrent">;
   /** Looks for new certificates at once, and not only every few seconds. */
   lookForCertificates(): void;
   /** Lets calls under way end for `graceMs`, then closes everything. */
@@ -75,12 +81,16 @@ export async function startNode(
   parts.onServing((serving) => {
     wires.grpc.setHealth(serving ? "SERVING" : "NOT_SERVING");
   });
+  const managedCertificates = new ManagedCertificates({ ...around, services: parts.services });
   return {
+    services: parts.services,
+    managedCertificates,
     lookForCertificates: () => {
       certificates.look();
     },
     close: async (graceMs) => {
       certificates.close();
+      await managedCertificates.close();
       await parts.node.resign();
       await Promise.all([wires.grpc.close(graceMs), wires.https.close(graceMs)]);
       await Promise.all([parts.regions.close(), parts.upkeep.close(), parts.rotations.close()]);
@@ -112,12 +122,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
     onFatal,
     onProgress,
     isLocked: () => running?.keys.keyring() === undefined,
-    onForwarded: (request) => {
-      if (running === undefined) throw refuseCall("no_leader", {});
-      return isSealProposal(request)
-        ? answerSealProposal(running.node, request)
-        : running.dispatcher.serveForwarded(request);
-    },
+    onForwarded: (request) => answerForwarded(configuration, running, request),
   });
   // The lock on the data is the lock on the trail.
   const audit = await openNodeAudit({ ...around, entropy: systemEntropy });
@@ -163,6 +168,19 @@ async function startParts(around: Surroundings): Promise<Parts> {
   await regions.open(dispatcher);
   onProgress();
   return running;
+}
+
+/** A request that a member sent to this node as its leader. */
+function answerForwarded(
+  configuration: Configuration,
+  running: Parts | undefined,
+  request: ReceivedRequest,
+): Promise<ForwardedAnswer> {
+  if (running === undefined) throw refuseCall("no_leader", {});
+  if (isEnrollment(request)) return enrollNode(configuration, running.services, request);
+  return isSealProposal(request)
+    ? answerSealProposal(running.node, request)
+    : running.dispatcher.serveForwarded(request);
 }
 
 function backupsOf(

@@ -12,6 +12,7 @@ import { backupSection, withBackupPaths } from "./backup-section.ts";
 import { rotationSection } from "./function-section.ts";
 import { defaultGrpcServer, grpcServers } from "./grpc/front-end.ts";
 import { limitsSection, wholeNumber } from "./limits-section.ts";
+import { tlsSection } from "./tls-section.ts";
 import { trustedProxiesSection } from "./trusted-proxies.ts";
 import { unsealSection, type UnsealSection } from "./unseal-section.ts";
 import { watchSection } from "./watch-section.ts";
@@ -115,33 +116,7 @@ export const configurationSchema = z.strictObject({
   members: z
     .never({ error: "is not used any more: a region knows its members; leave it out" })
     .optional(),
-  tls: z
-    .strictObject({
-      server: z
-        .strictObject({
-          cert: filePath.describe("Certificate chain file (PEM)."),
-          key: filePath.describe("Private key file (PEM)."),
-          oldest: z
-            .enum(["TLSv1.2", "TLSv1.3"])
-            .optional()
-            .describe("The minimum TLS version for clients; TLSv1.3 if unset."),
-        })
-        .describe("The certificate presented to clients."),
-      peer: z
-        .strictObject({
-          ca: filePath.describe("CA bundle file (PEM) that verifies the region's nodes."),
-          cert: filePath.describe("This node's peer certificate file (PEM)."),
-          key: filePath.describe("Private key file (PEM)."),
-        })
-        .describe("Mutual TLS between nodes."),
-      extraAuthorities: z
-        .enum(["refused", "trusted"])
-        .default("refused")
-        .describe(
-          "Whether the node starts with `NODE_EXTRA_CA_CERTS` set, and trusts those CAs for outgoing calls.",
-        ),
-    })
-    .describe("Certificates. The files are reloaded when they change."),
+  tls: tlsSection,
   unseal: unsealSection
     .optional()
     .describe("Sources of the unseal key, tried in order. Set either this or `rootKeyFile`."),
@@ -268,6 +243,18 @@ export function loadConfiguration(path: string): Configuration {
   const absolute = withAbsolutePaths(configuration, dirname(resolve(path)));
   checkFiles(path, absolute);
   return absolute;
+}
+
+/** A valid configuration file as it was written: no defaults added, no paths resolved. */
+export function readConfigurationFile(path: string): ConfigurationFile {
+  const content = parseJson(path, readText(path));
+  checkConfiguration(path, content);
+  return content as ConfigurationFile;
+}
+
+/** Throws `ConfigurationError`, which names `source` and the key. */
+export function checkConfiguration(source: string, content: unknown): void {
+  parsedFile(source, content, configurationSchema);
 }
 
 /** Reads an administrator's file, which only its owner may be able to read. */
@@ -408,9 +395,9 @@ function withAbsolutePaths(configuration: ParsedFile, folder: string): Configura
     ...(administratorFile === undefined ? {} : { administratorFile: seen(administratorFile) }),
     ...(firstStartFile === undefined ? {} : { firstStartFile: seen(firstStartFile) }),
     tls: {
+      ...configuration.tls,
       server: { ...server, cert: seen(server.cert), key: seen(server.key) },
-      peer: { ca: seen(peer.ca), cert: seen(peer.cert), key: seen(peer.key) },
-      extraAuthorities: configuration.tls.extraAuthorities,
+      peer: { ...peer, ca: seen(peer.ca), cert: seen(peer.cert), key: seen(peer.key) },
     },
   };
 }

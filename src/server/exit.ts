@@ -8,6 +8,11 @@ import { StorageWriteError } from "../storage/node-store.ts";
 import { IdentityMismatchError } from "../storage/recovery.ts";
 import { ConfigurationError } from "./config.ts";
 
+/** The node cannot start now, but may later without a change to its configuration. */
+export class TemporaryFailure extends Error {
+  override readonly name = "TemporaryFailure";
+}
+
 const exitCodes = {
   /** The data cannot be trusted: starting again finds the same. */
   corrupt: 65,
@@ -15,6 +20,8 @@ const exitCodes = {
   software: 70,
   /** The disk failed: recovery decides at the next start. */
   storage: 74,
+  /** A port is taken or the region is unreachable: a later start may succeed. */
+  temporary: 75,
   /** The node was removed from its region: its id is used up. */
   removed: 77,
   /** The configuration is wrong: a person has to change it. */
@@ -27,6 +34,7 @@ const diskTroubles: ReadonlySet<unknown> = new Set(["EIO", "ENOSPC", "EDQUOT"]);
 export function exitCodeFor(error: unknown): number {
   if (error instanceof CorruptionError) return exitCodes.corrupt;
   if (isOfDisk(error)) return exitCodes.storage;
+  if (error instanceof TemporaryFailure) return exitCodes.temporary;
   if (error instanceof NodeRemovedError) return exitCodes.removed;
   const isConfiguration =
     error instanceof ConfigurationError ||

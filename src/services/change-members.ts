@@ -2,11 +2,18 @@
 // The rules of the change itself are those of consensus/; here it is who may ask, and for what.
 // They need no keys, so a locked node answers too.
 import { RefusedError, refuseCall } from "../base/errors.ts";
-import { nodeId } from "../base/ids.ts";
-import type { ClusterMember } from "../generated/public-contract.ts";
+import { nodeId, type NodeId } from "../base/ids.ts";
+import { numberedNodeId, withAddresses } from "../base/join-token.ts";
+import type { ClusterMember, InviteMemberRequest } from "../generated/public-contract.ts";
 import type { Member } from "../consensus/membership/region-membership.ts";
-import { requireAllowedNow, type Handler } from "./operation-call.ts";
 import { resumeCluster } from "./resume-cluster.ts";
+import { isUsed } from "../machine/membership.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { recordTables } from "../storage/codecs/record-table.ts";
+import { readRecord } from "./change-records.ts";
+import type { ResponseOf } from "./operations/operations.ts";
+import { readAuthority } from "./region-authority.ts";
+import { requireAllowedNow, type Handler, type OperationCall } from "./operation-call.ts";
 import type { Handlers } from "./secrets/secret-handlers.ts";
 
 /** A quarter of an hour: a newcomer is about to start when somebody asks for its ticket. */
@@ -44,21 +51,45 @@ const listMembers: Handler<"ListMembers"> = async (call) => {
   };
 };
 
-const inviteMember: Handler<"InviteMember"> = async (
-  call,
-  { nodeId: invited, lifetimeSeconds, learner },
-) => {
+const inviteMember: Handler<"InviteMember"> = async (call, request) => {
   await requireAllowedNow(call, "InviteMember", undefined);
-  const { membership, identity } = call.parts;
-  const { token, expiresAt } = await membership.invite(nodeId(invited), {
-    deadlineMs: call.caller.deadlineMs,
+  return invite(call, request);
+};
+
+/** Creates a join token, without authorizing the caller. Needs the leader. */
+export async function invite(
+  { parts, caller }: Pick<OperationCall, "parts" | "caller">,
+  { nodeId: given, lifetimeSeconds, learner }: InviteMemberRequest,
+): Promise<ResponseOf<"InviteMember"> & { readonly token: string }> {
+  const { membership, identity, group } = parts;
+  const invited = nodeId(given ?? nextNodeId(group.view, identity.region));
+  const { token: secret, expiresAt } = await membership.invite(invited, {
+    deadlineMs: caller.deadlineMs,
     lifetimeMs: (lifetimeSeconds ?? defaultLifetimeSeconds) * 1_000,
     becomes: learner === true ? "learner" : "voter",
   });
   const { clusterId, members } = membership.members();
   const through = members.flatMap(({ addresses }) => (addresses ? [addresses.peer] : []));
+  const token = withAddresses(secret, enrollmentAddresses(group.view, members));
   return { clusterId, region: identity.region, nodeId: invited, token, expiresAt, through };
-};
+}
+
+/** Where a joining node requests its certificates: nowhere, unless the region is its own CA. */
+function enrollmentAddresses(view: StateView, members: readonly Member[]): readonly string[] {
+  if (readAuthority(view) === undefined) return [];
+  return members.flatMap(
+    (member) => readRecord(view, recordTables["region-listener"], member.nodeId)?.address ?? [],
+  );
+}
+
+/** The first `<region>-n<number>` that is not a member, a removed node or an invited one. */
+function nextNodeId(view: StateView, region: string): NodeId {
+  const invited = view.joinTokens().map((token) => token.nodeId);
+  for (let number = 1; ; number += 1) {
+    const id = numberedNodeId(region, number);
+    if (!isUsed(view, id) && !invited.includes(id)) return id;
+  }
+}
 
 const promoteMember: Handler<"PromoteMember"> = async (call, { nodeId: promoted }) => {
   await requireAllowedNow(call, "PromoteMember", undefined);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import { nodeOptions } from "../../cluster/local/node-options.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 
 const unit = readFileSync(join(packageFolder(), "cluster/systemd/holdfast.service"), "utf8");
@@ -14,8 +13,9 @@ const settings = new Map(
 );
 
 describe("the unit for systemd", () => {
-  it("starts a node with the options that the local fleet gives it", () => {
-    assert.ok(unit.includes(`/node ${nodeOptions.join(" ")} `), unit);
+  it("starts the command that sets a node's options, by default with the former configuration", () => {
+    assert.equal(settings.get("ExecStart"), "/usr/bin/env holdfast server $HOLDFAST_COMMAND");
+    assert.match(unit, /HOLDFAST_COMMAND=run HOLDFAST_CONFIG=\/etc\/holdfast\/config\.json/);
   });
 
   it("keeps what is in the node's memory there, and everybody else out of it", () => {

@@ -10,7 +10,7 @@ export interface Sdk {
 
 type AnyCommand = new (request: object) => aws.GetSecretValueCommand;
 
-export function sdkFor(region: TestRegion, endpoint: string): Sdk {
+export function sdkFor(region: Pick<TestRegion, "environment" | "ca">, endpoint: string): Sdk {
   const { environment, ca } = region;
   const client = new aws.SecretsManagerClient({
     endpoint,

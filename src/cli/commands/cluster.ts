@@ -50,17 +50,24 @@ interface AddOptions {
 function addAdd(cluster: Command): void {
   cluster
     .command("add")
-    .description("make a ticket with which one new node may join")
-    .argument("<node-id>", "an id that no member has or ever had")
+    .description("print the command with which one new node joins the region")
+    .argument("[node-id]", "an ID that no member has or ever had; by default the next free one")
     .option("--learner", "it stays a learner until it is promoted or replaces another")
-    .option("--valid <seconds>", "how long the ticket can be used; 900 unless given", wholeNumber)
-    .action(async (nodeId: string, { learner, valid }: AddOptions, command: Command) => {
-      await runCommand(command, async (client) => {
-        const request = { nodeId, learner, lifetimeSeconds: valid };
-        const message = await client.inviteMember(request);
-        return { kind: "message", name: "InviteMemberResponse", message, text: joinText(message) };
-      });
-    });
+    .option("--valid <seconds>", "how long the join token is valid; 900 by default", wholeNumber)
+    .action(
+      async (nodeId: string | undefined, { learner, valid }: AddOptions, command: Command) => {
+        await runCommand(command, async (client) => {
+          const request = { nodeId, learner, lifetimeSeconds: valid };
+          const message = await client.inviteMember(request);
+          return {
+            kind: "message",
+            name: "InviteMemberResponse",
+            message,
+            text: joinText(message),
+          };
+        });
+      },
+    );
 }
 
 function addPromote(cluster: Command): void {

@@ -53,7 +53,7 @@ function addSeal(program: Command): void {
     });
 }
 
-interface NextOptions extends UnsealOptions {
+export interface NextOptions extends UnsealOptions {
   readonly shares?: number;
   readonly threshold?: number;
   readonly passphrase?: true;
@@ -139,7 +139,7 @@ async function changeSeal(node: FoundNode, { proofs, options, command }: SealOrd
   if (output === "table" || shares.length === 0) printSeal(seal, output);
 }
 
-async function nextSeal(options: NextOptions): Promise<NextSeal> {
+export async function nextSeal(options: NextOptions): Promise<NextSeal> {
   const { shares, threshold, passphrase, passphraseFile, keyFile, keyProgram } = options;
   const ways = [shares, passphrase, passphraseFile, keyFile, keyProgram];
   if (ways.filter((way) => way !== undefined).length !== 1) {
@@ -173,7 +173,10 @@ async function askTwice(): Promise<string> {
 }
 
 /** What opens the seal that is there, one after the other, as long as more is wanted. */
-async function* proofsFor(seal: SealState, file: string | undefined): AsyncGenerator<KeyProof> {
+export async function* proofsFor(
+  seal: SealState,
+  file: string | undefined,
+): AsyncGenerator<KeyProof> {
   if (seal.kind === "passphrase" || seal.kind === "shares") {
     const { kind } = seal;
     for await (const line of file === undefined ? typedFor(seal) : await linesOf(file)) {

@@ -53,6 +53,8 @@ export function nodeCertificates(
 
 /** Throws `ConfigurationError` for a peer certificate that the other nodes would reject. */
 export function requirePeerIdentity(configuration: Configuration, peer: PeerCertificates): void {
+  // A managed one is replaced as soon as the node is unsealed.
+  if (configuration.tls.peer.managed === true) return;
   const problem = peerCertificateProblem(peer, nodeUri(configuration, configuration.nodeId));
   if (problem === undefined) return;
   throw new ConfigurationError(

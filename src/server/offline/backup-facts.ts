@@ -2,12 +2,13 @@
 import { createReadStream } from "node:fs";
 import { createHash } from "node:crypto";
 import { pipeline } from "node:stream/promises";
-import { hex } from "../../base/bytes.ts";
+import { hex, textOf } from "../../base/bytes.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import { KeyringError } from "../../crypto/keyring-fields.ts";
 import { openKeyring } from "../../crypto/open-keyring.ts";
 import { loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
+import { authorityPlace } from "../../services/region-authority.ts";
 import { BackupFile } from "../../storage/backups/backup-file.ts";
 import type { BackupCounts, BackupHeader } from "../../storage/backups/backup-header.ts";
 import {
@@ -16,9 +17,10 @@ import {
   type BackupReading,
 } from "../../storage/backups/backup-reader.ts";
 import { BackupError } from "../../storage/backups/backup-records.ts";
-import { rowKindOf } from "../../storage/keys.ts";
+import { recordRowKey, rowKindOf } from "../../storage/keys.ts";
 import { decodeLineage, type LineageStep } from "../../storage/codecs/lineage-row.ts";
-import { decodeKeyring } from "../../storage/codecs/row-codec.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { decodeKeyring, decodeRecord, decodeSecret } from "../../storage/codecs/row-codec.ts";
 import { digestBytes } from "../../storage/state/state-digest.ts";
 import { OfflineRefusal, time, type Fact } from "./report.ts";
 
@@ -26,20 +28,30 @@ export interface CheckedBackup extends BackupCounts {
   readonly header: BackupHeader;
   readonly keyring: KeyringRecord | undefined;
   readonly lineage: readonly LineageStep[];
+  /** Unknown for a region that has no secret and is not its own CA. */
+  readonly account: string | undefined;
 }
 
 /** Throws `OfflineRefusal` for a backup that is not what was written. */
 export function readWholeBackup(path: string): Promise<CheckedBackup> {
   let keyring: KeyringRecord | undefined;
   let lineage: readonly LineageStep[] = [];
+  let account: string | undefined;
   return withBackup(path, async (file) => {
     const checked = await checkBackup(file, ({ key, payload }) => {
       const kind = rowKindOf(key);
       if (kind === "keyring") keyring = decodeKeyring(payload);
       if (kind === "lineage") lineage = decodeLineage(payload);
+      account ??= accountIn(key, payload);
     });
-    return { ...checked, keyring, lineage };
+    return { ...checked, keyring, lineage, account };
   });
+}
+
+function accountIn(key: Uint8Array, payload: Uint8Array): string | undefined {
+  if (rowKindOf(key) === "secret") return decodeSecret(payload).arn.split(":")[4];
+  if (textOf(key) !== recordRowKey(authorityPlace)) return undefined;
+  return recordTables.authority.decode(decodeRecord(payload).content).account;
 }
 
 /** Opens a backup for reading its rows, and says of whatever is wrong with it in which file. */

@@ -38,15 +38,21 @@ interface Place {
 }
 
 /**
+ * `beforeWriting` sees the checked backup, may still reject it, and may rename the node.
+ *
  * Throws `OfflineRefusal`, `ConfigurationError`, `UnsealKeyFileError`, and what the disk refuses.
  */
-export async function restoreBackup(order: RestoreBackupOrder): Promise<Report> {
+export async function restoreBackup(
+  order: RestoreBackupOrder,
+  beforeWriting?: (identity: NodeIdentity, checked: CheckedBackup) => NodeIdentity,
+): Promise<Report> {
   const place = placeOf(order);
   const objection = objectionToDirectory(place.dataDir);
   if (objection !== undefined) throw new OfflineRefusal(`Cannot restore: ${objection}`);
   const checked = await readWholeBackup(order.file);
-  const identity = identityFor(place, checked);
+  const planned = identityFor(place, checked);
   if (place.rootKeyFile !== undefined) proveUnsealKey(checked, place.rootKeyFile);
+  const identity = beforeWriting?.(planned, checked) ?? planned;
   await restoreInto(place.dataDir, { file: order.file, identity, checked });
 
   const position = positionInNewCluster(checked.header.position);

@@ -11,6 +11,7 @@ import {
   listenerHandlers,
 } from "../../replication/receiving/announce-listener.ts";
 import { answerLink } from "../../replication/receiving/answer-link.ts";
+import type { RegionServiceParts } from "../../replication/receiving/link-handlers.ts";
 import { identityHandlers } from "../../replication/identity-handlers.ts";
 import { knownRegions } from "../../replication/known-regions.ts";
 import { orphanHandlers } from "../../replication/orphan-handlers.ts";
@@ -22,6 +23,7 @@ import { nodeCaller } from "../../services/upkeep/node-caller.ts";
 import type { ServiceParts } from "../../services/parts.ts";
 import { requireNotOnHold } from "../../services/recovery-hold.ts";
 import type { Handlers } from "../../services/secrets/secret-handlers.ts";
+import { answerEnrollmentCall, isEnrollmentCall } from "../certificates/enrollment.ts";
 import { listenForRegions } from "./listen-regions.ts";
 import { RegionCaller } from "./region-caller.ts";
 
@@ -55,12 +57,10 @@ const announceMs = 5_000;
 
 export function nodeRegions(parts: RegionsParts): NodeRegions {
   const { configuration, certificates, services, log, metrics, onFatal } = parts;
-  const { clusterId, nodeId, listen, advertise } = configuration;
-  const caller = (options: { readonly deadlineMs: number }) =>
-    nodeCaller(services, nodeId, options);
-  const service = { services, clusterId, authority: certificates.ca, caller };
+  const { nodeId, listen, advertise } = configuration;
   const regionCaller = new RegionCaller(certificates);
   const wire = unlessOnHold(regionCaller, services);
+  const service = regionService(parts);
   const links = new RegionLinks({ service, wire, later, onFatal });
   const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
     wire.ask(ticket, "join", request);
@@ -89,7 +89,10 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
       const listener = await listenForRegions({
         ...address,
         certificates,
-        answer: (received) => answerLink({ ...service, onHeard }, received),
+        answer: (received) =>
+          isEnrollmentCall(received)
+            ? answerEnrollmentCall(services, received)
+            : answerLink({ ...service, onHeard }, received),
         onInternalError: (error) => {
           log.error("A call of another region failed", { error });
         },
@@ -102,7 +105,7 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
         address: advertise?.region ?? listen.region,
         tell: (told) => {
           const deadlineMs = services.clock.monotonicMs() + announceMs;
-          return dispatcher.call("AnnounceListener", caller({ deadlineMs }), told);
+          return dispatcher.call("AnnounceListener", service.caller({ deadlineMs }), told);
         },
         later,
         onFatal,
@@ -130,6 +133,22 @@ function unlessOnHold(caller: RegionCaller, { group }: ServiceParts): Pick<Regio
     ask: async (region, call, request) => {
       requireNotOnHold(group.view);
       return caller.ask(region, call, request);
+    },
+  };
+}
+
+function regionService({
+  configuration: { clusterId, nodeId },
+  certificates,
+  services,
+}: RegionsParts): Omit<RegionServiceParts, "onHeard"> {
+  return {
+    services,
+    clusterId,
+    caller: (options) => nodeCaller(services, nodeId, options),
+    // A new region's CA replaces a temporary one while the node runs.
+    get authority() {
+      return certificates.ca;
     },
   };
 }

@@ -83,16 +83,18 @@ export function isTakenUp(view: Parameters<typeof readRecord>[0]): boolean {
 
 /**
  * All of it in one change, and never a second time. Throws what any change of records does,
- * `node_locked`, and `upgrade_under_way`.
+ * `node_locked`, and `upgrade_under_way`. A restored region passes a `marker` of its own, because
+ * its backup already has the usual one.
  */
 export async function takeUp(
   call: Pick<OperationCall, "parts" | "caller">,
   first: FirstStart,
+  marker = done,
 ): Promise<void> {
   const { entropy, identity, keys, group, trail } = call.parts;
   const keyring = requireKeyring(keys);
   const isNew = await changeKeyRecords(call, (records) => {
-    if (records.get(recordTables.firstStart, done) !== undefined) return false;
+    if (records.get(recordTables.firstStart, marker) !== undefined) return false;
     // An earlier release would write a key again as one that lasts, or could not open it.
     if (featureLevel(group.view) < bindingFeatureLevel) throw refuseCall("upgrade_under_way", {});
     const setting = { account: identity.account, now: stateTime(call.parts), entropy };
@@ -102,7 +104,7 @@ export async function takeUp(
       const key = newKey(records, wish, { id, createdAt: setting.now, keyring, identity });
       putKey(records, giveAlias(records, key, wish.alias), setting.now);
     }
-    records.put(recordTables.firstStart, done, { at: setting.now });
+    records.put(recordTables.firstStart, marker, { at: setting.now });
     return true;
   });
   if (isNew) trail.tell("TakeUpFirstStart", namesIn(first));

@@ -28,7 +28,7 @@ export interface Standing {
 export type NoStanding = "expired" | "revoked" | "unknown";
 
 /** By which a value would leave the region, or somebody would be somebody else. */
-const neverImplied = [
+export const neverImplied = [
   "secretsmanager:GetSecretValue",
   "secretsmanager:BatchGetSecretValue",
   "holdfast:GetOrphan",

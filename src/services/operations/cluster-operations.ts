@@ -46,7 +46,7 @@ const listMembers = operation(
 const inviteMember = operation(
   "write",
   {
-    nodeId: required(nodeId),
+    nodeId: optional(nodeId),
     lifetimeSeconds: optional(integer({ min: 60, max: 604_800 })),
     learner: optional(boolean),
   },

@@ -40,6 +40,8 @@ export const recordTables = {
   accessToken: recordTable("access-token", "AccessTokenRecord"),
   backupSchedule: recordTable("backup-schedule", "BackupSchedule"),
   recoveryHold: recordTable("recovery-hold", "RecoveryHold"),
+  authority: recordTable("authority", "RegionAuthority"),
+  enrollment: recordTable("enrollment", "Enrollment"),
   firstStart: recordTable("first-start", "FirstStart"),
   auditHead: recordTable("audit-head", "AuditHead"),
   group: recordTable("group", "Group"),

@@ -1,4 +1,4 @@
-// What Node.js is told before the program of a node; the unit for systemd says the same.
+// The options of Node.js with which every node runs.
 export const nodeOptions = [
   // Nothing of ours reads `__proto__`, and attacks on JavaScript go through it. It is not `throw`:
   // Node.js itself would throw at a header of that name, and anybody could end a node.

@@ -1,0 +1,71 @@
+// What `holdfast server` and the node's process, its child, send each other over their IPC channel.
+
+/** A host and the first of four consecutive ports. An IPv6 host has no brackets. */
+export interface HostAndBasePort {
+  readonly host: string;
+  readonly port: number | undefined;
+}
+
+export const defaultBasePort = 7400;
+
+/** The flags that `dev`, `init`, `join` and `restore` share. Paths are absolute. */
+export interface NodeFlags {
+  readonly dataDir: string;
+  readonly advertise?: HostAndBasePort | undefined;
+  readonly listen?: HostAndBasePort | undefined;
+  readonly hostName?: readonly string[] | undefined;
+  readonly peer?: readonly { readonly id: string; readonly address: HostAndBasePort }[] | undefined;
+  readonly tlsCert?: string | undefined;
+  readonly tlsKey?: string | undefined;
+  readonly tlsCa?: string | undefined;
+  readonly trustedProxy?: readonly string[] | undefined;
+  readonly backupTo?: string | undefined;
+  readonly backupEvery?: string | undefined;
+  readonly backupKeep?: number | undefined;
+  readonly logLevel?: string | undefined;
+  readonly keyFile?: string | undefined;
+  readonly keyProgram?: readonly [string, ...string[]] | undefined;
+}
+
+export interface InitOrder extends NodeFlags {
+  readonly kind: "dev" | "init";
+  /** Always given to `init`. */
+  readonly region?: string | undefined;
+  readonly account?: string | undefined;
+  /** The operator unseals the region with a passphrase or shares. */
+  readonly isUnsealedManually: boolean;
+}
+
+export interface JoinOrder extends NodeFlags {
+  readonly kind: "join";
+  /** Only the first start needs it. */
+  readonly token: string | undefined;
+}
+
+export interface RestoreOrder extends NodeFlags {
+  readonly kind: "restore";
+  readonly file: string;
+}
+
+export type LaunchOrder =
+  InitOrder | JoinOrder | RestoreOrder | { readonly kind: "run"; readonly config: string };
+
+export type LaunchEvent =
+  /** A new region waits for its passphrase or shares to be set. */
+  | { readonly kind: "needs_seal" }
+  /** The node waits for the operator to unseal it. */
+  | { readonly kind: "sealed" }
+  | { readonly kind: "notice"; readonly message: string }
+  | ReadyEvent;
+
+export interface ReadyEvent {
+  readonly kind: "ready";
+  readonly nodeId: string;
+  readonly region: string;
+  readonly grpc: string;
+  readonly https: string;
+  /** Set if this start created the region or restored it. */
+  readonly bootstrap: { readonly user: string; readonly joinTokens: readonly string[] } | undefined;
+  /** The unseal key file, if it is in the node's directory. */
+  readonly keyBesideData: string | undefined;
+}

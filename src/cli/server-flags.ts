@@ -1,0 +1,125 @@
+// The flags of `holdfast server dev`, `init`, `join` and `restore`. Each has an environment
+// variable, for containers and systemd: `--backup-to` is HOLDFAST_BACKUP_TO.
+import { isIPv6 } from "node:net";
+import { resolve } from "node:path";
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { defaultBasePort, type HostAndBasePort, type NodeFlags } from "../base/launch-order.ts";
+import { wholeNumber } from "./argument-values.ts";
+
+export function flag(flags: string, description: string): Option {
+  const option = new Option(flags, description);
+  return option.env(`HOLDFAST_${option.name().toUpperCase().replaceAll("-", "_")}`);
+}
+
+export function pathFlag(flags: string, description: string): Option {
+  return flag(flags, description).argParser((text) => {
+    if (text === "") throw new InvalidArgumentError("Expected a path.");
+    return resolve(text);
+  });
+}
+
+/** May be repeated, or hold several values with commas between them. */
+function listFlag(flags: string, description: string, parse: (text: string) => unknown): Option {
+  return flag(flags, `${description}; repeatable`).argParser(
+    (text, before: readonly unknown[] | undefined) => [
+      ...(before ?? []),
+      ...text
+        .split(",")
+        .filter(Boolean)
+        .map((each) => parse(each.trim())),
+    ],
+  );
+}
+
+export function advertiseFlag(): Option {
+  return flag(
+    "--advertise <host[:port]>",
+    `where clients and other nodes reach this node; it uses four ports from ${defaultBasePort}, or from the one given`,
+  ).argParser((text) => {
+    const address = hostAndBasePort(text);
+    if (address.host !== "0.0.0.0" && address.host !== "::") return address;
+    throw new InvalidArgumentError(
+      "Expected an address that others can reach; --listen binds all.",
+    );
+  });
+}
+
+export function addNodeFlags(command: Command): Command {
+  const sealing = ["keyFile", "keyProgram", "passphrase", "passphraseFile", "shares"];
+  const only = (option: Option): Option =>
+    option.conflicts(sealing.filter((name) => name !== option.attributeName()));
+  const options = [
+    flag("--listen <host[:port]>", "the address to bind, if not the advertised one").argParser(
+      hostAndBasePort,
+    ),
+    listFlag(
+      "--host-name <name>",
+      "a further name that clients use, such as a load balancer's",
+      String,
+    ),
+    pathFlag("--tls-cert <file>", "your own certificate for clients, instead of the region's"),
+    pathFlag("--tls-key <file>", "its private key"),
+    pathFlag("--tls-ca <file>", "its CA, for admin.env, unless the system trusts it"),
+    listFlag("--trusted-proxy <cidr>", "a proxy whose X-Forwarded-For is believed", String),
+    flag("--backup-to <dir|s3-url>", "take scheduled backups, and store them here").argParser(
+      location,
+    ),
+    flag("--backup-every <duration>", "the interval between backups; 6h by default"),
+    flag("--backup-keep <count>", "how many backups to keep; 28 by default").argParser(wholeNumber),
+    listFlag(
+      "--peer <id=host[:port]>",
+      "another member's new address, after all nodes moved",
+      peer,
+    ),
+    flag("--log-level <level>", "the least severe level to log").choices([
+      "error",
+      "warn",
+      "info",
+      "debug",
+    ]),
+    only(
+      pathFlag("--key-file <file>", "the unseal key; by default unseal.key in the data directory"),
+    ),
+    only(
+      flag(
+        "--key-program <command>",
+        "a program that wraps the unseal key, with its arguments",
+      ).argParser(words),
+    ),
+    only(pathFlag("--passphrase-file <file>", "unseal with the passphrase in this file")),
+  ];
+  for (const option of options) command.addOption(option);
+  return command;
+}
+
+/** A path is made absolute; a URL and `-` stay as they are. */
+export function location(text: string): string {
+  return text === "-" || text.includes("://") ? text : resolve(text);
+}
+
+function hostAndBasePort(text: string): HostAndBasePort {
+  if (isIPv6(text)) return { host: text, port: undefined };
+  const [, ipv6, name, digits] =
+    /^(?:\[([\da-f:.]+)\]|([a-z\d.-]{1,253}))(?::(\d{1,5}))?$/i.exec(text) ?? [];
+  const host = ipv6 ?? name?.toLowerCase();
+  const port = digits === undefined ? undefined : Number(digits);
+  if (host !== undefined && port !== 0 && (port ?? 0) <= 65_532) return { host, port };
+  throw new InvalidArgumentError(
+    "Expected a host name or IP address, optionally with :PORT (1 to 65532).",
+  );
+}
+
+function peer(text: string): NonNullable<NodeFlags["peer"]>[number] {
+  const [id, address] = text.split("=");
+  if (id !== undefined && address !== undefined) return { id, address: hostAndBasePort(address) };
+  throw new InvalidArgumentError("Expected NODE-ID=HOST, such as eu-west-1-n2=10.0.0.12.");
+}
+
+/** Split at white space, except inside quotes. No shell reads it. */
+function words(text: string): readonly [string, ...string[]] {
+  const [program, ...rest] = [...text.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)].map(
+    ([, double, single, bare]) => double ?? single ?? bare ?? "",
+  );
+  if (program === undefined) throw new InvalidArgumentError("Expected a program.");
+  return [program.includes("/") ? resolve(program) : program, ...rest];
+}

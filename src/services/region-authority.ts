@@ -1,0 +1,49 @@
+// The region's own certificate authority (CA). Its private key is in the replicated state,
+// encrypted like an access key, so every unsealed node can sign and a backup contains it.
+import { textOf, utf8 } from "../base/bytes.ts";
+import { Plaintext } from "../base/plaintext.ts";
+import type { Authority } from "../crypto/certificate-authority.ts";
+import type { RegionAuthority } from "../generated/record-types.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { recordTables } from "../storage/codecs/record-table.ts";
+import { changeRecords, readRecord } from "./change-records.ts";
+import type { OperationCall } from "./operation-call.ts";
+import type { KeyringHolder } from "./parts.ts";
+import { requireKeyring } from "./require-keyring.ts";
+
+const recordId = "region";
+
+export const authorityPlace = { table: recordTables.authority.name, id: recordId };
+
+/** Undefined in a region whose certificates the operator issues. */
+export function readAuthority(view: Pick<StateView, "record">): RegionAuthority | undefined {
+  return readRecord(view, recordTables.authority, recordId);
+}
+
+/** Does nothing if the region has a CA. Needs the leader. */
+export async function createRegionAuthority(
+  call: Pick<OperationCall, "parts" | "caller">,
+): Promise<void> {
+  const { keys, identity, trail } = call.parts;
+  const { createAuthority } = await import("../crypto/certificate-authority.ts");
+  const { cert: certificate, key } = await createAuthority(`Holdfast ${identity.region}`);
+  using plaintext = Plaintext.take(utf8(key));
+  const sealedKey = requireKeyring(keys).sealAuthorityKey(certificate, plaintext);
+  const isNew = await changeRecords(call, (records) => {
+    if (records.get(recordTables.authority, recordId) !== undefined) return false;
+    const { account } = identity;
+    records.put(recordTables.authority, recordId, { certificate, sealedKey, account });
+    return true;
+  });
+  if (isNew) trail.tell("CreateCertificateAuthority");
+}
+
+/** The CA, ready to sign. Throws `node_locked`. */
+export async function openRegionAuthority(
+  keys: KeyringHolder,
+  { certificate, sealedKey }: RegionAuthority,
+): Promise<Authority> {
+  const { openAuthority } = await import("../crypto/certificate-authority.ts");
+  using key = requireKeyring(keys).openAuthorityKey(certificate, sealedKey);
+  return await openAuthority({ cert: certificate, key: textOf(key.reveal()) ?? "" });
+}

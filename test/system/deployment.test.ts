@@ -1,0 +1,193 @@
+// The commands of docs/deployment.md, run from the installed package by an ordinary user. Loopback
+// addresses stand in for the machines, and a folder of each for its /var/lib/holdfast.
+import assert from "node:assert/strict";
+import { chmodSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, it } from "mocha";
+import { nodeOptions } from "../../src/base/node-options.ts";
+import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import {
+  installedFromTarball,
+  installTimeoutMs,
+  type InstalledPackage,
+} from "../support/installed-package.ts";
+import { eventually, Machine, type Server } from "../support/server-machine.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { sdkFor } from "./sdk-client.ts";
+
+describe("docs/deployment.md", function () {
+  this.timeout(120_000);
+  this.bail(true);
+
+  let installed: InstalledPackage;
+  let folder: TemporaryFolder;
+  let commands: { readonly host: string; readonly line: string }[];
+  const machines = new Map<string, Machine>();
+  const running = new Map<string, { readonly line: string; readonly server: Server }>();
+
+  before(async function () {
+    this.timeout(installTimeoutMs);
+    installed = await installedFromTarball();
+    folder = await temporaryFolder();
+    chmodSync(folder.path, 0o755);
+    const page = readFileSync(join(installed.folder, "docs/deployment.md"), "utf8");
+    commands = [
+      ...page.replaceAll("10.0.0.", "127.0.0.").matchAll(/^ *127\.0\.0\.(\d+)\$ (.*)$/gm),
+    ].map(([, host = "", line = ""]) => ({ host, line }));
+  });
+
+  after(async () => {
+    for (const each of machines.values()) await each[Symbol.asyncDispose]();
+    await folder[Symbol.asyncDispose]();
+  });
+
+  function machine(host: string): Machine {
+    const found = machines.get(host) ?? new Machine(join(folder.path, host), installed.bin);
+    machines.set(host, found);
+    return found;
+  }
+
+  /** Runs the page's next command, and returns what it printed. */
+  async function next(expected: RegExp, variables: Record<string, string> = {}): Promise<string> {
+    const command = commands.shift();
+    assert.ok(command !== undefined);
+    assert.match(command.line, expected);
+    const at = machine(command.host);
+    const line = command.line.replaceAll("/var/lib/holdfast", at.dataDir);
+    Object.assign(at.environment, variables);
+    if (line.startsWith("holdfast server ")) return serve(command.host, line);
+    if (!/^(\.|export) /.test(line)) return at.output(line);
+    for (const entry of (await at.output(`${line} && env -0`)).split("\0").filter(Boolean)) {
+      const [name = "", ...value] = entry.split("=");
+      at.environment[name] = value.join("=");
+    }
+    return "";
+  }
+
+  async function serve(host: string, line: string): Promise<string> {
+    const server = await machine(host).start(line).ready();
+    running.set(host, { line, server });
+    return server.output;
+  }
+
+  const client = () => new HoldfastClient(optionsFromEnvironment(machine("11").environment));
+
+  async function untilVoters(numbers: readonly number[]): Promise<string> {
+    using holdfast = client();
+    const expected = numbers.map((number) => `eu-west-1-n${number} voter true`).join();
+    let found = "";
+    let leader = "";
+    await eventually(
+      async () => {
+        const listed = await holdfast.listMembers();
+        leader = listed.leader ?? "";
+        found = listed.members
+          .map((m) => `${m.nodeId ?? ""} ${m.standing ?? ""} ${String(m.active)}`)
+          .join();
+        return found === expected;
+      },
+      () => found,
+    );
+    return leader;
+  }
+
+  it("creates a region of three voters with three commands", async () => {
+    const printed = await next(/server init/);
+    const [TOKEN_1 = "", TOKEN_2 = "", ...rest] = machine("11").read("join-tokens").split("\n");
+    await Promise.all([next(/server join/, { TOKEN_1 }), next(/server join/, { TOKEN_2 })]);
+    await next(/admin\.env/);
+    await next(/export/);
+
+    await untilVoters([1, 2, 3]);
+
+    assert.match(await next(/cluster members/), /eu-west-1-n3 .* voter/);
+    assert.deepEqual(rest, [""]);
+    assert.match(printed, /does not protect against anyone who can read this whole directory/);
+    assert.doesNotMatch(printed, /hf[jt]_/);
+    assert.equal(machine("12").read("unseal.key"), machine("11").read("unseal.key"));
+    for (const name of ["admin.env", "join-tokens", "unseal.key", "tls/peer.pem"]) {
+      const { mode, uid } = statSync(join(machine("11").dataDir, name));
+      assert.equal(mode & 0o777, 0o600, name);
+      assert.notEqual(uid, 0);
+    }
+  });
+
+  it("runs each node with the Node.js options that it needs", async () => {
+    const pid = String(running.get("11")?.server.child.pid);
+
+    const node = await machine("11").output(`ps -ww -o args= --ppid ${pid}`);
+
+    assert.ok(node.includes(nodeOptions.join(" ")), node);
+  });
+
+  it("stores and reads secrets through the command line, the AWS SDK and the client", async () => {
+    await next(/secret create/);
+    assert.match(await next(/secret get/), /s3cret/);
+    const { environment } = machine("11");
+    const ca = readFileSync(environment["AWS_CA_BUNDLE"] ?? "", "utf8");
+    const sdk = sdkFor({ environment, ca }, "https://127.0.0.13:7401");
+    using holdfast = client();
+
+    await sdk.call("CreateSecret", { Name: "by-sdk", SecretString: "one" });
+    await holdfast.createSecret({ name: "by-client", secretString: "two" });
+
+    assert.equal((await holdfast.getSecretValue({ secretId: "by-sdk" })).secretString, "one");
+    assert.equal(
+      (await sdk.call("GetSecretValue", { SecretId: "by-client" }))["SecretString"],
+      "two",
+    );
+    sdk.destroy();
+  });
+
+  it("restarts a killed leader, and a node that joined, with the same command lines", async () => {
+    assert.equal(await untilVoters([1, 2, 3]), "eu-west-1-n1");
+    const credentials = machine("11").read("admin.env");
+    for (const host of ["11", "12"]) {
+      const { line = "", server } = running.get(host) ?? {};
+      await server?.stop("SIGKILL");
+
+      assert.doesNotMatch(await serve(host, line), /join tokens/);
+
+      await untilVoters([1, 2, 3]);
+      const read = `holdfast --endpoint 127.0.0.${host}:7400 secret get app/password --value-only`;
+      assert.equal(await machine("11").output(read), "s3cret");
+    }
+    assert.equal(machine("11").read("admin.env"), credentials);
+  });
+
+  it("replaces a dead node by a fourth", async () => {
+    await running.get("13")?.server.stop("SIGKILL");
+
+    const [, TOKEN_3 = ""] =
+      /holdfast server join (\S+) --data-dir/.exec(await next(/cluster add/)) ?? [];
+    await next(/server join/, { TOKEN_3 });
+    await next(/cluster replace/);
+
+    await untilVoters([1, 2, 4]);
+  });
+
+  it("links a second region", async () => {
+    await next(/server init/);
+    const [PEERING_TOKEN = ""] = /hfr_\S+/.exec(await next(/region invite/)) ?? [];
+    await next(/admin\.env/);
+    await next(/region join/, { PEERING_TOKEN });
+    await next(/secret replicate/);
+
+    const read = "holdfast secret get app/password --value-only";
+    await eventually(async () => (await machine("21").run(read)).stdout === "s3cret");
+    assert.deepEqual(commands, []);
+  });
+
+  it("does not found a second region where the first node lost its whole directory", async () => {
+    const { line = "", server } = running.get("11") ?? {};
+    assert.equal(await server?.stop(), 0);
+    await machine("11").output("rm -r holdfast");
+    delete machine("11").environment["NODE_EXTRA_CA_CERTS"];
+
+    const { code, stderr } = await machine("11").run(line);
+
+    assert.match(stderr, /^[^\n]* seems to have lost its data: run "holdfast cluster add[^\n]*\n$/);
+    assert.equal(code, 78);
+    assert.equal(await machine("11").output("ls holdfast"), "");
+  });
+});

@@ -1,0 +1,355 @@
+// `holdfast server` beyond the manual's main path: mistakes, seals, renewal, moves and restores.
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { after, afterEach, before, describe, it } from "mocha";
+import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import {
+  installedFromGit,
+  installedFromTarball,
+  installTimeoutMs,
+} from "../support/installed-package.ts";
+import { eventually, Machine, type Server } from "../support/server-machine.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { loopbackCertificate } from "../support/test-certificates.ts";
+import { sdkFor } from "./sdk-client.ts";
+
+describe("holdfast server", function () {
+  this.timeout(120_000);
+
+  let bin: string;
+  let folder: TemporaryFolder;
+  let machines: Machine[] = [];
+  let hosts = 0;
+
+  before(async function () {
+    this.timeout(installTimeoutMs);
+    ({ bin } = await installedFromTarball());
+    folder = await temporaryFolder();
+    chmodSync(folder.path, 0o755);
+  });
+
+  afterEach(async () => {
+    for (const each of machines) await each[Symbol.asyncDispose]();
+    machines = [];
+  });
+
+  after(() => folder[Symbol.asyncDispose]());
+
+  /** A loopback address that no other test process uses. */
+  function newHost(): string {
+    hosts += 1;
+    return `127.${1 + (process.pid % 250)}.${Math.floor(process.pid / 250) % 250}.${hosts}`;
+  }
+
+  function machine(commands = bin): Machine {
+    const host = newHost();
+    const created = new Machine(join(folder.path, host), commands);
+    Object.assign(created.environment, { HOLDFAST_ADVERTISE: host, HOLDFAST_DATA_DIR: "holdfast" });
+    machines.push(created);
+    return created;
+  }
+
+  const init = "holdfast server init --region eu-west-1";
+  const store = "printf s3cret | holdfast secret create kept --value-stdin";
+  const read = (on: Machine) =>
+    on.output(`holdfast --endpoint "$HOLDFAST_ADVERTISE:7400" secret get kept --value-only`);
+  const tokensOf = (first: Machine) => first.read("join-tokens").trim().split("\n");
+  const clientOf = (on: Machine) => new HoldfastClient(optionsFromEnvironment(on.environment));
+
+  async function region(flags = ""): Promise<{ first: Machine; server: Server }> {
+    const first = machine();
+    const server = await first.start(`${init} ${flags}`).ready();
+    first.loadAdminEnv();
+    await first.output(store);
+    return { first, server };
+  }
+
+  async function joined(first: Machine, flags = ""): Promise<{ second: Machine; server: Server }> {
+    const second = machine();
+    const server = await second
+      .start(`holdfast server join ${tokensOf(first)[0] ?? ""} ${flags}`)
+      .ready();
+    second.loadAdminEnv(first);
+    return { second, server };
+  }
+
+  async function untilTwoVoters(first: Machine): Promise<void> {
+    using client = clientOf(first);
+    await eventually(async () => {
+      const { members, changing } = await client.listMembers();
+      return (
+        changing !== true && members.filter(({ standing }) => standing === "voter").length === 2
+      );
+    });
+  }
+
+  async function fails(on: Machine, line: string, sentence: RegExp, exitCode = 78): Promise<void> {
+    const { code, stdout, stderr } = await on.run(line);
+    assert.match(stderr, sentence);
+    assert.match(stderr, /^[^\n]+\n$/);
+    assert.deepEqual([code, stdout], [exitCode, ""]);
+  }
+
+  function edit(on: Machine, change: (file: { tls: Record<string, unknown> }) => void): void {
+    const file = JSON.parse(on.read("config.json")) as { tls: Record<string, unknown> };
+    change(file);
+    writeFileSync(join(on.dataDir, "config.json"), JSON.stringify(file));
+  }
+
+  it("dev, installed from git, prints things to try that work, and keeps its data", async function () {
+    this.timeout(installTimeoutMs);
+    const dev = machine((await installedFromGit()).bin);
+    const server = await dev.start("holdfast server dev").ready();
+    const source = /^ {2}(\. \S+admin\.env)$/m.exec(server.output)?.[1] ?? "";
+    const things = [...server.output.matchAll(/^ {2}\d\. (.*)$/gm)].map(([, line]) => line ?? "");
+    const hasAws = existsSync("/usr/bin/aws");
+    assert.equal(things.length, 3);
+    if (!hasAws) console.warn("      not run: the AWS CLI is missing (apt-get install awscli)");
+
+    for (const [at, thing] of things.slice(0, hasAws ? 3 : 2).entries()) {
+      // Debian's AWS CLI is older than 2.13, and ignores the endpoint variables.
+      const endpoint = at === 2 ? '--endpoint-url "$AWS_ENDPOINT_URL_SECRETS_MANAGER"' : "";
+      const printed = await dev.output(`${source} && ${thing} ${endpoint}`);
+      assert.match(printed, at === 0 ? /demo\/password/ : /s3cret/);
+    }
+    assert.equal(await server.stop("SIGINT"), 0);
+    // From a shell that has loaded admin.env, whose NODE_EXTRA_CA_CERTS a node rejects.
+    dev.loadAdminEnv();
+    await dev.start("holdfast server dev").ready();
+
+    assert.equal(await dev.output("holdfast secret get demo/password --value-only"), "s3cret");
+  });
+
+  it("explains each mistake in one sentence, and damages nothing", async () => {
+    const { first, server } = await region();
+    const [token = "", spare = ""] = tokensOf(first);
+    const other = machine();
+    const changed = (at: number) =>
+      `${spare.slice(0, at)}${spare[at] === "A" ? "B" : "A"}${spare.slice(at + 1)}`;
+    const joinWith = (text: string) => `holdfast server join ${text}`;
+
+    await fails(other, joinWith(spare.slice(0, 60)), /incomplete or mistyped: copy a whole line/);
+    await fails(other, joinWith(changed(10)), /does not know this join token.*cluster add/);
+    await fails(other, joinWith(changed(60)), /not the one that issued this join token/);
+    await fails(other, `${joinWith(spare)} --data-dir /usr/holdfast`, /Cannot write.*--data-dir/);
+    await fails(other, `${joinWith(spare)} --trusted-proxy nowhere`, /trustedProxies/);
+    const taken = createServer().listen(7402, other.environment["HOLDFAST_ADVERTISE"]);
+    await once(taken, "listening");
+    await fails(other, joinWith(spare), /:7402: the port is in use.*--listen/, 75).finally(() =>
+      taken.close(),
+    );
+    await fails(first, init, /already running/, 75);
+    const { second, server: joiner } = await joined(first);
+    await fails(other, joinWith(token), /already been used.*cluster add/);
+    await other.start(joinWith(spare)).ready();
+
+    await joiner.stop();
+    await server.stop();
+    const before = first.read("config.json");
+    await fails(
+      first,
+      `${init}-b`,
+      /holds node eu-west-1-n1 of region eu-west-1, not of eu-west-1-b/,
+    );
+    await fails(second, joinWith(changed(60)), /the join token is of another region/);
+    await fails(first, "holdfast server restore any.hfb", /never overwrites data/);
+    await first.output("mv holdfast/data unmounted");
+    await fails(first, init, /has lost its data.*mount its disk/);
+    assert.equal(first.read("config.json"), before);
+
+    await first.output("mv unmounted holdfast/data");
+    await Promise.all([first.start(init).ready(), second.start("holdfast server join").ready()]);
+    assert.equal(await read(second), "s3cret");
+  });
+
+  it("prints both join commands on a terminal", async () => {
+    const first = machine();
+
+    const server = await first.start(`script -qefc '${init}' /dev/null`).printed(/rekey/);
+
+    for (const token of tokensOf(first)) {
+      assert.ok(
+        server.output.includes(`holdfast server join ${token} --data-dir /`),
+        server.output,
+      );
+    }
+  });
+
+  it("renews certificates under load, and after they expired while the region was down", async () => {
+    const { first, server } = await region();
+    const { second, server: joiner } = await joined(first);
+    await untilTwoVoters(first);
+    await Promise.all([server.stop(), joiner.stop()]);
+    const both = [first, second];
+    const files = ["tls/peer.pem", "tls/server.pem"];
+    const certificates = () =>
+      both.flatMap((on) => files.map((file) => new X509Certificate(on.read(file))));
+    const startBoth = () => Promise.all(both.map((on) => on.start("holdfast server join").ready()));
+    for (const on of both) {
+      edit(on, ({ tls }) => (tls["managedLifetimeSeconds"] = 6));
+      await on.output("rm holdfast/tls/*r.pem");
+    }
+    const servers = await startBoth();
+
+    const end = Math.max(...certificates().map(({ validTo }) => Date.parse(validTo)));
+    assert.ok(end < Date.now() + 7_000);
+    while (Date.now() < end + 1_000) {
+      for (const { environment } of both) {
+        // A new connection each time, and no second attempt.
+        const endpoint = `https://${environment["HOLDFAST_ADVERTISE"] ?? ""}:7401`;
+        const sdk = sdkFor(
+          { environment: first.environment, ca: first.read("tls/ca.pem") },
+          endpoint,
+        );
+        await sdk.call("DescribeSecret", { SecretId: "kept" });
+        sdk.destroy();
+      }
+    }
+    assert.ok(certificates().every(({ validTo }) => Date.parse(validTo) > end));
+    assert.doesNotMatch(servers.map(({ output }) => output).join(), /"level":50/);
+
+    await Promise.all(servers.map((each) => each.stop("SIGKILL")));
+    await eventually(() =>
+      certificates().every(({ validTo }) => Date.parse(validTo) + 1_000 < Date.now()),
+    );
+    await startBoth();
+    assert.equal(await read(second), "s3cret");
+  });
+
+  it("serves again after all nodes moved to new addresses", async () => {
+    const { first, server } = await region();
+    const { second, server: joiner } = await joined(first);
+    await untilTwoVoters(first);
+    await Promise.all([server.stop("SIGKILL"), joiner.stop("SIGKILL")]);
+    const [one, two] = [newHost(), newHost()];
+    first.environment["HOLDFAST_ADVERTISE"] = one;
+    second.environment["HOLDFAST_ADVERTISE"] = two;
+
+    await Promise.all([
+      first.start(`${init} --peer eu-west-1-n2=${two}`).ready(),
+      second.start("holdfast server join").ready(),
+    ]);
+
+    assert.equal(await read(second), "s3cret");
+    assert.ok(first.read("admin.env").includes(`HOLDFAST_ENDPOINT='${one}:7400'`));
+  });
+
+  it("seals with Shamir shares, which no log and no joining node receives", async () => {
+    const { first, server } = await region("--shares 3 --threshold 2");
+    const shares = first.read("unseal-shares").trim().split("\n");
+    const second = machine();
+
+    const joiner = await second
+      .start(`holdfast server join ${tokensOf(first)[0] ?? ""}`)
+      .printed(/is sealed/);
+    await second.output(
+      `printf '%s\\n' ${shares.slice(1).join(" ")} | holdfast unseal --data-dir holdfast --file -`,
+    );
+
+    await joiner.ready();
+    second.loadAdminEnv(first);
+    assert.equal(await read(second), "s3cret");
+    assert.equal(shares.length, 3);
+    assert.ok(shares.every((share) => !server.output.includes(share)));
+    assert.ok([first, second].every(({ dataDir }) => !existsSync(join(dataDir, "unseal.key"))));
+  });
+
+  it("seals with a passphrase, and unseals from its file while that exists", async () => {
+    const file = join(folder.path, "passphrase");
+    writeFileSync(file, "correct horse battery\n");
+    const { first, server } = await region(`--passphrase-file ${file}`);
+    await server.stop("SIGKILL");
+
+    const restarted = await first.start(`${init} --passphrase-file ${file}`).ready();
+
+    assert.equal(await read(first), "s3cret");
+    await restarted.stop();
+    await first.start(`${init} --passphrase-file removed`).printed(/holdfast unseal --data-dir/);
+  });
+
+  it("seals with a key program, which a joining node must name itself", async () => {
+    const flag = `--key-program 'sh -c "exec cat" wraps-nothing'`;
+    const { first } = await region(flag);
+    const second = machine();
+    const line = `holdfast server join ${tokensOf(first)[0] ?? ""}`;
+
+    await fails(second, line, /sealed by a key program.*--key-program/);
+    // The token was used, but by this node's keys.
+    await fails(machine(), `${line} ${flag}`, /already been used/);
+    await second.start(`${line} ${flag}`).ready();
+
+    second.loadAdminEnv(first);
+    assert.equal(await read(second), "s3cret");
+  });
+
+  it("gives clients the operator's certificate, and joining nodes the region's settings", async () => {
+    const { cert, key } = await loopbackCertificate();
+    const [certFile, keyFile] = [join(folder.path, "own.crt"), join(folder.path, "own.key")];
+    writeFileSync(certFile, cert);
+    writeFileSync(keyFile, key);
+    const first = machine();
+    const shared = "--host-name secrets.example.com --trusted-proxy 10.1.0.0/16";
+    await first.start(`${init} --tls-cert ${certFile} --tls-key ${keyFile} ${shared}`).ready();
+
+    const { second } = await joined(first);
+
+    const presented = await first.output(
+      'openssl s_client -tls1_2 -connect "$HOLDFAST_ADVERTISE:7401" </dev/null',
+    );
+    assert.equal(
+      new X509Certificate(presented).fingerprint,
+      new X509Certificate(readFileSync(certFile)).fingerprint,
+    );
+    assert.doesNotMatch(first.read("admin.env"), /CA_/);
+    const issued = new X509Certificate(second.read("tls/server.pem"));
+    assert.equal(
+      issued.subjectAltName,
+      `IP Address:${second.environment["HOLDFAST_ADVERTISE"] ?? ""}, DNS:secrets.example.com`,
+    );
+    assert.match(second.read("config.json"), /10\.1\.0\.0\/16/);
+  });
+
+  it("restores a backup onto a new machine, which others join and old clients trust", async () => {
+    const { first, server } = await region("--account 123456789012");
+    await first.output("holdfast backup create region.hfb");
+    await server.stop("SIGKILL");
+    const restored = machine();
+    const line = `holdfast server restore ${first.home}/region.hfb`;
+    await fails(restored, line, /run this again with --key-file/);
+    await restored.output("umask 077; openssl rand -hex 32 > wrong.key");
+    await fails(restored, `${line} --key-file wrong.key`, /not the .* key/);
+    const withKey = `${line} --key-file ${first.dataDir}/unseal.key`;
+
+    const running = await restored.start(withKey).ready();
+    restored.loadAdminEnv();
+    assert.match(
+      await restored.output("holdfast secret describe kept"),
+      /:123456789012:secret:kept/,
+    );
+    await restored.output(store.replace("kept", "since"));
+    await running.stop();
+    await restored.start(withKey).ready();
+
+    const { second } = await joined(restored);
+    assert.equal(await second.output("holdfast secret get since --value-only"), "s3cret");
+    second.loadAdminEnv(first);
+    assert.equal(await read(second), "s3cret");
+  });
+
+  it("run starts a configuration file, and reports a bad one in one sentence", async () => {
+    const { first, server } = await region();
+    const line = "holdfast server run --config holdfast/config.json";
+    await fails(first, line, /the port is in use.*"listen" in /, 75);
+    await fails(first, `${line}.missing`, /cannot be read|ENOENT/i);
+    await server.stop();
+
+    const running = await first.start(line).printed(/The node answers|serving/);
+
+    assert.equal(await read(first), "s3cret");
+    assert.equal(await running.stop(), 0);
+  });
+});
