@@ -11,20 +11,34 @@ interface Member {
 
 type Authority = Pick<Access, "ca">;
 
-/** Of the node that is latest, since each of them was last asked, in milliseconds. */
+/** Each node's cumulative bucket counts when it was last asked. */
+const earlierCounts = new Map<string, readonly number[]>();
+
+/**
+ * Of the node that is latest, since each of them was last asked, in milliseconds: the upper bound
+ * of the histogram bucket that the quantile falls into.
+ */
 export async function worstLoopDelay(
   nodes: readonly Member[],
   authority: Authority,
   quantile: "0.999" | "1" = "0.999",
 ): Promise<number | undefined> {
-  const series = `holdfast_event_loop_delay_seconds{quantile="${quantile}"} `;
-  const pages = await Promise.all(nodes.map(({ https }) => metricsOf(https, authority)));
-  const delays = pages.map((page) => {
-    const line = page.split("\n").find((each) => each.startsWith(series));
-    if (line === undefined) throw new Error("A node does not tell how late its event loop is.");
-    return Number(line.slice(series.length)) * 1_000;
+  const delays = nodes.map(async ({ https }) => {
+    const page = await metricsOf(https, authority);
+    const buckets = [
+      ...page.matchAll(/^holdfast_event_loop_lag_seconds_bucket\{le="(.+)"\} (\d+)/gm),
+    ];
+    if (buckets.length === 0) throw new Error("A node does not tell how late its event loop is.");
+    const counts = buckets.map(([, , count]) => Number(count));
+    const stored = earlierCounts.get(https) ?? [];
+    // A node that was restarted counts from zero.
+    const earlier = stored.every((count, at) => count <= (counts[at] ?? 0)) ? stored : [];
+    earlierCounts.set(https, counts);
+    const since = counts.map((count, at) => count - (earlier[at] ?? 0));
+    const at = since.findIndex((count) => count >= Number(quantile) * (since.at(-1) ?? 0));
+    return Number(buckets[at]?.[1]?.replace("+Inf", "Infinity")) * 1_000;
   });
-  return delays.length === 0 ? undefined : Math.max(...delays);
+  return delays.length === 0 ? undefined : Math.max(...(await Promise.all(delays)));
 }
 
 /** What comes from now on is told the next time. */

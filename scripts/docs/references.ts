@@ -81,7 +81,7 @@ export function rateReference(): string {
   return table([code("requestsPerSecond"), "Default", "Operations"], rows);
 }
 
-export function limitReference(section: "quotas" | "failedSignIns"): string {
+export function limitReference(section: "connections" | "quotas" | "failedSignIns"): string {
   const defaults: Readonly<Record<string, number>> = limitsSection.parse({})[section];
   const rows = Object.entries(limitsSection.shape[section].unwrap().shape).map(
     ([key, { description = "" }]) => [code(key), String(defaults[key]), description],

@@ -16,6 +16,7 @@ export const sections: Sections = {
   commands: commandReference,
   "condition-keys": conditionKeyReference,
   configuration: configurationReference,
+  connections: () => limitReference("connections"),
   errors: errorReference,
   "failed-sign-ins": () => limitReference("failedSignIns"),
   metrics: metricReference,

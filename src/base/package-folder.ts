@@ -1,6 +1,6 @@
 // Where the package is installed: what ships beside the code (proto/, package.json) is found from
 // here, however deep the compiled file lies.
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { assert } from "./assert.ts";
 
@@ -13,6 +13,16 @@ export function packageFolder(): string {
     folder = parent;
   }
   return folder;
+}
+
+let version: string | undefined;
+
+/** Read once, so that it stays that of the running code when the package is replaced. */
+export function packageVersion(): string {
+  version ??= (
+    JSON.parse(readFileSync(join(packageFolder(), "package.json"), "utf8")) as { version: string }
+  ).version;
+  return version;
 }
 
 /**

@@ -1,8 +1,6 @@
 // The command line as a whole: its commands, its options, and how it ends.
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { Command, Option } from "commander";
-import { packageFolder } from "../base/package-folder.ts";
+import { packageVersion } from "../base/package-folder.ts";
 import { addAuditCommands } from "./commands/audit.ts";
 import { addAccessCommands } from "./commands/access.ts";
 import { addBackupCommands } from "./commands/backup.ts";
@@ -52,7 +50,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
 export function buildProgram(onAction: (command: Command) => void): Command {
   const program = new Command("holdfast")
     .description("keep secrets in a region of holdfast")
-    .version(version())
+    .version(packageVersion())
     .addOption(
       new Option("--output <form>", "how to print answers")
         .choices(["table", "json"])
@@ -104,9 +102,4 @@ function withOurErrors(command: Command): void {
       write(usageSentence(text, command));
     },
   });
-}
-
-function version(): string {
-  const file = readFileSync(join(packageFolder(), "package.json"), "utf8");
-  return (JSON.parse(file) as { readonly version: string }).version;
 }

@@ -99,6 +99,14 @@ export async function askRegion<Reply>(
   return await ask(client);
 }
 
+/** How to reach the region, from the options and from `environment` in place of the process's. */
+export function clientOptionsOf(
+  command: Command,
+  environment: NodeJS.ProcessEnv = process.env,
+): ClientOptions {
+  return optionsFromEnvironment(settings(command.optsWithGlobals<GlobalOptions>(), environment));
+}
+
 /** One line of a command that goes on. */
 export interface LineOutput {
   readonly text: string;
@@ -119,10 +127,13 @@ export async function runListing(
 }
 
 /** The environment, with what the options put in its place. */
-function settings(options: GlobalOptions): Record<string, string | undefined> {
+function settings(
+  options: GlobalOptions,
+  environment = process.env,
+): Record<string, string | undefined> {
   const { endpoint, tokenFile, caFile } = options;
   return {
-    ...process.env,
+    ...environment,
     // Whoever names a region by hand means that one.
     ...(endpoint === undefined
       ? {}

@@ -44,6 +44,7 @@ import { readRoundsOfALife } from "./node-reads.ts";
 import type { NodeStatus } from "./node-status.ts";
 import type { ReadRounds } from "./read-rounds.ts";
 import { recoveredState } from "./recovered-state.ts";
+import type { PeerReport } from "./peers/report-codec.ts";
 import type { RegionClock } from "./region-clock.ts";
 import type { RegionMembership } from "./membership/region-membership.ts";
 import { resign } from "./membership/resign.ts";
@@ -116,6 +117,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   readonly #clock: StateClock;
   readonly #proposer: Proposer;
   readonly #upkeep: DataUpkeep;
+  #isStopping = false;
   #closeListener: (() => void) | undefined;
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #appliedListeners = new AppliedListeners();
@@ -226,6 +228,11 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     return this.#watch.regionClock;
   }
 
+  /** What the other members have reported in the last few seconds. */
+  peerReports(): ReadonlyMap<NodeId, PeerReport> {
+    return this.#watch.recentReports();
+  }
+
   get membership(): RegionMembership {
     return this.#engine.changes;
   }
@@ -265,12 +272,20 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         self: this.#parts.storage.identity.nodeId,
         answerHere: this.#parts.onForwarded,
         leader: () => knownLeader(this.#driver.state),
+        isStopping: () => this.#isStopping,
         linkTo: (peer) => this.#engine.links.get(peer),
         monotonicMs: () => this.#parts.clock.monotonicMs(),
         pause: (ms, tried) => this.#leaderNews.pause(ms, tried),
       },
       request,
     );
+  }
+
+  /** Fails whatever waits for a quorum, now and from now on. For a node that is stopping. */
+  stopWaiting(): void {
+    this.#isStopping = true;
+    this.#proposals.close();
+    this.#reads.close();
   }
 
   /**
@@ -294,8 +309,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     this.#closeListener?.();
     this.#engine.close();
     await this.#driver.stop();
-    this.#proposals.close();
-    this.#reads.close();
+    this.stopWaiting();
     await this.#upkeep.close();
     await this.#watch.close();
     await this.#store[Symbol.asyncDispose]();

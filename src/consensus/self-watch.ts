@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../base/clock.ts";
 import type { LogIndex, NodeId } from "../base/ids.ts";
+import { packageVersion } from "../base/package-folder.ts";
 import type { Command } from "../machine/command.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import { members } from "../raft/configuration.ts";
@@ -76,6 +77,8 @@ const walkPace = { bytesPerSecond: 64 * 1024 * 1024, share: 0.25 };
 
 /** What a report weighs, about. */
 const reportBytes = 256;
+/** A member is unreachable after so many. */
+const missedReports = 3;
 
 /** As the whole node is told. */
 export interface WatchedNode {
@@ -101,7 +104,7 @@ export class SelfWatch {
   readonly #checkpoints: Checkpoints;
   readonly #space: RegionSpace;
   /** What the others said last; one that has said nothing is dead or new. */
-  readonly #lockedPeers = new Map<NodeId, boolean>();
+  readonly #reports = new Map<NodeId, { readonly report: PeerReport; readonly atMs: number }>();
   readonly #ending = new AbortController();
   #timer: NodeJS.Timeout | undefined;
   #scrubbing: Promise<void> = Promise.resolve();
@@ -169,10 +172,10 @@ export class SelfWatch {
 
   /** A member tells how it fares. */
   take(from: NodeId, report: PeerReport): void {
-    const { space, isLocked, checkpoints, commonSettings, wallClockMs } = report;
+    const { space, checkpoints, commonSettings, wallClockMs } = report;
     if (wallClockMs !== undefined) this.regionClock.record(from, wallClockMs);
     this.#parts.commonSettings.take(from, commonSettings);
-    this.#lockedPeers.set(from, isLocked);
+    this.#reports.set(from, { report, atMs: this.#parts.monotonicMs() });
     this.#space.take(from, space);
     this.#checkpoints.take(from, checkpoints);
     this.#compare();
@@ -181,6 +184,17 @@ export class SelfWatch {
   /** Whether the leader must refuse such a command for want of room. */
   refuses(command: Command): boolean {
     return this.#space.refuses(command, this.#configuration());
+  }
+
+  recentReports(): ReadonlyMap<NodeId, PeerReport> {
+    const { monotonicMs, settings } = this.#parts;
+    const sinceMs = monotonicMs() - missedReports * settings.everyMs;
+    const recent = [...this.#reports].filter(([, { atMs }]) => atMs >= sinceMs);
+    return new Map(recent.map(([node, { report }]) => [node, report]));
+  }
+
+  #isPeerLocked(node: NodeId): boolean | undefined {
+    return this.#reports.get(node)?.report.isLocked;
   }
 
   #configuration(): Configuration {
@@ -199,7 +213,7 @@ export class SelfWatch {
     this.#space.note(now);
     if (now !== before) onSpace(now);
     // Keys come first: two nodes that want for different things must not pass the lead to and fro.
-    if (this.#parts.isLocked()) onBetterLeader((node) => this.#lockedPeers.get(node) === false);
+    if (this.#parts.isLocked()) onBetterLeader((node) => this.#isPeerLocked(node) === false);
     else if (now === "low" && this.#space.hasQuorumRoom(this.#configuration())) {
       this.handOver();
     }
@@ -208,7 +222,7 @@ export class SelfWatch {
   /** Somebody else had better lead: not one that would hand the lead on at once. */
   handOver(): void {
     const isFit = (node: NodeId): boolean =>
-      !this.#space.isLow(node) && this.#lockedPeers.get(node) !== true;
+      !this.#space.isLow(node) && this.#isPeerLocked(node) !== true;
     this.#parts.onBetterLeader(isFit);
   }
 
@@ -220,6 +234,7 @@ export class SelfWatch {
       checkpoints: this.#checkpoints.latest(),
       commonSettings: this.#parts.commonSettings.own,
       wallClockMs: clock.now(),
+      version: packageVersion(),
     });
     for (const peer of peers) {
       if (peer !== self) send(peer, frame, reportBytes);

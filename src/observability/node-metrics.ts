@@ -27,12 +27,17 @@ export interface MetricDefinition {
 /** From a disk that answers from memory to one that is about to fail. */
 const syncBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10];
 
+const lagBuckets = [1, 2, 3, 5, 7.5, 10, 15, 20, 30, 50, 75, 100, 150, 250, 500, 1_000, 10_000].map(
+  (ms) => ms / 1_000,
+);
+
 export class NodeMetrics {
   readonly #registry = new Registry();
   /** By operation, then by outcome: the library would make a key of both for every request. */
   readonly #requests = new Map<string, Map<string, number>>();
   readonly #limits: Counter;
   readonly #syncs: Histogram;
+  readonly #lags: Histogram;
 
   constructor() {
     const registers = [this.#registry];
@@ -58,6 +63,12 @@ export class NodeMetrics {
       buckets: syncBuckets,
       registers,
     });
+    this.#lags = new Histogram({
+      name: "holdfast_event_loop_lag_seconds",
+      help: "How late the event loop was, sampled every 10 ms, for quantiles over any period.",
+      buckets: lagBuckets,
+      registers,
+    });
     // One that was never hit is 0, and not missing.
     for (const limit of limitNames) this.#limits.inc({ limit }, 0);
   }
@@ -73,6 +84,10 @@ export class NodeMetrics {
 
   readonly observeSync = (ms: number): void => {
     this.#syncs.observe(ms / 1_000);
+  };
+
+  readonly observeLoopLag = (ms: number): void => {
+    this.#lags.observe(ms / 1_000);
   };
 
   add({ name, help, kind, labels = [], read }: Figure): void {

@@ -35,6 +35,8 @@ import { startRotations } from "./rotation-section.ts";
 import type { Parts, Surroundings } from "./node-parts.ts";
 import { openWires } from "./open-wires.ts";
 
+const backgroundGraceMs = 1_500;
+
 export interface RunningNode {
   readonly services: ServiceParts;
   readonly managedCertificates: Pick<ManagedCertificates, "isCurrent">;
@@ -93,7 +95,10 @@ export async function startNode(
       await managedCertificates.close();
       await parts.node.resign();
       await Promise.all([wires.grpc.close(graceMs), wires.https.close(graceMs)]);
+      // Without a quorum, as on the last node to stop, jobs would wait out deadlines of up to 30 s.
+      const cutOff = setTimeout(parts.node.stopWaiting.bind(parts.node), backgroundGraceMs);
       await Promise.all([parts.regions.close(), parts.upkeep.close(), parts.rotations.close()]);
+      clearTimeout(cutOff);
       await parts.closeKeys();
       await parts.audit.close();
       await parts.node[Symbol.asyncDispose]();

@@ -7,6 +7,7 @@ import { defaultRegionSecretLimit, defaultSecretLimits } from "../secrets/limits
 import type { ServiceLimits } from "../services/parts.ts";
 import { defaultRequestRates } from "../services/rate-limits.ts";
 import { defaultFailedSignIns } from "./failed-sign-ins.ts";
+import { defaultConnectionLimits } from "./tls-connections.ts";
 
 /** A whole number; its sentence names both ends. */
 export function wholeNumber({
@@ -86,12 +87,24 @@ const failedSignIns = z.strictObject({
     ),
 });
 
+const connections = z.strictObject({
+  total: wholeNumber({ from: 1, to: 1_000_000 })
+    .default(defaultConnectionLimits.connections)
+    .describe("Open client connections on each of the gRPC and HTTPS ports."),
+  perAddress: wholeNumber({ from: 1, to: 1_000_000 })
+    .default(defaultConnectionLimits.connectionsPerAddress)
+    .describe(
+      "Of those, from one IPv4 address or IPv6 /64. Raise it when many clients share a NAT address. Trusted proxies are exempt.",
+    ),
+});
+
 export const limitsSection = z.strictObject({
   requestsPerSecond: requestsPerSecond
     .prefault({})
     .describe(
       "Requests per second, for one principal on one node. A second's worth may arrive in a burst.",
     ),
+  connections: connections.prefault({}).describe("Limits on open connections."),
   quotas: quotas
     .prefault({})
     .describe("Checked by the leader on each write. Lowering one removes nothing."),

@@ -1,7 +1,9 @@
 // How a node stands, for whoever asks it: over gRPC, and for supervisors and load balancers.
 import { epochMs, logIndex, term } from "../base/ids.ts";
+import { packageVersion } from "../base/package-folder.ts";
+import type { Member } from "../consensus/membership/region-membership.ts";
 import type { RaftNode } from "../consensus/raft-node.ts";
-import type { StatusResponse } from "../generated/public-contract.ts";
+import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
 import type { RotationCounts } from "../rotation/rotation-counts.ts";
 import { shownMember } from "../services/change-members.ts";
 import type { KeyringHolder } from "../services/parts.ts";
@@ -42,7 +44,6 @@ export function healthOf(parts: StandingParts): NodeHealth {
 export function statusOf(parts: StandingParts & BackupStatusDeps): StatusResponse {
   const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(parts);
   const { clusterId, members } = parts.node.membership.members();
-  const skews = parts.node.regionClock.skews();
   const expiries = parts.certificates.states().map(({ expiresAt }) => expiresAt);
   const [backup, hold] = [backupStatusOf(parts), holdOf(parts.node.view)];
   return {
@@ -55,12 +56,29 @@ export function statusOf(parts: StandingParts & BackupStatusDeps): StatusRespons
     appliedIndex: applied,
     stateDigest: Buffer.from(digestBytes(parts.node.stateDigest())).toString("hex"),
     clusterId,
-    members: members.map((member) => {
-      const clockSkewMs = skews.get(member.nodeId);
-      return { ...shownMember(member), ...(clockSkewMs !== undefined && { clockSkewMs }) };
-    }),
+    members: membersOf(parts, members),
     certificateExpiresAt: epochMs(Math.min(...expiries)),
     ...(backup && { backup }),
     ...(hold && { hold }),
   };
+}
+
+function membersOf(parts: StandingParts, members: readonly Member[]): ClusterMember[] {
+  const { node } = parts;
+  const { nodeId: self, locked, space } = healthOf(parts);
+  const own = { isLocked: locked, space, version: packageVersion() };
+  const [skews, reports] = [node.regionClock.skews(), node.peerReports()];
+  return members.map((member) => {
+    const clockSkewMs = skews.get(member.nodeId);
+    const featureLevel = node.view.member(member.nodeId)?.featureLevel;
+    const report = member.nodeId === self ? own : reports.get(member.nodeId);
+    return {
+      ...shownMember(member),
+      ...(clockSkewMs !== undefined && { clockSkewMs }),
+      reachable: report !== undefined,
+      ...(report && { sealed: report.isLocked, lowSpace: report.space === "low" }),
+      ...(report?.version !== undefined && { version: report.version }),
+      ...(featureLevel !== undefined && { featureLevel }),
+    };
+  });
 }

@@ -29,7 +29,7 @@ import { MeteredCalls } from "./metrics/metered-calls.ts";
 import { metricsRoute } from "./metrics/metrics-route.ts";
 import { RefusedSignIns } from "./refused-sign-ins.ts";
 import { healthOf, statusOf } from "./node-status.ts";
-import type { ServerIdentity } from "./tls-connections.ts";
+import type { ConnectionLimits, ServerIdentity } from "./tls-connections.ts";
 import { TrustedProxies } from "./trusted-proxies.ts";
 import { watchLimits } from "./watch-section.ts";
 import type { Parts, Surroundings } from "./node-parts.ts";
@@ -85,6 +85,11 @@ interface WireOptions {
   readonly tls: ServerIdentity;
   readonly proxies: TrustedProxies;
   readonly calls: MeteredCalls;
+}
+
+function connectionLimitsOf({ configuration }: Surroundings): Partial<ConnectionLimits> {
+  const { total, perAddress } = configuration.limits.connections;
+  return { connections: total, connectionsPerAddress: perAddress };
 }
 
 function unaryPartsOf(
@@ -161,6 +166,7 @@ async function openGrpc(
     reflection: configuration.reflection ? "on" : "off",
     server: configuration.grpcServer,
     calls: unaryParts,
+    connections: connectionLimitsOf(around),
     certificates: outside.certificates,
   });
   const close = (graceMs: number): Promise<void> => {
@@ -209,6 +215,6 @@ function openHttps(
       ...healthRoutes(() => healthOf({ ...around, ...parts })),
     ]),
     otherwise: unrouted(systemEntropy),
-    limits: { onLimit: metrics.countLimit, proxies },
+    limits: { ...connectionLimitsOf(around), onLimit: metrics.countLimit, proxies },
   });
 }

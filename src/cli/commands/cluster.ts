@@ -9,6 +9,7 @@ import { joinText } from "../join-text.ts";
 import { runCommand, type Output } from "../run-command.ts";
 import { UsageError } from "../usage-error.ts";
 import { addResume } from "./cluster-resume.ts";
+import { addWait } from "./cluster-wait.ts";
 import { addStatus } from "./status.ts";
 
 /** A change is over when the region has left its joint configuration: some round trips. */
@@ -16,6 +17,7 @@ const patient = { deadlineMs: 30_000 };
 
 export function addClusterCommands(cluster: Command): void {
   addStatus(cluster);
+  addWait(cluster);
   addMembers(cluster);
   addAdd(cluster);
   addPromote(cluster);

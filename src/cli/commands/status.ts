@@ -24,6 +24,10 @@ export function addStatus(parent: Command): void {
           members: [
             "NodeId",
             "Standing",
+            "Reachable",
+            "Sealed",
+            "Version",
+            "FeatureLevel",
             "PeerAddress",
             "GrpcAddress",
             "HttpsAddress",

@@ -18,6 +18,8 @@ export interface ForwardParts {
   /** Answers here, when this node has become the leader meanwhile. */
   readonly answerHere: (request: ReceivedRequest) => Promise<ForwardedAnswer>;
   readonly leader: () => NodeId | undefined;
+  /** A node that is stopping waits for no leader. */
+  readonly isStopping?: () => boolean;
   readonly linkTo: (peer: NodeId) => ForwardLink | undefined;
   readonly monotonicMs: () => number;
   /** Ends early when another node than `tried` is known to lead. */
@@ -38,7 +40,7 @@ export async function forwardToLeader(
 ): Promise<ForwardedAnswer> {
   for (;;) {
     const remainingMs = request.deadlineMs - parts.monotonicMs();
-    if (remainingMs <= 0) throw refuseCall("no_leader", {});
+    if (remainingMs <= 0 || parts.isStopping?.() === true) throw refuseCall("no_leader", {});
     if (request.signal?.aborted === true) throw refuseCall("timed_out", {});
     const tried = parts.leader();
     const answer = await tryOnce(parts, request, remainingMs);

@@ -18,17 +18,21 @@ export interface PeerReport {
   readonly commonSettings: Uint8Array;
   /** Absent from a release that does not report it. */
   readonly wallClockMs?: number;
+  /** Its release; absent from 0.1.0. */
+  readonly version?: string;
 }
 
 /** Nobody tells more than a few; more are somebody's mistake. */
 const checkpointsMax = 16;
+const maxVersionLength = 64;
 
 export function encodeReport(report: PeerReport): Fields<"PeerFrame"> {
-  const { space, isLocked, checkpoints, commonSettings, wallClockMs } = report;
+  const { space, isLocked, checkpoints, commonSettings, wallClockMs, version } = report;
   return {
     report: {
       commonSettings,
       wallClockMs,
+      version,
       lowSpace: space === "low",
       locked: isLocked,
       checkpoints: checkpoints.map(({ index, digest }) => ({ index, digest: digestBytes(digest) })),
@@ -44,8 +48,10 @@ export function decodeReport(report: Fields<"PeerReport">): PeerReport {
     throw new MalformedBytesError("Cannot read a report: it tells too much");
   }
   const wallClockMs = counterOf(report.wallClockMs, "a wall clock");
+  const version = report.version?.slice(0, maxVersionLength) ?? "";
   return {
     ...(wallClockMs > 0 && { wallClockMs }),
+    ...(version !== "" && { version }),
     space: lowSpace === true ? "low" : "enough",
     isLocked: locked === true,
     checkpoints: told.map(checkpointFrom),

@@ -1,6 +1,6 @@
 // The process that speaks with one target. The node tells it what to say, and ends it: nothing here
 // is worth keeping.
-import { constants, setPriority } from "node:os";
+import { constants, getPriority, setPriority } from "node:os";
 import { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { sharedMonotonicMs } from "../../base/clock.ts";
@@ -18,7 +18,12 @@ new Worker(compiledProgram("rotation/functions/target-process-watch"), {
   workerData: Number(process.argv[2]),
 });
 // A driver that is kept busy for nothing takes no time from the node.
-setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
+try {
+  // Only root may lower a nice value, and the node may have been started with a high one.
+  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+} catch {
+  // A sandbox may forbid the call. Rotation works at any priority.
+}
 
 let session: Session | undefined;
 

@@ -19,14 +19,17 @@ export interface FiguredNode {
   readonly clock: Pick<Clock, "now">;
 }
 
-export function addNodeFigures(metrics: Pick<NodeMetrics, "add">, parts: FiguredNode): void {
+export function addNodeFigures(
+  metrics: Pick<NodeMetrics, "add" | "observeLoopLag">,
+  parts: FiguredNode,
+): void {
   const figures = [
     ...raftFigures(parts),
     ...standingFigures(parts),
     ...certificateFigures(parts),
     ...rotationFigures(parts),
     ...regionFigures(parts),
-    eventLoopDelay(),
+    eventLoopDelay(metrics.observeLoopLag),
   ];
   for (const figure of figures) metrics.add(figure);
 }

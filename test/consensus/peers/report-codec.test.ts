@@ -20,6 +20,7 @@ describe("encodeReport", () => {
     { space: "enough", isLocked: true, checkpoints: [], commonSettings: Uint8Array.of(7) },
     {
       space: "low",
+      version: "0.2.0",
       isLocked: false,
       checkpoints: [{ index: logIndex(1_000), digest: 0n }],
       commonSettings: none,

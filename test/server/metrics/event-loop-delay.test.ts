@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { setTimeout as pause } from "node:timers/promises";
 import { describe, it } from "mocha";
 import { eventLoopDelay } from "../../../src/server/metrics/event-loop-delay.ts";
+import { until } from "../../system/test-region.ts";
 
 describe("the delay of the event loop", () => {
-  it("is as long as something held it up, and forgotten once it was told", async () => {
-    const figure = eventLoopDelay();
+  it("is as long as something held it up, for every reader, until its window ends", async () => {
+    let longestMs = 0;
+    const figure = eventLoopDelay((ms) => (longestMs = Math.max(longestMs, ms)), 500);
     const worst = async (): Promise<number> => (await figure.read()).at(-1)?.[1] ?? Number.NaN;
-    await pause(50);
-    const until = performance.now() + 3_000;
-    while (performance.now() < until);
-    await pause(50);
+    const end = performance.now() + 2_000;
+    while (performance.now() < end);
+    await until("the delay is sampled", () => longestMs >= 1_900);
 
-    const held = await worst();
-    assert.ok(held >= 2.9, `${held} s`);
-    await pause(50);
-    const after = await worst();
-    assert.ok(after < 2.9, `${after} s`);
-  });
+    const [first, second] = [await worst(), await worst()];
+
+    assert.ok(first >= 1.9, `${first} s`);
+    assert.equal(second, first);
+    await until("the delay has left the window", async () => (await worst()) < 1.9);
+  }).timeout(30_000);
 });
