@@ -22,6 +22,8 @@ export interface Principal {
   readonly credential?: string | undefined;
   /** Of the kind `session` only, and always there. */
   readonly session?: Session | undefined;
+  /** The region that the request was signed for, if this region only stands in for it. */
+  readonly signedFor?: string | undefined;
 }
 
 /** Whose share a caller takes of what is limited: all sessions of a role have one. */

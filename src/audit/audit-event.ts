@@ -43,6 +43,8 @@ export interface UserIdentity {
   readonly accountId?: string | undefined;
   /** As the request had it: public, and proved only if the request was not refused for it. */
   readonly accessKeyId?: string | undefined;
+  /** The region that the request was signed for, if this one only stands in for it. */
+  readonly signedForRegion?: string | undefined;
   readonly invokedBy?: string | undefined;
   readonly sessionContext?: SessionContext | undefined;
 }

@@ -62,6 +62,17 @@ export function inRegion(arn: SecretArn, region: string): SecretArn {
   return parts.join(":") as SecretArn;
 }
 
+/** An ARN of any service in region `from` as it reads in `to`. Any other string is unchanged. */
+export function arnIn(text: string, from: string, to: string): string {
+  const [prefix = "", service, region] = /^(arn:aws:[a-z]+):([^:]*):/.exec(text) ?? [];
+  return region === from ? `${service}:${to}:${text.slice(prefix.length)}` : text;
+}
+
+/** The region in a `SecretId`, if that is a secret's ARN. */
+export function secretRegionIn(secretId: string): string | undefined {
+  return /^arn:aws:secretsmanager:([^:]*):/.exec(secretId)?.[1];
+}
+
 /** The six characters that tell secrets of one name apart: the same in every region. */
 export function arnSuffix(arn: SecretArn): string {
   return arn.slice(-suffixLength);

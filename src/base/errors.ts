@@ -10,13 +10,12 @@ import {
   joinTokenSentences,
   keyStateSentences,
   policyKinds,
-  regionJoinSentences,
-  regionTicketSentences,
   rotationRulesSentences,
 } from "./refusal-words.ts";
+import { regionSentences, type RegionRefusalFacts } from "./region-errors.ts";
 
 /** The facts that go with each refusal. No plaintext and no key material, ever. */
-export interface RefusalFacts {
+export interface RefusalFacts extends RegionRefusalFacts {
   // What was asked is malformed.
   /** The violations that are named, and how many more there are. */
   validation_failed: { violations: readonly string[]; unnamed?: number };
@@ -156,17 +155,6 @@ export interface RefusalFacts {
   membership_change_impossible: { reason: string };
   join_token_refused: { reason: keyof typeof joinTokenSentences };
   too_many_join_tokens: { limit: number };
-
-  // The regions of a fleet.
-  region_unknown: { region: string };
-  region_ambiguous: { regions: readonly string[] };
-  region_unreachable: { reason: string };
-  region_ticket_refused: { reason: keyof typeof regionTicketSentences };
-  region_join_impossible: { reason: keyof typeof regionJoinSentences };
-  region_parcel_refused: { reason: "out_of_order" | "not_authentic" };
-  identities_elsewhere: { region: string };
-  orphan_not_found: None;
-  orphan_without_value: None;
 
   // Backups.
   backup_under_way: None;
@@ -413,23 +401,7 @@ const sentences: { [Code in RefusalCode]: (facts: RefusalFacts[Code]) => string 
     `There are ${limit} join tokens that were neither used nor have expired. ` +
     "Use them, or wait until they expire.",
 
-  region_unknown: ({ region }) => `This region does not know ${region}.`,
-  region_ambiguous: ({ regions }) =>
-    regions.length === 0
-      ? "This region knows no other."
-      : `Say which region does not answer: one of ${regions.join(", ")}.`,
-  identities_elsewhere: ({ region }) =>
-    `Principals, policies, key aliases and shared rotation functions are those of ${region} here. Change them there.`,
-  region_unreachable: ({ reason }) => `The other region cannot be reached: ${reason}`,
-  region_ticket_refused: ({ reason }) => regionTicketSentences[reason],
-  region_join_impossible: ({ reason }) =>
-    `The two regions cannot get to know each other: ${regionJoinSentences[reason]}.`,
-  region_parcel_refused: ({ reason }) =>
-    reason === "out_of_order"
-      ? "The parcel is not the next one."
-      : "The parcel was not sealed by that region for this one, or has been changed.",
-  orphan_not_found: () => "There is no such orphan. `holdfast region orphans list` shows them.",
-  orphan_without_value: () => "This orphan keeps settings, and has no value to adopt.",
+  ...regionSentences,
 
   cluster_on_hold: () =>
     "This cluster was restored or forced, and is on hold: it rotates nothing and contacts no other " +

@@ -40,6 +40,9 @@ export const copyReadsFeatureLevel = 12;
 /** The first level whose nodes keep who asked for a replica to overwrite another secret. */
 export const overwriterFeatureLevel = 13;
 
+/** The first level whose nodes know replicas that a rule made, and stand in for other regions. */
+export const protectionFeatureLevel = 13;
+
 const neededLevels: Readonly<Record<CommandKind, number>> = {
   initialize_keys: 1,
   create_secret: 1,

@@ -1,7 +1,8 @@
 // What the place of a secret forbids, checked where every node does the same: a command that was
 // planned before another region took over must not come through after it.
 import { refuse } from "../base/outcome.ts";
-import { copyRegions, isReplica } from "../secrets/placement.ts";
+import { isReplica } from "../secrets/placement.ts";
+import { explicitCopies } from "../secrets/rule-replicas.ts";
 import type { SecretRecord, SecretTarget } from "../secrets/secret.ts";
 import type { CommandKind } from "./command.ts";
 
@@ -18,7 +19,7 @@ export function refusalByPlace(
   if (secret.arn !== command.arn) return undefined;
   if (command.kind === "create_secret") return undefined;
   if (isReplica(secret)) return refuse("replica_read_only", {});
-  const regions = copyRegions(secret).map(({ region }) => region);
+  const regions = explicitCopies(secret).map(({ region }) => region);
   if (command.kind !== "delete_secret" || regions.length === 0) return undefined;
   return refuse("secret_has_replicas", { name: secret.name, regions });
 }

@@ -18,7 +18,7 @@ import { takenOver, underReign, withoutRegion } from "./identity-standing.ts";
 const { identityHome: table, region: regions } = recordTables;
 
 /** Lets another region have what this one knows of identities, credentials included. */
-const shareIdentities: Handler<"ShareIdentities"> = async (call, { region: other }) => {
+export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region: other }) => {
   const { region } = call.parts.identity;
   await requireAskable(call, "ShareIdentities");
   await changeRecords(call, (records) => {

@@ -15,6 +15,7 @@ const calls = {
   deliver: [internal.RegionParcel, internal.RegionParcelAnswer],
   compare: [internal.RegionDigests, internal.RegionDigestsAnswer],
   reads: [internal.RegionReads, internal.RegionReadsAnswer],
+  readiness: [internal.RegionReadiness, internal.RegionReadinessAnswer],
 } as const;
 
 export type LinkCall = keyof typeof calls;
@@ -25,6 +26,7 @@ export interface LinkMessages {
   readonly deliver: [Fields<"RegionParcel">, Fields<"RegionParcelAnswer">];
   readonly compare: [Fields<"RegionDigests">, Fields<"RegionDigestsAnswer">];
   readonly reads: [Fields<"RegionReads">, Fields<"RegionReadsAnswer">];
+  readonly readiness: [Fields<"RegionReadiness">, Fields<"RegionReadinessAnswer">];
 }
 
 export type LinkRequest<Call extends LinkCall> = LinkMessages[Call][0];

@@ -14,6 +14,7 @@ import { sharedSecrets } from "./document-digests.ts";
 import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
 import { knownRegions, ownAddresses, requireHeardOf, requireKnown } from "./known-regions.ts";
 import { giveHomes, isInScope, takeHomes, type Gift, type MoveOptions } from "./move-homes.ts";
+import { reportedFindings } from "./protection/protection-handlers.ts";
 import { reached, type RegionWire } from "./region-wire.ts";
 import type { RegionLinks } from "./sending/region-links.ts";
 
@@ -88,7 +89,9 @@ function failOver({ links }: MovingParts): Handler<"FailOver"> {
     const { secrets, isComplete } = await takeHomes(call, from, options);
     const { names, heardAt } = lastHeard(group.view, from, links.stateOf(from).heardAt);
     const announced = names.filter((name) => isInScope(options, name));
-    return { region: identity.region, from, secrets, complete: isComplete, heardAt, announced };
+    const { region } = identity;
+    const report = reportedFindings(group.view, { from, to: region });
+    return { region, from, secrets, complete: isComplete, heardAt, announced, ...report };
   };
 }
 

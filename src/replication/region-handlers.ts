@@ -3,6 +3,7 @@ import { refuseCall } from "../base/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
+import { withoutOrigin } from "../secrets/rule-replicas.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { decidingRegion } from "../services/access/identity-home.ts";
 import { changeRecords } from "../services/change-records.ts";
@@ -24,6 +25,7 @@ import type { LinkAnswer, LinkRequest } from "./link-codec.ts";
 import { movingHandlers } from "./moving-handlers.ts";
 import { countOrphans } from "./orphan-handlers.ts";
 import { ownLinkKeys } from "./sending/own-link-keys.ts";
+import { forgetProtection } from "./protection/protection-handlers.ts";
 import { cardFrom, ownCard } from "./region-card.ts";
 import { lagOf, type RegionLag } from "./sending/region-lag.ts";
 import type { RegionLinks } from "./sending/region-links.ts";
@@ -164,7 +166,7 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
     const placed = await placeSecrets(call, batch, ({ placement }) => {
       if (placement === undefined) return undefined;
       const copies = placement.copies.filter((copy) => copy.region !== region);
-      return { kind: "placed", placement: { ...placement, copies } };
+      return { kind: "placed", placement: { ...withoutOrigin(placement, region), copies } };
     });
     secrets += placed.length;
     batch = [];
@@ -180,6 +182,7 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
   await changeRecords(call, (records) => {
     records.remove(recordTables.region, region);
     forgetIdentities(records, region);
+    forgetProtection(records, region);
   });
   return { secrets };
 };

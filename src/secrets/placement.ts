@@ -3,6 +3,7 @@
 import { regionOf, type SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { withMembers } from "../base/with-members.ts";
+import { explicitCopies, type Protection } from "./rule-replicas.ts";
 import type { SecretChange, SecretRecord } from "./secret.ts";
 import { withVersion } from "./versions.ts";
 
@@ -31,6 +32,8 @@ export interface Placement extends DocumentMark {
   readonly copies: readonly RegionCopy[];
   /** Another region was heard to be the home by now; its document is on its way. */
   readonly supersededBy?: DocumentMark;
+  /** Which regions hold it only by a protection rule. From feature level 13. */
+  readonly protection?: Protection;
 }
 
 /**
@@ -145,7 +148,7 @@ export function copyRegions({ placement }: Pick<SecretRecord, "placement">): rea
 export function primaryRegionOf(
   secret: Pick<SecretRecord, "arn" | "placement">,
 ): string | undefined {
-  const isAlone = !isReplica(secret) && copyRegions(secret).length === 0;
+  const isAlone = !isReplica(secret) && explicitCopies(secret).length === 0;
   return isAlone ? undefined : homeRegionOf(secret);
 }
 
@@ -208,7 +211,7 @@ export function withNewHome(
   placement: Placement,
   { home, grantedBy, copies }: Pick<Placement, "home" | "grantedBy" | "copies">,
 ): Placement {
-  const { epoch, generation, family, lineage, supersededBy } = placement;
+  const { epoch, generation, family, lineage, supersededBy, protection } = placement;
   return {
     epoch: Math.max(epoch, supersededBy?.epoch ?? 0) + 1,
     home,
@@ -217,6 +220,7 @@ export function withNewHome(
     family,
     lineage: [...lineage, markOf(placement)].slice(-lineageMax),
     copies,
+    ...(protection && { protection }),
   };
 }
 

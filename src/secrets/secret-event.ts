@@ -2,6 +2,7 @@
 import type { SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { RunState } from "./rotation.ts";
+import { isHiddenTombstone } from "./rule-replicas.ts";
 import type { SecretChange, SecretRecord, StagingLabel, Tag, VersionId } from "./secret.ts";
 
 export type SecretEventKind =
@@ -83,11 +84,15 @@ const testEvents: Readonly<Record<RunState, RotationEventKind | undefined>> = {
   cancelled: undefined,
 };
 
+function existing(secret: SecretRecord | undefined): SecretRecord | undefined {
+  return secret === undefined || isHiddenTombstone(secret) ? undefined : secret;
+}
+
 function kindOf(
-  before: SecretRecord | undefined,
+  found: SecretRecord | undefined,
   change: SecretChange,
 ): SecretEventKind | undefined {
-  const after = change.secret;
+  const [before, after] = [existing(found), existing(change.secret)];
   if (before === undefined) return after === undefined ? undefined : "created";
   if (after === undefined) return "removed";
   if ((before.deletion === undefined) !== (after.deletion === undefined)) {

@@ -189,6 +189,7 @@ function openHttps(
     failedSignIns,
     refusedSignIns,
     region: configuration.region,
+    standsInFor: () => parts.services.access.known.standsInFor(),
     hostNames: configuration.hostNames,
     proxies,
     isLocked: () => parts.keys.keyring() === undefined,

@@ -156,6 +156,8 @@ export const wireStatus: Readonly<Record<RefusalCode, WireStatus>> = {
   identities_elsewhere: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
   region_ambiguous: badRequest(status.INVALID_ARGUMENT, "InvalidParameterException"),
   region_unreachable: row(status.UNAVAILABLE, 503, "ServiceUnavailableException"),
+  identities_not_shared: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
+  too_many_rules: badRequest(status.FAILED_PRECONDITION, "LimitExceededException"),
   region_ticket_refused: badRequest(status.PERMISSION_DENIED, "AccessDeniedException"),
   region_join_impossible: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
   region_parcel_refused: badRequest(status.ABORTED, "InvalidRequestException"),

@@ -13,7 +13,8 @@ import type { SecretRecord } from "../secrets/secret.ts";
 import { CredentialUses } from "./access/credential-uses.ts";
 import { Decisions } from "./access/decisions.ts";
 import { KnownPrincipals } from "./access/known-principals.ts";
-import { questionOf, type Asking, type Question } from "./access/question.ts";
+import { questionOf } from "./access/deciding-region.ts";
+import type { Asking, Question } from "./access/question.ts";
 import { whyRefused } from "./access/refused-credential.ts";
 import { standingOf } from "./access/standing.ts";
 import type { Caller } from "./caller.ts";
@@ -26,6 +27,8 @@ export interface Resource {
   readonly arn: string;
   /** Whose tags and policy have a say. */
   readonly secret?: SecretRecord | undefined;
+  /** A secret whose regions choose as which region to decide, and whose policy has no say. */
+  readonly placed?: SecretRecord;
   /** The text of its policy, where the secret is gone and was kept with it. */
   readonly keptPolicy?: string | undefined;
   /** The tags that it had, where the secret is gone. */

@@ -31,6 +31,7 @@ import { provenByEntry } from "./proof-by-entry.ts";
 import type { RateLimits } from "./rate-limits.ts";
 import { requireKeyring } from "./require-keyring.ts";
 import type { Handlers } from "./secrets/secret-handlers.ts";
+import { addressedCaller } from "./stand-in.ts";
 import { requireOwnName } from "./upkeep/node-caller.ts";
 
 export class Dispatcher {
@@ -192,7 +193,7 @@ class CallInHand implements OperationCall {
 
   constructor(parts: ServiceParts, caller: Caller, request: RequestFacts) {
     this.parts = parts;
-    this.caller = caller;
+    this.caller = addressedCaller(parts, caller, request["secretId"]);
     this.asked = withKeyArn(parts, request);
   }
 

@@ -26,8 +26,8 @@ export function decodePrincipal(bytes: Uint8Array): Principal {
 export function principalIn(bytes: Uint8Array): Principal | undefined {
   const principal = parsed(bytes);
   if (!isPrincipal(principal)) return undefined;
-  const { arn, account, kind, userId, credential, session } = principal;
-  return { arn, account, kind, userId, credential, session };
+  const { arn, account, kind, userId, credential, session, signedFor } = principal;
+  return { arn, account, kind, userId, credential, session, ...(signedFor && { signedFor }) };
 }
 
 /** Where the request came from; a node of an earlier release does not tell. */
@@ -52,7 +52,7 @@ function isPrincipal(value: unknown): value is Principal {
   const fields = value as Readonly<Record<string, unknown>>;
   return (
     ["arn", "account", "kind"].every((name) => typeof fields[name] === "string") &&
-    ["userId", "credential"].every((name) =>
+    ["userId", "credential", "signedFor"].every((name) =>
       ["string", "undefined"].includes(typeof fields[name]),
     ) &&
     (fields["kind"] === "session") === isSession(fields["session"])

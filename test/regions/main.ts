@@ -1,10 +1,13 @@
-// `npm run test:regions -- lag | drills | cut | plays`: what several regions promise, measured for
-// as long as you like. Times are printed; it ends with 1 when another promise was broken.
+// `npm run test:regions -- lag | drills | cut | protect | plays`: what several regions promise,
+// measured for as long as you like. Times are printed; it ends with 1 when another promise was
+// broken.
+import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
 import { FleetPlay, stepMsMost } from "../replication/fleet-play.ts";
 import { drill } from "./drill.ts";
 import { measureCut, measureLag } from "./measure-link.ts";
 import { FarRegions } from "./far-regions.ts";
+import { measureProtect } from "./measure-protect.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -51,6 +54,19 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
       `caught up ${Math.round(caughtUpMs)} ms after a cut of ${Math.round(cutMs / 1_000)} s`,
     );
     if (owedMost > plan.secrets) process.exitCode = 1;
+  },
+  protect: async () => {
+    await using far = await FarRegions.open(shape);
+    const { protectMs, readinessMs, failoverMs } = await measureProtect(
+      far,
+      Number(values.secrets),
+    );
+    const [protect, readiness, failover] = [protectMs, readinessMs, failoverMs].map((ms) =>
+      (ms / 1_000).toFixed(1),
+    );
+    console.log(`${values.secrets} secrets, load average ${loadavg()[0]?.toFixed(1)}:`);
+    console.log(`protect ${protect} s, with its leader killed; readiness ${readiness} s`);
+    console.log(`failover ${failover} s`);
   },
   drills: async () => {
     await using far = await FarRegions.open(shape);

@@ -12,7 +12,10 @@ async function untilHeard(far: FarRegions): Promise<void> {
 /** So many calls at a time, to lay out what is measured. */
 const lanes = 16;
 
-async function inLanes(count: number, act: (number: number) => Promise<unknown>): Promise<void> {
+export async function inLanes(
+  count: number,
+  act: (number: number) => Promise<unknown>,
+): Promise<void> {
   let next = 0;
   const lane = async (): Promise<void> => {
     while (next < count) {

@@ -20,6 +20,8 @@ import {
   type LinkRequest,
 } from "../../src/replication/link-codec.ts";
 import { orphanHandlers } from "../../src/replication/orphan-handlers.ts";
+import { protectionHandlers } from "../../src/replication/protection/protection-handlers.ts";
+import { RegionProtection } from "../../src/replication/protection/region-protection.ts";
 import { ownLinkKeys } from "../../src/replication/sending/own-link-keys.ts";
 import {
   pushRound,
@@ -93,6 +95,7 @@ export class RegionInProcess {
   readonly parts: ServedParts;
   readonly service: RegionServiceParts;
   readonly links: RegionLinks;
+  readonly protection: RegionProtection;
   readonly #keys: KeyringService;
   readonly #dispatcher: Dispatcher;
   readonly #wire: RegionWire;
@@ -132,6 +135,14 @@ export class RegionInProcess {
       throw error;
     };
     this.links = new QuietLinks({ service, wire: this.#wire, later, onFatal });
+    const troubleWith = () => undefined;
+    this.protection = new RegionProtection({
+      service,
+      wire: this.#wire,
+      later,
+      onFatal,
+      troubleWith,
+    });
     this.service = { ...service, onHeard: this.links.onHeard.bind(this.links) };
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
       fleet.ask(name, ticket.region, { call: "join", request });
@@ -140,6 +151,7 @@ export class RegionInProcess {
       ...keyHandlers,
       ...rotationHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
+      ...protectionHandlers(this.protection),
       ...orphanHandlers,
       ...identityHandlers,
       ...accessHandlers,
@@ -175,6 +187,12 @@ export class RegionInProcess {
     const round = await pushRound(await this.pushParts(), known, this.#goOnAfter.get(to));
     this.#goOnAfter.set(to, round.goOnAfter);
     return round;
+  }
+
+  /** One run of the protection rules for another region, if there are any. */
+  async applyRules(to: string): Promise<void> {
+    const known = this.known(to);
+    if (known !== undefined) await this.protection.applyRules(known);
   }
 
   async pushParts(): Promise<PushParts> {
@@ -281,6 +299,7 @@ export class FleetInProcess {
     );
     for (let round = 0; round < 200; round += 1) {
       const told: PushRound[] = [];
+      for (const [from, to] of ways) await from.applyRules(to);
       for (const [from, to] of ways) told.push(await from.push(to));
       this.clock.advance(10);
       if (told.every(({ answered, hasMore }) => answered === 0 && !hasMore)) return;

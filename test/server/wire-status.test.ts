@@ -122,6 +122,8 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   identities_elsewhere: "InvalidRequestException",
   region_ambiguous: "InvalidParameterException",
   region_unreachable: ["ServiceUnavailableException", 503],
+  identities_not_shared: "InvalidRequestException",
+  too_many_rules: "LimitExceededException",
   region_ticket_refused: "AccessDeniedException",
   region_join_impossible: "InvalidRequestException",
   region_parcel_refused: "InvalidRequestException",

@@ -29,6 +29,7 @@ export function withReadingAdministrator(view: RecordsView): RecordsView {
       const isAsked = place.table === recordTables.principal.name && place.id === `user/${name}`;
       return view.record(place) ?? (isAsked ? { revision: 0, content } : undefined);
     },
+    secret: (of, use) => view.secret(of, use),
     counters: () => view.counters(),
     resourcePolicy: (of) => view.resourcePolicy(of),
   };

@@ -1,6 +1,5 @@
 // The commands for those who look after a fleet: which regions there are, which of them decides
 // about which secrets, and what was left over when one took over from another.
-import { createInterface } from "node:readline/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { Option, type Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
@@ -13,8 +12,10 @@ import type {
 import { wholeNumber } from "../argument-values.ts";
 import { runCommand, runInSomeRegion, type Output } from "../run-command.ts";
 import { UsageError } from "../usage-error.ts";
+import { requireTyped } from "./region-confirm.ts";
 import { addIdentityCommands } from "./region-identities.ts";
 import { addOrphanCommands } from "./region-orphans.ts";
+import { addProtectionCommands, findingsText } from "./region-protection.ts";
 
 /** One call works for some seconds, and the next goes on. */
 const patient = { deadlineMs: 20_000 };
@@ -23,6 +24,7 @@ export function addRegionCommands(region: Command): void {
   addStatus(region);
   addInvite(region);
   addJoin(region);
+  addProtectionCommands(region);
   addSwitchover(region);
   addFailover(region);
   addFailback(region);
@@ -154,7 +156,7 @@ async function failOver(
   const { region: asked = "" } = await client.regions("ListRegions", {});
   if (asked !== to) return undefined;
   const preview = await client.regions("FailOver", { from, ...scopeOf(flags), dryRun: true });
-  process.stderr.write(riskText(preview));
+  process.stderr.write(`${reportText(preview)}${riskText(preview)}`);
   await requireTyped(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
   const answer = await untilComplete(flags, (scope) =>
     client.regions("FailOver", { from, ...scope }),
@@ -280,32 +282,22 @@ function riskText({ from = "", heardAt }: FailOverResponse): string {
   );
 }
 
+/** Before the operator confirms: what `region readiness` last said in the lost region. */
+function reportText({ region, from = "", findings, findingsAt }: FailOverResponse): string {
+  if (findingsAt === undefined) {
+    return `${from} never reported its readiness: secrets without a replica cannot be counted.\n`;
+  }
+  const report = `${from}'s last readiness report (unchanged since ${new Date(findingsAt).toISOString()})`;
+  if (findings.length === 0) return `${report} had no findings.\n`;
+  return `${report} found:\n${findingsText(findings, region)}`;
+}
+
 function lossText({ announced, from = "" }: FailOverResponse): string {
   const names = announced.map((name) => `Announced by ${from}, and not here: ${name}\n`).join("");
   return (
     `${names}When ${from} is back, \`holdfast region orphans list\` there tells exactly what had not ` +
     "arrived.\n"
   );
-}
-
-async function requireTyped(
-  { yes, dryRun }: Pick<Partial<MoveFlags>, "yes" | "dryRun">,
-  expected: string,
-  consequence: string,
-): Promise<void> {
-  if (yes === true || dryRun === true) return;
-  const asking = createInterface({ input: process.stdin, output: process.stderr });
-  // A pipe may end without a line: then nothing was typed.
-  const ended = new Promise<string>((resolve) => {
-    asking.once("close", () => {
-      resolve("");
-    });
-  });
-  const question = `${consequence} To go on, type ${expected}: `;
-  const typed = await Promise.race([asking.question(question), ended]);
-  asking.close();
-  if (typed.trim() === expected) return;
-  throw new UsageError(`Nothing was done: expected "${expected}" to be typed, or --yes`);
 }
 
 function told(name: string, message: object, text: string): Output {

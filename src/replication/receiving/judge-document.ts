@@ -77,7 +77,9 @@ function sameSecret(
   if (placement === undefined && isOwnFamily && arnSuffix(arn) === suffix) {
     return { ...firstPlacement(arn), family };
   }
-  return arnSuffix(arn) === suffix && placement?.family === family ? placement : undefined;
+  // A secret that was created over a rule's tombstone continues its family under another ARN.
+  const isSame = arnSuffix(arn) === suffix || !isOpenFamily(family);
+  return isSame && placement?.family === family ? placement : undefined;
 }
 
 /** Nobody else has a copy, and no other region decides: AWS lets such a secret be overwritten. */

@@ -43,6 +43,7 @@ import { outcomes, receiveItem, type ItemAnswer, type ReceivedItem } from "./rec
 import { cardFrom, ownCard } from "../region-card.ts";
 import { tellReceived } from "../tell-link.ts";
 import { standingFor, takeIdentities } from "./take-identities.ts";
+import { answerReadiness } from "../protection/target-status.ts";
 
 export interface RegionServiceParts {
   readonly services: ServiceParts;
@@ -129,6 +130,11 @@ export const linkHandlers: {
   reads: async (parts, request, from) => {
     await prepareLeaderCall(parts);
     return toldReads(parts.services, from.region, request, parts.signal);
+  },
+
+  readiness: async (parts, request, from) => {
+    const { call } = await prepareLeaderCall(parts);
+    return answerReadiness(call, from.region, request);
   },
 };
 

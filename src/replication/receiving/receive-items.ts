@@ -103,9 +103,14 @@ function isFromHolder(
 function replacedBy(
   hearing: Hearing,
   local: SecretRecord | undefined,
-  { placement, secret: { versions } }: HeardDocument,
+  { placement, secret }: HeardDocument,
 ): readonly RecordWrite[] {
-  return local === undefined ? [] : orphansLeftBehind(hearing, local, { placement, versions });
+  if (local === undefined) return [];
+  // Of the same family under another ARN: the one here was deleted, and its name used again.
+  const isDeleted =
+    local.placement?.family === placement.family && arnSuffix(local.arn) !== arnSuffix(secret.arn);
+  const versions = isDeleted ? undefined : secret.versions;
+  return orphansLeftBehind(hearing, local, { placement, versions });
 }
 
 function receiveRemoval(
@@ -122,7 +127,8 @@ function receiveRemoval(
   const lineage = (item.lineage ?? []).map(markFrom);
   const placement = { ...markFrom(item.mark), family: textOr(item.family), lineage, copies: [] };
   const versions = offeredVersions(item);
-  const successor = { placement, versions: versions.size === 0 ? undefined : versions };
+  const isDeleted = versions.size === 0 || arnSuffix(local.arn) !== item.suffix;
+  const successor = { placement, versions: isDeleted ? undefined : versions };
   return {
     name,
     answer: done,

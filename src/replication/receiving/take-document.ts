@@ -30,6 +30,7 @@ import {
 import { decodeSecret } from "../../storage/codecs/row-codec.ts";
 import { isSameVersion } from "../offered-secret.ts";
 import { principalsHere } from "./principals-here.ts";
+import { admittedPlacement } from "../protection/target-status.ts";
 
 /** A document as it came, with its values still in the clear. */
 export interface HeardDocument {
@@ -99,7 +100,7 @@ export function takeDocument(
     secret.versions.has(value.versionId ?? ""),
   );
   const home = { name: secret.name, arn, under, padding: paddingIn(receiver.view) };
-  const brought = sealedAgain(keyring, home, values);
+  const brought = sealedAgain(receiver, home, values);
   const known = local?.arn === arn ? local.versions : new Map<VersionId, VersionRecord>();
   const versions = versionsHere(secret, { known, brought, valueless: message.valueless ?? [] });
   if ([...secret.labels.values()].some((versionId) => !versions.has(versionId))) return undefined;
@@ -114,7 +115,7 @@ export function takeDocument(
         kmsKeyId,
         versions,
         ...rotationHere(secret, local, region),
-        placement: placementHere(placement, receiver),
+        placement: placementHere(admittedPlacement(receiver, placement), receiver),
       },
       values: [...brought.values()].map(({ versionId, value }) => ({ versionId, value })),
       policy: message.policy ?? undefined,
@@ -204,7 +205,7 @@ function placementHere(placement: Placement, { region, now }: Receiver): Placeme
 }
 
 function sealedAgain(
-  keyring: Keyring,
+  { keyring, keys }: Receiver,
   home: Omit<VersionHome, "versionId">,
   values: readonly Fields<"PlainValue">[],
 ): ReadonlyMap<VersionId, NewVersion> {
@@ -213,7 +214,10 @@ function sealedAgain(
       const versionId = field.versionId ?? "";
       const kind = kindFrom(field.kind);
       using plaintext = Plaintext.take(field.value ?? new Uint8Array());
-      return [versionId, sealVersion(keyring, { versionId, ...home }, { kind, plaintext })];
+      const { keyId } = field;
+      const under =
+        typeof keyId === "string" ? materialThatSeals(keys, keyring, keyId) : home.under;
+      return [versionId, sealVersion(keyring, { ...home, versionId, under }, { kind, plaintext })];
     }),
   );
 }

@@ -12,7 +12,9 @@ import {
   type Placement,
   type RegionCopy,
 } from "../../secrets/placement.ts";
-import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
+import { keyIdOf } from "../../secrets/data-keys.ts";
+import { isLinkedByRule, replicaKeyId } from "../../secrets/rule-replicas.ts";
+import type { SealedValue, SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { materialThatOpens } from "../../services/keys/key-material-of.ts";
 import type { ServiceParts } from "../../services/parts.ts";
@@ -82,7 +84,7 @@ export function packedItem(
       document: {
         secret: row,
         policy,
-        kmsKeyId: copy.kmsKeyId,
+        kmsKeyId: replicaKeyId(secret, copy),
         overwrites: copy.overwrites === true,
         overwrittenBy: copy.overwrittenBy,
         values: values.plain,
@@ -157,9 +159,10 @@ function packedValues(
 
 function packedValue(
   parts: PackingParts,
-  { name, arn, versions }: SecretRecord,
+  secret: SecretRecord,
   versionId: VersionId,
 ): OpenedValue | "changed" | "unreadable" | "valueless" {
+  const { name, arn, versions } = secret;
   const { view } = parts.services.group;
   const version = versions.get(versionId);
   const now = view.secret(name)?.versions.get(versionId);
@@ -170,12 +173,19 @@ function packedValue(
   const value = openedValue(parts, { arn, versionId }, sealed);
   if (value === undefined) return "unreadable";
   const kind = sealed.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY";
-  return { versionId, kind: internal.ValueKind[kind], value };
+  const keyId = isLinkedByRule(secret, parts.to) ? sharedKeyId(parts, version) : undefined;
+  return { versionId, kind: internal.ValueKind[kind], value, keyId };
+}
+
+/** Older versions may be under another key than the secret names: each keeps its own. */
+function sharedKeyId({ keyring }: PackingParts, { keyRef }: VersionRecord): string {
+  const keyId = keyIdOf(keyRef);
+  return keyId === keyring.defaultKeyId ? "" : keyId;
 }
 
 /** A copy that the caller wipes; nothing when it does not open, or its key may not be used. */
-function openedValue(
-  { services, keyring }: PackingParts,
+export function openedValue(
+  { services, keyring }: Omit<PackingParts, "to">,
   { arn, versionId }: Pick<ValueHome, "arn" | "versionId">,
   sealed: SealedValue,
 ): Uint8Array | undefined {

@@ -5,6 +5,7 @@ import type { LinkKeys } from "../../crypto/link-keys.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexedName, IndexPlace } from "../../machine/state-view.ts";
 import { owedTerm } from "../../secrets/queries/index-entries.ts";
+import { replicaKeyId } from "../../secrets/rule-replicas.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { WorkSlices } from "../../services/work-slices.ts";
 import { counterOf } from "../../storage/codecs/internal-codec.ts";
@@ -203,7 +204,7 @@ async function offeredSecrets(
     const secret = view.secret(place.name);
     if (secret === undefined) continue;
     const copy = secret.placement?.copies.find(({ region }) => region === to);
-    const offered = { kmsKeyId: copy?.kmsKeyId ?? "", ...offerOf(secret) };
+    const offered = { kmsKeyId: (copy && replicaKeyId(secret, copy)) ?? "", ...offerOf(secret) };
     secrets.push({ place, secret, policy: view.resourcePolicy(place.name), offered });
     bytes += offerBytes(offered);
   }

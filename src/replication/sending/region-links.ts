@@ -23,6 +23,8 @@ export interface RegionLinksParts {
   readonly later: (ms: number, callback: () => void) => () => void;
   /** Told what is wrong with this node, and not with a region or the way there. */
   readonly onFatal: (error: unknown) => void;
+  /** Called before each round of the link to a region, whether or not it will succeed. */
+  readonly onRound?: (region: string) => void;
 }
 
 /** What this node knows of a link by itself: another leader may know something else. */
@@ -120,6 +122,7 @@ export class RegionLinks {
       return;
     }
     link.isOutdated = false;
+    this.#parts.onRound?.(region);
     link.underWay = this.#round(region, link).then((waitMs) => {
       link.underWay = undefined;
       if (this.#isClosed) return;

@@ -3,6 +3,8 @@ import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../base/outcome.ts";
 import { changeTo, identityOf } from "../change.ts";
 import { textAfter } from "../given-text.ts";
+import type { Placement } from "../placement.ts";
+import { isHiddenTombstone } from "../rule-replicas.ts";
 import { mergeTags } from "../tags.ts";
 import { tokenUse, writeValue } from "../write-value.ts";
 import type {
@@ -28,6 +30,10 @@ export interface CreateSecret extends SecretTarget {
   readonly regionSecretLimit?: number | undefined;
   /** Absent in commands from before records kept a token: they write what they wrote then. */
   readonly keepsToken?: true;
+  /**
+   * Of a secret that is created for a region that this one stands in for. From feature level 13.
+   */
+  readonly placement?: Placement | undefined;
 }
 
 export interface CreateSecretReply extends SecretTarget {
@@ -55,8 +61,18 @@ export function createSecret(
   at: EpochMs,
   region: RegionCount,
 ): Outcome<SecretChange, CreateSecretReply> {
-  if (secret !== undefined) return answerTaken(secret, command);
+  if (secret === undefined) return created(command, at, region);
+  if (!isHiddenTombstone(secret)) return answerTaken(secret, command);
+  // It takes the tombstone's place, and with it the duty to remove or replace the old replicas.
+  const successor = { ...command, placement: command.placement ?? secret.placement };
+  return created(successor, at, { nextOrder: secret.order, secretCount: region.secretCount - 1 });
+}
 
+function created(
+  command: CreateSecret,
+  at: EpochMs,
+  region: RegionCount,
+): Outcome<SecretChange, CreateSecretReply> {
   const { name, arn, version, limits, regionSecretLimit: limit } = command;
   if (limit !== undefined && region.secretCount >= limit) {
     return refuse("too_many_secrets", { limit });
@@ -64,7 +80,7 @@ export function createSecret(
   const tags = mergeTags([], command.tags ?? [], limits.tags);
   if (!tags.ok) return tags;
 
-  const created: SecretRecord = {
+  const secret: SecretRecord = {
     name,
     arn,
     order: region.nextOrder,
@@ -78,10 +94,11 @@ export function createSecret(
     versions: new Map(),
     labels: new Map(),
     ...keptToken(command),
+    ...(command.placement && { placement: command.placement }),
   };
-  if (version === undefined) return accept(changeTo(created), { name, arn, versionId: undefined });
+  if (version === undefined) return accept(changeTo(secret), { name, arn, versionId: undefined });
 
-  const written = writeValue(created, { version, stages: undefined, limits }, at);
+  const written = writeValue(secret, { version, stages: undefined, limits }, at);
   if (!written.ok) return written;
   return accept(written.state, { name, arn, versionId: version.versionId });
 }

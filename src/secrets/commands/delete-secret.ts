@@ -3,6 +3,8 @@ import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../base/outcome.ts";
 import { changeTo, identityOf, isTarget, removed, withoutPolicy } from "../change.ts";
 import { dayMs, recoveryWindowDays as range } from "../limits.ts";
+import { owedCopy } from "../placement.ts";
+import { isLinkedByRule } from "../rule-replicas.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";
 
 export interface DeleteSecret extends SecretTarget {
@@ -27,8 +29,20 @@ function ended(secret: SecretRecord, at: EpochMs): SecretChange {
 /** What is left of a secret that is gone while others have yet to hear: nobody can restore it. */
 export function emptied(secret: SecretRecord, at: EpochMs): SecretRecord {
   const deletion = { requestedAt: at, scheduledFor: at };
-  const rest = withoutPolicy(secret);
+  const rest = withoutRuleReplicas(withoutPolicy(secret), at);
   return { ...rest, changedAt: at, deletion, versions: new Map(), labels: new Map() };
+}
+
+/** A rule's replicas stay through the recovery window, and are removed with the secret. */
+function withoutRuleReplicas(secret: SecretRecord, at: EpochMs): SecretRecord {
+  const { placement } = secret;
+  if (placement?.protection === undefined) return secret;
+  const copies = placement.copies.map((copy) =>
+    copy.task === "copy" && isLinkedByRule(secret, copy.region)
+      ? owedCopy(copy, "remove", at)
+      : copy,
+  );
+  return { ...secret, placement: { ...placement, copies } };
 }
 
 export function isEmptied({ deletion }: SecretRecord): boolean {

@@ -113,6 +113,7 @@ function identityOf({ principal, accessKeyId, invokedBy }: AuditedRequest): User
     // trail has what it was made with.
     accessKeyId: accessKeyId ?? credential,
     invokedBy,
+    signedForRegion: principal.signedFor,
     sessionContext: session && contextOf(session, accountId),
   };
 }

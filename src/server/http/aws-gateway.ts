@@ -9,6 +9,7 @@ import type { Entropy } from "../../base/entropy.ts";
 import { RefusedError, refuseCall } from "../../base/errors.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { callerOf, type Caller, type Origin } from "../../services/caller.ts";
+import { withArnsIn } from "../../services/stand-in.ts";
 import type { CredentialStore } from "../credential-store.ts";
 import type { FailedSignIns } from "../failed-sign-ins.ts";
 import { originOf } from "../origin.ts";
@@ -54,6 +55,8 @@ export interface AwsGatewayParts {
   /** Keeps why somebody was not let in. */
   readonly refusedSignIns?: Pick<RefusedSignIns, "explained">;
   readonly region: string;
+  /** Other regions that requests may be signed for. */
+  readonly standsInFor?: () => readonly string[];
   /** The names this endpoint is called by, without a port. */
   readonly hostNames: readonly string[];
   /** Whose X-Forwarded-For names the client; by default the header is ignored. */
@@ -112,7 +115,7 @@ export function awsGateway(parts: AwsGatewayParts): GatewayHandler {
     const { sourceIp: address } = origin;
     try {
       if (parts.isLocked?.() === true) throw refuseCall("node_locked", {});
-      const { read, claim } = readHead(request, { region: parts.region, hosts, face });
+      const { read, claim } = readHead(request, parts, { hosts, face });
       const leftMs = endMs - parts.clock.monotonicMs();
       const body = await readBody(request, { limitBytes: bodyLimitBytes, budget, leftMs, address });
       const onDenied = denialsTold(response);
@@ -153,19 +156,24 @@ interface Head {
 }
 
 interface Endpoint {
-  readonly region: string;
   readonly hosts: ReadonlySet<string>;
   readonly face: AwsFace;
 }
 
-function readHead(request: IncomingMessage, { region, hosts, face }: Endpoint): Head {
+function readHead(
+  request: IncomingMessage,
+  { region, standsInFor }: AwsGatewayParts,
+  { hosts, face }: Endpoint,
+): Head {
   checkBodyLength(request, bodyLimitBytes);
   const headers = readHeaders(request.rawHeaders);
   if (!hosts.has(bareHost(headers.values.get("host")?.toLowerCase() ?? ""))) {
     throw malformedHead("The Host header does not name this endpoint.");
   }
   const read = face.open(headers);
-  const claim = signingIn(undefined, () => readSignatureClaim(headers, region, face.service));
+  const claim = signingIn(undefined, () =>
+    readSignatureClaim(headers, region, face.service, standsInFor?.()),
+  );
   return { read, claim };
 }
 
@@ -239,15 +247,31 @@ async function answerCall(parts: AwsGatewayParts, received: Received): Promise<A
     { principal, requestId, deadlineMs: endMs, signal, onReflected, onDenied },
     { sourceIp, userAgent, accessKeyId },
   );
-  const response = await withinDeadline(parts.call(operation, caller, draft), {
-    operation,
-    leftMs: endMs - clock.monotonicMs(),
-    onLateError: (error) => failureAnswer(error, { parts, face, requestId }),
-  }).catch((error: unknown) => {
+  const response = await withinDeadline(
+    callInScope(parts, received.claim, { operation, caller, draft }),
+    {
+      operation,
+      leftMs: endMs - clock.monotonicMs(),
+      onLateError: (error) => failureAnswer(error, { parts, face, requestId }),
+    },
+  ).catch((error: unknown) => {
     if (hasChangedNothing(error)) forgetSigned(received.claim, parts.credentials);
     throw error;
   });
   return { answer: face.answer(operation, response, requestId), requestId, index };
+}
+
+/** A request that is signed for another region speaks, and is answered, in that region's ARNs. */
+function callInScope(
+  { call, region }: AwsGatewayParts,
+  { scope: { region: signedFor } }: SignatureClaim,
+  { operation, caller, draft }: AskedOperation & { readonly caller: Caller },
+): Promise<object> {
+  if (signedFor === region) return call(operation, caller, draft);
+  const principal = { ...caller.principal, signedFor };
+  return call(operation, { ...caller, principal }, withArnsIn(draft, signedFor, region)).then(
+    (response) => withArnsIn(response, region, signedFor),
+  );
 }
 
 /** Of all refusals one alone leaves open whether something was done. */

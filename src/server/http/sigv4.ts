@@ -43,8 +43,9 @@ export interface Verification {
  */
 export function readSignatureClaim(
   { values, repeated }: WireHeaders,
-  region: string,
+  ownRegion: string,
   service = "secretsmanager",
+  standsInFor: readonly string[] = [],
 ): SignatureClaim {
   const text = values.get("authorization");
   if (text === undefined) throw refuseCall("missing_authentication", {});
@@ -57,6 +58,7 @@ export function readSignatureClaim(
       reason: "Authorization header requires existence of a valid 'X-Amz-Date' header.",
     });
   }
+  const region = standsInFor.includes(authorization.region) ? authorization.region : ownRegion;
   checkScope(authorization, { time, region, service });
   checkSignedHeaders(authorization.signedHeaders, values, repeated);
   checkBodyClaim(values.get("x-amz-content-sha256"));

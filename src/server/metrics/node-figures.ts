@@ -158,6 +158,17 @@ function regionFigures({ regions, clock }: FiguredNode): readonly Figure[] {
         heardAt === undefined ? undefined : (clock.now() - heardAt) / 1_000,
       ),
     }),
+    gauge("holdfast_region_ready", "Whether another region could take over without findings.", {
+      labels,
+      read: read(({ findings }) => findings && Number(findings.length === 0)),
+    }),
+    gauge("holdfast_region_readiness_findings", "What would break in a failover to a region.", {
+      labels: ["region", "kind"],
+      read: async () =>
+        (await linked()).flatMap(({ region, findings = [] }) =>
+          findings.map(({ kind, count }): Sample => [{ region, kind }, count]),
+        ),
+    }),
   ];
 }
 

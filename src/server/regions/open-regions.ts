@@ -4,6 +4,7 @@ import type { Configuration } from "../config.ts";
 import { parseAddress } from "../config.ts";
 import { later } from "../../base/later.ts";
 import type { PeerCertificates } from "../../consensus/peers/peer-identity.ts";
+import type { ReportedFinding } from "../../generated/record-types.ts";
 import type { Log } from "../../observability/log.ts";
 import type { NodeMetrics } from "../../observability/node-metrics.ts";
 import {
@@ -15,6 +16,8 @@ import type { RegionServiceParts } from "../../replication/receiving/link-handle
 import { identityHandlers } from "../../replication/identity-handlers.ts";
 import { knownRegions } from "../../replication/known-regions.ts";
 import { orphanHandlers } from "../../replication/orphan-handlers.ts";
+import { protectionHandlers } from "../../replication/protection/protection-handlers.ts";
+import { RegionProtection } from "../../replication/protection/region-protection.ts";
 import { lagOf, type RegionLag } from "../../replication/sending/region-lag.ts";
 import { regionHandlers } from "../../replication/region-handlers.ts";
 import { RegionLinks } from "../../replication/sending/region-links.ts";
@@ -40,6 +43,8 @@ export interface LinkFigures extends RegionLag {
   readonly region: string;
   /** On the wall clock: when it last answered or asked, as far as this node knows. */
   readonly heardAt: number | undefined;
+  /** Of the last readiness assessment; absent before the first. */
+  readonly findings?: readonly ReportedFinding[] | undefined;
 }
 
 export interface NodeRegions {
@@ -61,7 +66,10 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
   const regionCaller = new RegionCaller(certificates);
   const wire = unlessOnHold(regionCaller, services);
   const service = regionService(parts);
-  const links = new RegionLinks({ service, wire, later, onFatal });
+  const linkDeps = { service, wire, later, onFatal };
+  const troubleWith = (region: string): string | undefined => links.stateOf(region).trouble;
+  const protection = new RegionProtection({ ...linkDeps, troubleWith });
+  const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
   const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
     wire.ask(ticket, "join", request);
   let announcement: ListenerAnnouncement | undefined;
@@ -70,18 +78,12 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
   return {
     handlers: {
       ...regionHandlers({ service, links, wire, join }),
+      ...protectionHandlers(protection),
       ...orphanHandlers,
       ...identityHandlers,
       ...listenerHandlers,
     },
-    figures: async () => {
-      if (services.group.leadership().kind !== "leader") return [];
-      const { view } = services.group;
-      const figures = (await knownRegions(view)).map(async ({ region }) => {
-        return { region, heardAt: links.stateOf(region).heardAt, ...(await lagOf(region, view)) };
-      });
-      return Promise.all(figures);
-    },
+    figures: () => linkFigures(services, links, protection),
     open: async (dispatcher) => {
       const address = listen.region === undefined ? undefined : parseAddress(listen.region);
       if (listen.region === undefined || address === undefined) return;
@@ -119,12 +121,27 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
     },
     close: async () => {
       await closeListener();
-      const ended = Promise.all([announcement?.close(), links.close()]);
+      const ended = Promise.all([announcement?.close(), links.close(), protection.close()]);
       // Another region may take long to answer: nobody waits for it.
       regionCaller[Symbol.dispose]();
       await ended;
     },
   };
+}
+
+async function linkFigures(
+  services: ServiceParts,
+  links: RegionLinks,
+  protection: RegionProtection,
+): Promise<readonly LinkFigures[]> {
+  if (services.group.leadership().kind !== "leader") return [];
+  const { view } = services.group;
+  const figures = (await knownRegions(view)).map(async ({ region }) => {
+    const { heardAt } = links.stateOf(region);
+    const findings = protection.lastAssessment(region)?.findings;
+    return { region, heardAt, findings, ...(await lagOf(region, view)) };
+  });
+  return Promise.all(figures);
 }
 
 /** Every outgoing call passes here, so none can escape the hold. */

@@ -8,7 +8,7 @@ import { requireAllowed, type Handler } from "../operation-call.ts";
 import type { RequestOf } from "../operations/operations.ts";
 import { requireAccess } from "./change-access.ts";
 import { entityArn, entityId, parseEntity } from "./names.ts";
-import { questionOf } from "./question.ts";
+import { questionOf } from "./deciding-region.ts";
 import { standingOf } from "./standing.ts";
 import { supposedQuestions, type SupposedQuestion } from "./supposed-request.ts";
 

@@ -20,7 +20,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { readRecord } from "../change-records.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 
-type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy">;
+type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
 
 export interface KnownPrincipal {
   readonly record: PrincipalRecord;
@@ -31,6 +31,9 @@ export interface KnownPrincipal {
 
 /** The id of the record that says so, in table `first-start`. */
 export const administratorReplaced = "handed-over";
+
+/** The id of the only record of table `region-stand-in`. */
+export const standInId = "regions";
 
 const rememberedRecords = 10_000;
 const rememberedTexts = 10_000;
@@ -44,6 +47,7 @@ export class KnownPrincipals {
   readonly #keys = new LruCache<string, AccessKeyRecord | "none">(rememberedRecords);
   readonly #tokens = new LruCache<string, AccessTokenRecord | "none">(rememberedRecords);
   readonly #providers = new LruCache<string, IdentityProvider | "none">(rememberedProviders);
+  #standsInFor: readonly string[] | undefined;
   readonly #compiled = new LruCache<string, CompiledPolicy>(rememberedTexts);
 
   constructor(view: () => RecordsView) {
@@ -84,6 +88,20 @@ export class KnownPrincipals {
   /** Whether somebody besides the administrator of the configuration file looks after access. */
   isAdministratorReplaced(): boolean {
     return readRecord(this.#view(), recordTables.firstStart, administratorReplaced) !== undefined;
+  }
+
+  /** The regions whose requests this one accepts. */
+  standsInFor(): readonly string[] {
+    const view = this.#view();
+    this.#forgetOld(view.counters().recordRevision ?? 0);
+    this.#standsInFor ??= readRecord(view, recordTables.standIn, standInId)?.regions ?? [];
+    return this.#standsInFor;
+  }
+
+  /** By its complete ARN in this region. */
+  secretWithArn(arn: string): SecretRecord | undefined {
+    const secret = this.#view().secret(arn.slice(arn.lastIndexOf(":") + 1, -"-xxxxxx".length));
+    return secret?.arn === arn ? secret : undefined;
   }
 
   /** The policy that is attached to a secret; `kept` of one that is gone. */
@@ -133,6 +151,7 @@ export class KnownPrincipals {
   }
 
   #forgetOld(revision: number): void {
+    if (revision !== this.#revision) this.#standsInFor = undefined;
     if (this.#revision === revision) return;
     this.#revision = revision;
     for (const memory of [this.#principals, this.#keys, this.#tokens, this.#providers]) {

@@ -6,7 +6,10 @@ import { contextKeysOf } from "../../access/context-keys.ts";
 import type { AccessPolicies, AccessRequest, AttachedPolicy } from "../../access/decide.ts";
 import type { Principal } from "../../access/principal.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { primaryRegionOf } from "../../secrets/placement.ts";
+import { arnIn } from "../../base/arn.ts";
+import { copyRegions, homeRegionOf, isReplica, primaryRegionOf } from "../../secrets/placement.ts";
+import { ruleOrigin } from "../../secrets/rule-replicas.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Asker, Resource } from "../authorization.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
 import type { Standing } from "./standing.ts";
@@ -29,14 +32,16 @@ export interface Question {
   readonly policies: AccessPolicies;
 }
 
-export function questionOf({ asker, action, resource }: Asking, grounds: Grounds): Question {
-  const { standing, known, region, now } = grounds;
+/** The question as `region` would ask it. `deciding-region.ts` chooses the region. */
+export function questionIn(asking: Asking, grounds: Grounds, region: string): Question {
+  const { standing, known, now } = grounds;
+  const { asker, action, resource } = seenFrom(asking, grounds.region, region);
   const { principal, sourceIp, userAgent, asked = {} } = asker;
   const context = contextKeysOf(action, {
     caller: callerFactsOf(principal, standing),
     connection: { region, time: now, isSecure: true, sourceIp, userAgent },
     request: asked,
-    secret: resource && secretFactsOf(resource, asked),
+    secret: resource && secretFactsOf(resource, asked, { here: grounds.region, region }),
   });
   const attached = isRepair(asker, action) ? undefined : policyOf(known, resource);
   return {
@@ -62,13 +67,55 @@ function callerFactsOf(principal: Principal, { tags, roleArn }: Standing): Calle
   return { arn, account, userId, userName: userNameOf(arn), roleArn, tags, tokenIssuedAt };
 }
 
-function secretFactsOf(resource: Resource, asked: RequestFacts): SecretFacts {
+/** The same request with the ARNs and service names of another region. */
+function seenFrom(asking: Asking, here: string, region: string): Asking {
+  if (region === here) return asking;
+  const { asker, action, resource } = asking;
+  const there = (arn: string): string => arnIn(arn, here, region);
+  const { kmsKeyId, kmsKeyArn, rotationLambdaArn, keyUse } = asker.asked ?? {};
+  const asked = {
+    ...asker.asked,
+    kmsKeyId: kmsKeyId && there(kmsKeyId),
+    kmsKeyArn: kmsKeyArn && there(kmsKeyArn),
+    rotationLambdaArn: rotationLambdaArn && there(rotationLambdaArn),
+    keyUse: keyUse && {
+      ...keyUse,
+      viaService: `secretsmanager.${region}.amazonaws.com`,
+      secretArn: there(keyUse.secretArn),
+    },
+  };
+  return {
+    asker: { ...asker, asked },
+    action,
+    resource: resource && { ...resource, arn: there(resource.arn) },
+  };
+}
+
+/** `secretsmanager:SecretPrimaryRegion` as it was in another region before this one took over. */
+function primaryRegionIn(secret: SecretRecord, { here, region }: Regions): string | undefined {
+  if (region === here) return primaryRegionOf(secret);
+  const { placement } = secret;
+  const holders = [here, ...copyRegions(secret).map((copy) => copy.region)];
+  if (holders.filter((each) => ruleOrigin(placement, each) === undefined).length <= 1) {
+    return undefined;
+  }
+  const isTakenOver = !isReplica(secret) && placement?.lineage.at(-1)?.home === region;
+  return isTakenOver ? region : homeRegionOf(secret);
+}
+
+interface Regions {
+  readonly here: string;
+  readonly region: string;
+}
+
+function secretFactsOf(resource: Resource, asked: RequestFacts, regions: Regions): SecretFacts {
   const { arn, secret, key } = resource;
+  const functionArn = secret?.rotation?.functionArn;
   return {
     arn,
     type: secret?.type,
-    rotationLambdaArn: secret?.rotation?.functionArn,
-    primaryRegion: secret && primaryRegionOf(secret),
+    rotationLambdaArn: functionArn && arnIn(functionArn, regions.here, regions.region),
+    primaryRegion: secret && primaryRegionIn(secret, regions),
     tags: tagsOf(resource, asked),
     aliases: key?.aliases,
   };

@@ -6,7 +6,7 @@ import { decide, type AttachedPolicy } from "../../access/decide.ts";
 import { assert } from "../../base/assert.ts";
 import { refuseCall } from "../../base/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { questionOf } from "../access/question.ts";
+import { questionOf } from "../access/deciding-region.ts";
 import { standingOf } from "../access/standing.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { keyResource } from "./find-key.ts";

@@ -83,6 +83,53 @@ const shareIdentities = operation("write", { region: required(region) }, {});
 
 const followIdentities = operation("write", { region: required(region) }, {});
 
+const ruleTags = listOf(
+  structure({ key: required(text({ min: 1, max: 128 })), value: optional(text({ max: 256 })) }),
+  { max: 10 },
+);
+const rule = { to: required(region), prefix: optional(prefix), tags: optional(ruleTags) } as const;
+
+const protectRegion = operation("write", rule, { added: optional(boolean) });
+
+const unprotectRegion = operation("write", rule, { removed: optional(boolean) });
+
+const listProtection = operation(
+  "read",
+  {},
+  {
+    rules: optional(listOf(structure({ ...rule, createdAt: optional(timestamp) }))),
+    standsInFor: optional(listOf(region)),
+  },
+);
+
+const findings = listOf(
+  structure({
+    kind: optional(text()),
+    count: optional(integer()),
+    summary: optional(text()),
+    examples: optional(names),
+    fixes: optional(listOf(structure({ region: optional(region), command: optional(text()) }))),
+  }),
+);
+
+const checkReadiness = operation(
+  "lead",
+  { to: required(region), maxLagSeconds: optional(integer({ min: 0, max: 604_800 })) },
+  {
+    region: optional(region),
+    to: optional(region),
+    ready: optional(boolean),
+    findings: optional(findings),
+    secrets: optional(integer()),
+    inSync: optional(integer()),
+    ruleSecrets: optional(integer()),
+    ruleInSync: optional(integer()),
+    ruleFailed: optional(integer()),
+  },
+);
+
+const setStandIn = operation("write", { region: required(region), enabled: required(boolean) }, {});
+
 const switchOver = operation(
   "write",
   { to: required(region), ...scope },
@@ -103,6 +150,8 @@ const failOver = operation(
     complete: optional(boolean),
     heardAt: optional(timestamp),
     announced: optional(names),
+    findings: optional(findings),
+    findingsAt: optional(timestamp),
   },
 );
 
@@ -170,6 +219,11 @@ export const regionOperations = {
   CompareRegion: compareRegion,
   ShareIdentities: shareIdentities,
   FollowIdentities: followIdentities,
+  ProtectRegion: protectRegion,
+  UnprotectRegion: unprotectRegion,
+  ListProtection: listProtection,
+  CheckReadiness: checkReadiness,
+  SetStandIn: setStandIn,
   SwitchOver: switchOver,
   FailOver: failOver,
   FailBack: failBack,

@@ -3,7 +3,7 @@
 import { describeRefusal, refuseCall, RefusedError, type RefusalCode } from "../../base/errors.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { lookUpBehindBarrier } from "./find-secret.ts";
-import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import { callWith, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { AnswerRoom } from "../operations/answer-room.ts";
 import type { RequestOf, ResponseOf } from "../operations/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../page-token.ts";
@@ -12,6 +12,7 @@ import { completeFilters } from "./request-filters.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../work-slices.ts";
+import { addressedCaller, visiblePage } from "../stand-in.ts";
 
 const mostValues = 20;
 
@@ -91,7 +92,8 @@ async function searched(
   // Sealed by this very module, for this very search.
   const after = openPosition(call, listing, nextToken) as SecretPosition | undefined;
   const { view } = call.parts.group;
-  const page = await searchSecrets({ view, slices }, search, { after, limit: maxResults });
+  const all = await searchSecrets({ view, slices }, search, { after, limit: maxResults });
+  const page = visiblePage(call, all);
   const items = page.secrets.map(({ name, arn }, at) => ({
     secretId: arn,
     place: page.places[at],
@@ -138,7 +140,8 @@ function read(call: OperationCall, { secretId, find }: SelectedItem): BatchRespo
     const secret = find();
     if (secret === undefined) return {};
     const choice = { versionId: undefined, label: undefined };
-    return { secretValues: [readVersion(call, secret, choice)] };
+    const caller = addressedCaller(call.parts, call.caller, secretId);
+    return { secretValues: [readVersion(callWith(call, { caller }), secret, choice)] };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     const { refusal } = error;

@@ -5,7 +5,8 @@ import type { Outcome } from "../../base/outcome.ts";
 import { tagResource as tagged } from "../../secrets/commands/tag-resource.ts";
 import { untagResource as untagged } from "../../secrets/commands/untag-resource.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";
-import { copyRegions, isReplica } from "../../secrets/placement.ts";
+import { isReplica } from "../../secrets/placement.ts";
+import { explicitCopies } from "../../secrets/rule-replicas.ts";
 import { pendingLabel, type SecretChange, type SecretRecord } from "../../secrets/secret.ts";
 import type { RequestOf, ResponseOf } from "../operations/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
@@ -140,7 +141,7 @@ function requireUndeleted(secret: SecretRecord | undefined): void {
 /** Throws `replica_read_only` and `secret_has_replicas`: copies are removed first. */
 function requireDeletable(secret: SecretRecord): void {
   if (isReplica(secret)) throw refuseCall("replica_read_only", {});
-  const regions = copyRegions(secret).map(({ region }) => region);
+  const regions = explicitCopies(secret).map(({ region }) => region);
   if (regions.length > 0) throw refuseCall("secret_has_replicas", { name: secret.name, regions });
 }
 

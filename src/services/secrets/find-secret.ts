@@ -1,6 +1,8 @@
 // From what a caller wrote as `SecretId` to the secret it means: name checked, principal allowed,
 // and only then told whether it exists.
+import type { Principal } from "../../access/principal.ts";
 import {
+  arnIn,
   parseSecretId,
   unmintedArn,
   type RegionIdentity,
@@ -13,6 +15,7 @@ import { requireAllowed, type OperationCall } from "../operation-call.ts";
 import type { Resource } from "../authorization.ts";
 import type { ServiceParts } from "../parts.ts";
 import type { OperationName } from "../operations/operations.ts";
+import { addressedRegion, isVisible } from "../stand-in.ts";
 
 /** AWS's validator takes `!` too, which managed secrets have in their names. */
 const allowedName = /^[A-Za-z0-9/_+=.@!-]+$/;
@@ -100,18 +103,26 @@ export function lookUpBehindBarrier(
   secretId: string,
 ): LookedUpSecret {
   requireAllowedSecretId(secretId);
-  const { resource, reference, secret } = resourceNamed(call.parts, secretId);
+  const { resource, reference, secret } = resourceNamed(
+    call.parts,
+    secretId,
+    call.caller.principal,
+  );
   requireAllowed(call, action, resource);
   return { reference, secret };
 }
 
 /** What a decision is about when a caller names a secret so. */
 export function resourceNamed(
-  { group, identity }: Pick<ServiceParts, "group" | "identity">,
+  { group, identity, access }: Pick<ServiceParts, "group" | "identity" | "access">,
   secretId: string,
+  principal: Pick<Principal, "signedFor"> = {},
 ): LookedUpSecret & { readonly resource: Resource } {
-  const reference = parseSecretId(identity, secretId);
-  const secret = referredTo(reference, (name) => group.view.secret(name));
+  const addressed = addressedRegion(access.known, principal, secretId);
+  const local = addressed === undefined ? secretId : arnIn(secretId, addressed, identity.region);
+  const reference = parseSecretId(identity, local);
+  const found = referredTo(reference, (name) => group.view.secret(name));
+  const secret = found !== undefined && isVisible(found, addressed) ? found : undefined;
   const arn = secret?.arn ?? possibleArn(identity, reference);
   return { reference, secret, resource: { named: secretId, arn, secret } };
 }

@@ -20,6 +20,7 @@ import { searchSecrets } from "../search/search-secrets.ts";
 import { describedMembers, shownDay, stagesByVersion } from "./shown-secret.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../work-slices.ts";
+import { visiblePage } from "../stand-in.ts";
 
 const standardPageSize = 100;
 
@@ -36,11 +37,12 @@ export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
   const after = openPosition(call, listing, request.nextToken);
   const { group, clock, accessNotes } = call.parts;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
-  const { secrets, places, next } = await searchSecrets({ view: group.view, slices }, search, {
+  const page = await searchSecrets({ view: group.view, slices }, search, {
     // Sealed by this very function, for this very search.
     after: after as SecretPosition | undefined,
     limit: request.maxResults ?? standardPageSize,
   });
+  const { secrets, places, next } = visiblePage(call, page);
   const secretList = fitting(secrets.map((secret) => listed(accessNotes.shown(secret))));
   const goesOnAt = secretList.length < secrets.length ? places[secretList.length - 1] : next;
   return {

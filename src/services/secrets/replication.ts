@@ -6,7 +6,6 @@ import { refuseCall } from "../../base/errors.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { featureLevel, overwriterFeatureLevel } from "../../machine/feature-level.ts";
 import {
-  copyRegions,
   firstPlacement,
   grown,
   homeRegionOf,
@@ -18,6 +17,7 @@ import {
   type Placement,
   type RegionCopy,
 } from "../../secrets/placement.ts";
+import { explicitCopies, isLinkedByRule, madeExplicit } from "../../secrets/rule-replicas.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
@@ -74,7 +74,9 @@ export async function addCopies(
   const at = call.parts.clock.now();
   await placeSecrets(call, [name], ({ arn, placement: known }) => {
     const placement = known ?? firstPlacementOf(call, arn);
-    const fresh = wanted.filter((copy) => !isUnderWay(placement, copy));
+    const fresh = wanted.filter(
+      (copy) => !isUnderWay(placement, copy) || isLinkedByRule({ arn, placement }, copy.region),
+    );
     if (fresh.length === 0) return undefined;
     requireReleased(placement, fresh);
     const kept = placement.copies.filter(
@@ -84,7 +86,12 @@ export async function addCopies(
       ...owedCopy(copy, "copy", at),
       ...(isForced && overwriting(call)),
     }));
-    return { kind: "placed", placement: grown(placement, at, [...kept, ...added]) };
+    const { region: here } = call.parts.identity;
+    const explicit = fresh.reduce(
+      (each, { region }) => madeExplicit(each, here, region),
+      placement,
+    );
+    return { kind: "placed", placement: grown(explicit, at, [...kept, ...added]) };
   });
   return statusNow(call, name);
 }
@@ -129,9 +136,10 @@ export const removeRegionsFromReplication: Handler<"RemoveRegionsFromReplication
 ) => {
   const { name, arn } = await findOwnSecret(call, "RemoveRegionsFromReplication", secretId);
   const at = call.parts.clock.now();
-  await placeSecrets(call, [name], ({ placement }) => {
+  await placeSecrets(call, [name], (secret) => {
+    const { placement } = secret;
     const isLeaving = ({ region, task }: RegionCopy): boolean =>
-      task === "copy" && removeReplicaRegions.includes(region);
+      task === "copy" && removeReplicaRegions.includes(region) && !isLinkedByRule(secret, region);
     if (placement?.copies.some(isLeaving) !== true) return undefined;
     const copies = placement.copies.map((copy) =>
       isLeaving(copy) ? owedCopy(copy, "remove", at) : copy,
@@ -182,7 +190,7 @@ export function shownPlacement(
 function replicationStatus(secret: SecretRecord): ReplicationStatus {
   const { placement } = secret;
   if (placement === undefined) return [];
-  return copyRegions(secret).map((copy) => ({
+  return explicitCopies(secret).map((copy) => ({
     region: copy.region,
     kmsKeyId: copy.kmsKeyId ?? defaultKeyAlias,
     ...statusOf(copy, placement),

@@ -8,6 +8,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
 import { mayBeRetry } from "../../secrets/commands/create-secret.ts";
+import { isHiddenTombstone } from "../../secrets/rule-replicas.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
@@ -26,6 +27,7 @@ import { tellGivenUp } from "../rotation/tell-given-up.ts";
 import { completeTags, requireDistinctKeys } from "./request-tags.ts";
 import { requireValue, takeValue } from "./request-value.ts";
 import { tellPruned } from "./tell-versions.ts";
+import { standInPlacement } from "../stand-in.ts";
 
 /**
  * AWS: CreateSecret. A retry plans another ARN and is answered with the one that was stored.
@@ -68,6 +70,7 @@ export const createSecret: Handler<"CreateSecret"> = async (call, request) => {
       limits: limits.secret,
       regionSecretLimit: limits.secretsPerRegion,
       keepsToken: true,
+      ...standInPlacement(call, arn, existing),
     });
   });
   const created = { arn: reply.arn, name: reply.name, versionId: reply.versionId };
@@ -164,6 +167,7 @@ function requireOwnRotation({ rotation }: SecretRecord, token: string, versionId
  * is one, the state machine decides.
  */
 function requirePossibleRetry(existing: SecretRecord, token: VersionId): void {
+  if (isHiddenTombstone(existing)) return;
   if (existing.deletion !== undefined) throw refuseCall("secret_name_scheduled", {});
   if (!mayBeRetry(existing, token)) throw refuseCall("secret_exists", { name: existing.name });
 }

@@ -37,6 +37,7 @@ import { rootSealFrom, rootSealTo } from "./seal-fields.ts";
 import { rotationFrom, rotationTo } from "./rotation-fields.ts";
 
 import { placedFrom, placedTo } from "./placement-fields.ts";
+import { placementFrom, placementTo } from "./placement-row.ts";
 
 /** Bumped, never reused. */
 export const commandFormat = 1;
@@ -96,6 +97,7 @@ const codecs: { readonly [Kind in CommandKind]: CommandCodec<Kind> } = {
         limits: command.limits,
         regionSecretLimit: command.regionSecretLimit,
         keepsToken: command.keepsToken,
+        placement: placementTo(command.placement),
       },
     }),
   },
@@ -254,6 +256,7 @@ const decoders: Readonly<Record<Field, (message: Decoded) => Command>> = {
       regionSecretLimit:
         limit === undefined ? undefined : counterOf(limit, "a region's limit of secrets"),
       ...(field.keepsToken === true && { keepsToken: true }),
+      ...(field.placement && { placement: placementFrom(field.placement) }),
     };
   },
   putSecretValue: ({ putSecretValue }) => {

@@ -21,6 +21,8 @@ export function placementTo(placement: Placement | undefined): Fields<"Placement
     lineage: placement.lineage.map((mark) => markTo(mark)),
     copies: placement.copies.map(copyTo),
     supersededBy: placement.supersededBy && markTo(placement.supersededBy),
+    ruleOrigin: placement.protection?.origin,
+    ruleRegions: placement.protection && [...placement.protection.regions],
   };
 }
 
@@ -36,7 +38,14 @@ export function placementFrom(row: Maybe<Fields<"PlacementRow">>): Placement | u
     lineage: (row.lineage ?? []).map(markFrom),
     copies: (row.copies ?? []).map(copyFrom),
     ...(row.supersededBy && { supersededBy: markFrom(row.supersededBy) }),
+    ...protectionFrom(row),
   };
+}
+
+function protectionFrom(row: Fields<"PlacementRow">): Pick<Placement, "protection"> {
+  if (!row.ruleOrigin) return {};
+  const regions = (row.ruleRegions ?? []).map((region) => idOf(region, "a rule's region"));
+  return { protection: { origin: idOf(row.ruleOrigin, "a rule's origin"), regions } };
 }
 
 export function markTo(mark: DocumentMark): Fields<"DocumentMark"> {

@@ -75,6 +75,11 @@ export const drafts: { readonly [Name in PublicOperationName]: DraftOf<Name> } =
   // Answered by replication/, whose tests ask the same.
   AdoptOrphan: { id: "none" },
   CompareRegion: { region: "none" },
+  CheckReadiness: { to: "none" },
+  ListProtection: {},
+  ProtectRegion: { to: "none" },
+  SetStandIn: { region: "none", enabled: false },
+  UnprotectRegion: { to: "none" },
   DiscardOrphan: { id: "none" },
   FailBack: {},
   FailOver: {},

@@ -1,0 +1,150 @@
+// The operations that prepare for the loss of a region: rules, readiness, and standing in.
+import { refuseCall } from "../../base/errors.ts";
+import { epochMs } from "../../base/ids.ts";
+import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { requireUnlimited } from "../../services/access/change-access.ts";
+import { standInId } from "../../services/access/known-principals.ts";
+import { changeRecords, readRecord, type PlannedRecords } from "../../services/change-records.ts";
+import {
+  requireAllowedNow,
+  type Handler,
+  type OperationCall,
+} from "../../services/operation-call.ts";
+import type { RequestOf, ResponseOf } from "../../services/operations/operations.ts";
+import { requireDistinctKeys } from "../../services/secrets/request-tags.ts";
+import type { Handlers } from "../../services/secrets/secret-handlers.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { shareIdentities } from "../identity-handlers.ts";
+import { knownRegions, requireKnown } from "../known-regions.ts";
+import { explained } from "./findings.ts";
+import type { RegionProtection } from "./region-protection.ts";
+import { rulesFor, type RuleFilter } from "./rules.ts";
+import { isSharedWith } from "./target-status.ts";
+
+const { protectionRules: table, standIn, readinessReport } = recordTables;
+const maxRules = 100;
+
+export function protectionHandlers(protection: RegionProtection): Handlers {
+  return {
+    ProtectRegion: protectRegion,
+    UnprotectRegion: unprotectRegion,
+    ListProtection: listProtection,
+    CheckReadiness: checkReadiness(protection),
+    SetStandIn: setStandIn,
+  };
+}
+
+/** Sends values and credentials to another region, so it takes the right to share identities. */
+const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
+  await requireAllowedNow(call, "ProtectRegion", undefined);
+  const { group, clock } = call.parts;
+  const { to } = request;
+  requireUpgraded(call);
+  requireKnown(call, to);
+  const filter = filterOf(request);
+  if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
+  return changeRecords(call, (records) => {
+    requireUnlimited(call, records);
+    const rules = records.get(table, to)?.rules ?? [];
+    if (rules.some((rule) => isSameFilter(rule, filter))) return { added: false };
+    if (rules.length >= maxRules) throw refuseCall("too_many_rules", { limit: maxRules });
+    records.put(table, to, { rules: [...rules, { ...filter, createdAt: clock.now() }] });
+    return { added: true };
+  });
+};
+
+const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
+  await requireAllowedNow(call, "UnprotectRegion", undefined);
+  const filter = filterOf(request);
+  return changeRecords(call, (records) => {
+    const known = records.get(table, request.to)?.rules ?? [];
+    const rules = known.filter((rule) => !isSameFilter(rule, filter));
+    const removed = rules.length < known.length;
+    if (removed) records.put(table, request.to, { rules });
+    return { removed };
+  });
+};
+
+const listProtection: Handler<"ListProtection"> = async (call) => {
+  await requireAllowedNow(call, "ListProtection", undefined);
+  const { group, access } = call.parts;
+  const rules = (await knownRegions(group.view)).flatMap(({ region }) =>
+    rulesFor(group.view, region).map(({ prefix, tags, createdAt }) => ({
+      to: region,
+      prefix,
+      tags,
+      createdAt: epochMs(createdAt),
+    })),
+  );
+  return { rules, standsInFor: access.known.standsInFor() };
+};
+
+/** The findings name secrets, so it takes the right to list them too. */
+function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness"> {
+  return async (call, { to, maxLagSeconds }) => {
+    await requireAllowedNow(call, "CheckReadiness", undefined);
+    await requireAllowedNow(call, "ListSecrets", undefined);
+    const { region } = call.parts.identity;
+    const readiness = await protection.assess(call, requireKnown(call, to), maxLagSeconds);
+    const findings = explained(readiness.findings, { from: region, to });
+    return { ...readiness, region, to, ready: findings.length === 0, findings };
+  };
+}
+
+/** Changes what every policy that names the other region means here. */
+const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
+  await requireAllowedNow(call, "SetStandIn", undefined);
+  if (enabled) {
+    requireUpgraded(call);
+    requireKnown(call, region);
+    if (!isSharedWith(call.parts.group.view, region)) {
+      throw refuseCall("identities_not_shared", { region });
+    }
+  }
+  await changeRecords(call, (records) => {
+    if (enabled) requireUnlimited(call, records);
+    writeStandIn(records, region, enabled ? [region] : []);
+  });
+  return {};
+};
+
+function writeStandIn(records: PlannedRecords, region: string, added: readonly string[]): void {
+  const known = records.get(standIn, standInId)?.regions ?? [];
+  const regions = [...known.filter((each) => each !== region), ...added].sort();
+  if (regions.join() !== known.join()) records.put(standIn, standInId, { regions });
+}
+
+/** A region that later joins under the same name inherits nothing. */
+export function forgetProtection(records: PlannedRecords, region: string): void {
+  records.remove(table, region);
+  records.remove(readinessReport, region);
+  writeStandIn(records, region, []);
+}
+
+/** What `from` last reported would break, for a failover to `to`. */
+export function reportedFindings(
+  view: QueryView,
+  regions: { readonly from: string; readonly to: string },
+): Pick<ResponseOf<"FailOver">, "findings" | "findingsAt"> {
+  const report = readRecord(view, readinessReport, regions.from);
+  if (report === undefined) return {};
+  return { findings: explained(report.findings, regions), findingsAt: epochMs(report.reportedAt) };
+}
+
+function requireUpgraded({ parts }: OperationCall): void {
+  if (featureLevel(parts.group.view) >= protectionFeatureLevel) return;
+  throw refuseCall("upgrade_under_way", {});
+}
+
+function filterOf({ prefix = "", tags = [] }: RequestOf<"ProtectRegion">): RuleFilter {
+  const complete = tags.map(({ key, value = "" }) => ({ key, value }));
+  requireDistinctKeys(complete);
+  return { prefix, tags: complete.toSorted((one, other) => (one.key < other.key ? -1 : 1)) };
+}
+
+function isSameFilter(one: RuleFilter, other: RuleFilter): boolean {
+  const text = ({ prefix, tags }: RuleFilter): string =>
+    JSON.stringify([prefix, tags.map(({ key, value }) => [key, value])]);
+  return text(one) === text(other);
+}

@@ -1,0 +1,222 @@
+// What would break if this region were lost now and another had to take over. One pass over the
+// secrets, one over the policies, and one question to the other region.
+import { arnIn } from "../../base/arn.ts";
+import type { KnownRegion, ReportedFinding, StoredRule } from "../../generated/record-types.ts";
+import { copyRegions, isOwed, isReplica, type RegionCopy } from "../../secrets/placement.ts";
+import { hasSameKeyIn, replicaKeyId } from "../../secrets/rule-replicas.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import type { OperationCall } from "../../services/operation-call.ts";
+import { principalIn } from "../../services/principal-codec.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { sharedSecrets } from "../document-digests.ts";
+import { isLinkTrouble, type RegionWire } from "../region-wire.ts";
+import { Findings } from "./findings.ts";
+import { namesOnly, regionalPolicies, type RegionPair } from "./regional-policies.ts";
+import { isLivePrimary, isMatched, rulesFor } from "./rules.ts";
+import { dependenciesOf, superuserOf } from "./superusers.ts";
+import { askTarget, isSharedWith, type TargetStatus } from "./target-status.ts";
+
+/** Replication is asynchronous: a change that is younger than this is not a finding. */
+export const defaultMaxLagSeconds = 5;
+
+export interface Readiness {
+  /** Secrets whose primary region this is. */
+  readonly secrets: number;
+  readonly inSync: number;
+  /** Secrets that the rules cover, and how many of them are in sync or have failed. */
+  readonly ruleSecrets: number;
+  readonly ruleInSync: number;
+  readonly ruleFailed: number;
+  readonly findings: readonly ReportedFinding[];
+}
+
+export interface ReadinessRequest {
+  readonly to: KnownRegion;
+  readonly maxLagSeconds: number;
+  /** The link's last error. While there is one, the other region is not asked. */
+  readonly trouble: string | undefined;
+}
+
+/** Throws `timed_out` when the caller has hung up. */
+export async function assessReadiness(
+  call: OperationCall,
+  wire: RegionWire,
+  { to, maxLagSeconds, trouble }: ReadinessRequest,
+): Promise<Readiness> {
+  const { view } = call.parts.group;
+  const survey = new Survey(call, to.region, maxLagSeconds);
+  for await (const secret of sharedSecrets(view, isLivePrimary, call.caller)) survey.visit(secret);
+  for await (const policy of regionalPolicies(view, survey.regions)) survey.addPolicy(policy);
+  const status = trouble ?? (await orTrouble(askTarget(wire, to, survey.question())));
+  return survey.result(status);
+}
+
+/**
+ * Leaves the findings with the other region, for its failover to print. Names of secrets go only to
+ * a region that is trusted with the identities. A failure is left to the next report.
+ */
+export async function reportFindings(
+  { parts }: OperationCall,
+  wire: RegionWire,
+  { to, findings }: { readonly to: KnownRegion; readonly findings: readonly ReportedFinding[] },
+): Promise<void> {
+  if (findings.some(({ kind }) => kind === "unreachable")) return;
+  const isTrusted = isSharedWith(parts.group.view, to.region);
+  const report = recordTables.readinessReport.encode({
+    findings: findings.map((each) => (isTrusted ? each : { ...each, examples: [] })),
+    reportedAt: parts.clock.now(),
+  });
+  await orTrouble(askTarget(wire, to, { report }));
+}
+
+async function orTrouble(asking: Promise<TargetStatus>): Promise<TargetStatus | string> {
+  try {
+    return await asking;
+  } catch (error) {
+    if (!isLinkTrouble(error)) throw error;
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+type ReplicaState = "in_sync" | "failed" | "pending";
+
+class Survey {
+  readonly regions: RegionPair;
+  readonly #call: OperationCall;
+  readonly #rules: readonly StoredRule[];
+  /** What has been pending since before this time is late. */
+  readonly #lateBefore: number;
+  readonly #findings = new Findings();
+  /** Findings that count only if the other region does, or does not, stand in for this one. */
+  readonly #conditional = new Findings();
+  readonly #counts = { secrets: 0, inSync: 0, ruleSecrets: 0, ruleInSync: 0, ruleFailed: 0 };
+  readonly #dependencies = new Set<string>();
+  /** The secrets that each rotation function rotates. */
+  readonly #functions = new Map<string, string[]>();
+  readonly #keys = new Set<string>();
+  #hasRegionalPolicy = false;
+
+  constructor(call: OperationCall, to: string, maxLagSeconds: number) {
+    const { identity, group, clock } = call.parts;
+    this.#call = call;
+    this.regions = { from: identity.region, to };
+    this.#rules = rulesFor(group.view, to);
+    this.#lateBefore = clock.now() - maxLagSeconds * 1_000;
+  }
+
+  visit(secret: SecretRecord): void {
+    const { name } = secret;
+    const isByRule = isMatched(this.#rules, secret);
+    const copy = this.#copyOf(secret);
+    const state = stateOf(secret, copy);
+    this.#counts.secrets += 1;
+    if (state === "in_sync") this.#counts.inSync += 1;
+    if (isByRule) {
+      this.#countForRule(state);
+      for (const each of dependenciesOf(this.#call, secret)) this.#dependencies.add(each);
+    }
+    if (copy === undefined) {
+      const isAboutToGetOne = isByRule && secret.createdAt > this.#lateBefore;
+      if (!isAboutToGetOne) this.#findings.add("no_replica", name);
+      return;
+    }
+    if (state === "failed") this.#findings.add("failed_replica", `${name}: ${copy.failure}`);
+    if (state === "pending" && pendingSince(secret, copy) <= this.#lateBefore) {
+      this.#findings.add("lagging_replica", name);
+    }
+    this.#visitAccess(secret, copy);
+    this.#visitRotation(secret);
+  }
+
+  addPolicy(name: string): void {
+    this.#hasRegionalPolicy = true;
+    this.#conditional.add("regional_policy", name);
+  }
+
+  question(): { functions: string[]; keys: string[] } {
+    return { functions: [...this.#functions.keys()], keys: [...this.#keys] };
+  }
+
+  /** `status`: the other region's response, or why there is none. */
+  result(status: TargetStatus | string): Readiness {
+    for (const name of this.#dependencies) {
+      const secret = this.#call.parts.group.view.secret(name);
+      if (secret === undefined || isMatched(this.#rules, secret)) continue;
+      if (!isLivePrimary(secret)) continue;
+      this.#countForRule(stateOf(secret, this.#copyOf(secret)));
+    }
+    if (typeof status === "string") this.#findings.add("unreachable", status);
+    else this.#addFindingsOf(status);
+    return { ...this.#counts, findings: this.#findings.list() };
+  }
+
+  #addFindingsOf(status: TargetStatus): void {
+    const findings = this.#findings;
+    const { to } = this.regions;
+    if (!status.sharesIdentities) findings.add("identities_not_shared", to);
+    if (!status.isUpgraded && this.#rules.length > 0) findings.add("upgrade_needed", to);
+    for (const key of status.unusableKeys) findings.add("key_unusable", key);
+    for (const name of status.missingFunctions) {
+      for (const secret of this.#functions.get(name) ?? []) {
+        findings.add("rotation_function_missing", `${secret}: ${name}`);
+      }
+    }
+    if (!this.#hasRegionalPolicy) return;
+    findings.adopt(this.#conditional, status.standsIn ? "replica_key_differs" : "regional_policy");
+  }
+
+  #countForRule(state: ReplicaState): void {
+    this.#counts.ruleSecrets += 1;
+    if (state === "in_sync") this.#counts.ruleInSync += 1;
+    if (state === "failed") this.#counts.ruleFailed += 1;
+  }
+
+  #visitAccess(secret: SecretRecord, copy: RegionCopy): void {
+    const { name, hasResourcePolicy } = secret;
+    const { from, to } = this.regions;
+    const keyId = replicaKeyId(secret, copy);
+    if (keyId !== undefined) this.#keys.add(arnIn(keyId, from, to));
+    if (!hasSameKeyIn(secret, to)) this.#conditional.add("replica_key_differs", name);
+    const policy = hasResourcePolicy && this.#call.parts.group.view.resourcePolicy(name);
+    if (policy && namesOnly(policy, this.regions)) this.addPolicy(`secret ${name} policy`);
+  }
+
+  #visitRotation(secret: SecretRecord): void {
+    const { name, rotation } = secret;
+    if (rotation?.isEnabled !== true) return;
+    const functionName = rotation.functionArn.split(":")[6] ?? "";
+    const rotated = this.#functions.get(functionName) ?? [];
+    rotated.push(name);
+    this.#functions.set(functionName, rotated);
+    const superuser = superuserOf(this.#call, secret);
+    if (superuser === undefined) return;
+    // A third region answers for the replicas of its own secrets.
+    if (!isReplica(superuser) && this.#copyOf(superuser) === undefined) {
+      this.#findings.add("rotation_superuser_missing", name);
+    }
+    if (!isSharedPrincipal(rotation.principal)) {
+      this.#findings.add("rotation_principal_missing", name);
+    }
+  }
+
+  #copyOf(secret: SecretRecord): RegionCopy | undefined {
+    return copyRegions(secret).find(({ region }) => region === this.regions.to);
+  }
+}
+
+function stateOf({ placement }: SecretRecord, copy: RegionCopy | undefined): ReplicaState {
+  if (placement === undefined || copy === undefined) return "pending";
+  if (copy.failure !== undefined) return "failed";
+  return isOwed(copy, placement) ? "pending" : "in_sync";
+}
+
+/** A replica that has never arrived lacks the whole secret, however recently it was requested. */
+function pendingSince({ createdAt }: SecretRecord, { answered, behindSince }: RegionCopy): number {
+  return answered === undefined ? createdAt : (behindSince ?? createdAt);
+}
+
+/** The configuration file's administrator exists only in its own region. */
+function isSharedPrincipal(encoded: Uint8Array): boolean {
+  const kind = principalIn(encoded)?.kind;
+  return kind === "user" || kind === "session";
+}

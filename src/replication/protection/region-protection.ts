@@ -1,0 +1,184 @@
+// The leader's background work for each other region: apply the protection rules, and keep an
+// assessment of readiness current for the metrics and for that region's failover. Both are driven
+// by the rounds of the region's link, so they run only where and when replication does.
+import type { KnownRegion } from "../../generated/record-types.ts";
+import { readRecord } from "../../services/change-records.ts";
+import type { OperationCall } from "../../services/operation-call.ts";
+import { requireKeyring } from "../../services/require-keyring.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { isLinkTrouble } from "../region-wire.ts";
+import type { RegionLinksParts } from "../sending/region-links.ts";
+import { RuleApplier } from "./apply-rules.ts";
+import {
+  assessReadiness,
+  defaultMaxLagSeconds,
+  reportFindings,
+  type Readiness,
+} from "./readiness.ts";
+
+export interface RegionProtectionDeps extends Omit<RegionLinksParts, "onRound"> {
+  /** The last error of the link to a region. */
+  readonly troubleWith: (region: string) => string | undefined;
+}
+
+const callTimeoutMs = 30_000;
+/** Between two runs of a job: changes that arrive meanwhile share one Raft entry. */
+const restMs = 100;
+/**
+ * An assessment reads every secret, so its interval grows with their number and it takes about 1%
+ * of a core. Without any change here it is repeated too: the other region may have changed.
+ */
+const assessmentInterval = { changedMs: 250, idleMs: 10_000, perSecretMs: 3 };
+
+interface Assessment {
+  readonly readiness: Readiness;
+  readonly atMs: number;
+  /** Differs once anything here, or the link's health, has changed. */
+  readonly state: string;
+}
+
+interface Target {
+  readonly applier: RuleApplier;
+  readonly jobs: readonly Job[];
+  assessment: Assessment | undefined;
+}
+
+export class RegionProtection {
+  readonly #deps: RegionProtectionDeps;
+  readonly #targets = new Map<string, Target>();
+  readonly #closing = new AbortController();
+
+  constructor(deps: RegionProtectionDeps) {
+    this.#deps = deps;
+  }
+
+  /** Called with each round of the link to `region`. Cheap. */
+  poll(region: string): void {
+    if (this.#closing.signal.aborted) return;
+    for (const job of this.#targetFor(region).jobs) job.request();
+  }
+
+  /** This node's last assessment, if it has made one. */
+  lastAssessment(region: string): Readiness | undefined {
+    return this.#targets.get(region)?.assessment?.readiness;
+  }
+
+  /** Assesses now. With the default lag, the metrics and the other region get the result too. */
+  async assess(
+    call: OperationCall,
+    to: KnownRegion,
+    maxLagSeconds = defaultMaxLagSeconds,
+  ): Promise<Readiness> {
+    const { wire, troubleWith } = this.#deps;
+    const state = this.#stateFor(to.region);
+    const trouble = troubleWith(to.region);
+    const readiness = await assessReadiness(call, wire, { to, maxLagSeconds, trouble });
+    if (maxLagSeconds !== defaultMaxLagSeconds) return readiness;
+    const atMs = call.parts.clock.monotonicMs();
+    this.#targetFor(to.region).assessment = { readiness, atMs, state };
+    await reportFindings(call, wire, { to, findings: readiness.findings });
+    return readiness;
+  }
+
+  /** Applies the rules for a region once. Throws `RefusedError` and `RegionUnreachable`. */
+  applyRules(to: KnownRegion): Promise<void> {
+    return this.#targetFor(to.region).applier.run(to);
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    const jobs = [...this.#targets.values()].flatMap((target) => target.jobs);
+    await Promise.all(jobs.map((job) => job.close()));
+  }
+
+  async #assessIfDue(to: KnownRegion): Promise<void> {
+    const { group, clock } = this.#deps.service.services;
+    const last = this.#targetFor(to.region).assessment;
+    if (last !== undefined) {
+      const { changedMs, idleMs, perSecretMs } = assessmentInterval;
+      const baseMs = last.state === this.#stateFor(to.region) ? idleMs : changedMs;
+      const dueMs = last.atMs + baseMs + perSecretMs * group.view.counters().secretCount;
+      if (clock.monotonicMs() < dueMs) return;
+    }
+    await this.assess(this.#ownCall(), to);
+  }
+
+  #stateFor(region: string): string {
+    const { service, troubleWith } = this.#deps;
+    return `${service.services.group.view.counters().lastAt} ${troubleWith(region) === undefined}`;
+  }
+
+  #targetFor(region: string): Target {
+    const known = this.#targets.get(region);
+    if (known !== undefined) return known;
+    const target: Target = {
+      applier: new RuleApplier(this.#deps.wire, () => this.#ownCall()),
+      jobs: [
+        this.#job(region, (to) => this.applyRules(to)),
+        this.#job(region, (to) => this.#assessIfDue(to)),
+      ],
+      assessment: undefined,
+    };
+    this.#targets.set(region, target);
+    return target;
+  }
+
+  #job(region: string, work: (to: KnownRegion) => Promise<void>): Job {
+    const { service, later, onFatal } = this.#deps;
+    return new Job(later, async () => {
+      try {
+        const to = readRecord(service.services.group.view, recordTables.region, region);
+        if (to !== undefined) await work(to);
+      } catch (error) {
+        // Such as lost leadership or an unreachable region: the link's next round tries again.
+        if (!isLinkTrouble(error)) onFatal(error);
+      }
+    });
+  }
+
+  #ownCall(): OperationCall {
+    const { services: parts, caller } = this.#deps.service;
+    const own = caller({ deadlineMs: parts.clock.monotonicMs() + callTimeoutMs });
+    return {
+      parts,
+      caller: { ...own, signal: this.#closing.signal },
+      get keyring() {
+        return requireKeyring(parts.keys);
+      },
+    };
+  }
+}
+
+/** Runs when requested, never twice at a time, and once more if it was requested meanwhile. */
+class Job {
+  readonly #later: RegionLinksParts["later"];
+  readonly #work: () => Promise<void>;
+  #state: "idle" | "busy" | "requested" | "closed" = "idle";
+  #running: Promise<void> | undefined;
+  #stopResting: () => void = () => undefined;
+
+  constructor(later: RegionLinksParts["later"], work: () => Promise<void>) {
+    this.#later = later;
+    this.#work = work;
+  }
+
+  request(): void {
+    if (this.#state === "busy") this.#state = "requested";
+    if (this.#state !== "idle") return;
+    this.#state = "busy";
+    this.#running = this.#work().then(() => {
+      if (this.#state === "closed") return;
+      this.#stopResting = this.#later(restMs, () => {
+        const isRequested = this.#state === "requested";
+        this.#state = "idle";
+        if (isRequested) this.request();
+      });
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#state = "closed";
+    this.#stopResting();
+    await this.#running;
+  }
+}

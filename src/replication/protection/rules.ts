@@ -1,0 +1,102 @@
+// Protection rules: which secrets get a replica in another region, and what that means for one
+// secret's placement.
+import { regionOf } from "../../base/arn.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import type { Keyring } from "../../crypto/keyring.ts";
+import type { StoredRule } from "../../generated/record-types.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { isEmptied } from "../../secrets/commands/delete-secret.ts";
+import {
+  firstPlacement,
+  grown,
+  isReplica,
+  owedCopy,
+  type Placement,
+} from "../../secrets/placement.ts";
+import { isLinkedByRule } from "../../secrets/rule-replicas.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { readRecord } from "../../services/change-records.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+
+export type RuleFilter = Pick<StoredRule, "prefix" | "tags">;
+
+export function rulesFor(view: Pick<StateView, "record">, region: string): readonly StoredRule[] {
+  return readRecord(view, recordTables.protectionRules, region)?.rules ?? [];
+}
+
+export function isMatched(
+  rules: readonly RuleFilter[],
+  { name, tags = [] }: SecretRecord,
+): boolean {
+  return rules.some(
+    (rule) =>
+      name.startsWith(rule.prefix) &&
+      rule.tags.every(({ key, value }) =>
+        tags.some((tag) => tag.key === key && tag.value === value),
+      ),
+  );
+}
+
+/** Whether this region accepts writes for the secret, and it is not scheduled for deletion. */
+export function isLivePrimary(secret: SecretRecord): boolean {
+  return secret.deletion === undefined && !isReplica(secret);
+}
+
+export interface RuleTarget {
+  readonly region: string;
+  readonly keyring: Keyring;
+  readonly now: EpochMs;
+}
+
+/**
+ * The placement with a rule's replica in `region`. Nothing if it has a replica there, or if an
+ * explicit one is still being removed: that one may be under another key.
+ */
+export function withRuleReplica(
+  secret: SecretRecord,
+  { region, keyring, now }: RuleTarget,
+): Placement | undefined {
+  if (!isLivePrimary(secret)) return undefined;
+  const { arn } = secret;
+  const placement = secret.placement ?? {
+    ...firstPlacement(arn),
+    family: keyring.familyOf(arn, 1),
+  };
+  const known = placement.copies.find((copy) => copy.region === region);
+  if (known !== undefined && !(known.task === "remove" && isLinkedByRule(secret, region))) {
+    return undefined;
+  }
+  const copies = [
+    ...placement.copies.filter((copy) => copy !== known),
+    owedCopy({ region, kmsKeyId: undefined }, "copy", now),
+  ];
+  return grown(linkedByRule(secret, placement, region), now, copies);
+}
+
+function linkedByRule(secret: SecretRecord, placement: Placement, region: string): Placement {
+  if (isLinkedByRule(secret, region)) return placement;
+  const here = regionOf(secret.arn);
+  const { origin = here, regions = [] } = placement.protection ?? {};
+  // The origin never holds a secret by a rule. This region's decisions apply to it from now on.
+  const protection = { origin: origin === region ? here : origin, regions: [...regions, region] };
+  return { ...placement, protection };
+}
+
+/**
+ * The placement without its rule's replica in `region`. Only the origin removes one: a region that
+ * took over does not know the rules that made it.
+ */
+export function withoutRuleReplica(
+  secret: SecretRecord,
+  { region, now }: RuleTarget,
+): Placement | undefined {
+  const { placement } = secret;
+  if (placement?.protection?.origin !== regionOf(secret.arn)) return undefined;
+  if (isReplica(secret) || isEmptied(secret) || !isLinkedByRule(secret, region)) return undefined;
+  const known = placement.copies.find((copy) => copy.region === region && copy.task === "copy");
+  if (known === undefined) return undefined;
+  const copies = placement.copies.map((copy) =>
+    copy === known ? owedCopy(copy, "remove", now) : copy,
+  );
+  return grown(placement, now, copies);
+}

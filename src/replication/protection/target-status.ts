@@ -1,0 +1,136 @@
+// What a region has of what it needs to take over from another: both ends of the link's `readiness`
+// call, and the conditions under which it accepts a rule's replica.
+import { refuseCall } from "../../base/errors.ts";
+import { without } from "../../base/without.ts";
+import type { KnownRegion, ReadinessReport } from "../../generated/record-types.ts";
+import { mayDo } from "../../keys/key-states.ts";
+import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import type { Placement } from "../../secrets/placement.ts";
+import { ruleOrigin } from "../../secrets/rule-replicas.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { findKey, keySearch } from "../../services/keys/find-key.ts";
+import type { OperationCall } from "../../services/operation-call.ts";
+import type { ServiceParts } from "../../services/parts.ts";
+import { functionAddress } from "../../services/rotation/function-address.ts";
+import {
+  findRotationFunction,
+  rotationFunctionArn,
+} from "../../services/rotation/rotation-functions.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { identityHome } from "../identity-standing.ts";
+import type { LinkAnswer, LinkRequest } from "../link-codec.ts";
+import type { RegionWire } from "../region-wire.ts";
+import { boundedFindings } from "./findings.ts";
+
+/** Functions, and keys, that one call asks about. */
+const maxNames = 10_000;
+
+export interface TargetStatus {
+  readonly sharesIdentities: boolean;
+  readonly isUpgraded: boolean;
+  readonly acceptsRules: boolean;
+  readonly standsIn: boolean;
+  readonly missingFunctions: readonly string[];
+  readonly unusableKeys: readonly string[];
+}
+
+/** Throws `RegionUnreachable` and `RefusedError`. */
+export async function askTarget(
+  wire: RegionWire,
+  to: KnownRegion,
+  request: LinkRequest<"readiness">,
+): Promise<TargetStatus> {
+  const answer = await wire.ask(to, "readiness", request);
+  const sharesIdentities = answer.sharesIdentities === true;
+  const isUpgraded = (answer.featureLevel ?? 0) >= protectionFeatureLevel;
+  return {
+    sharesIdentities,
+    isUpgraded,
+    acceptsRules: sharesIdentities && isUpgraded,
+    standsIn: answer.standsIn === true,
+    missingFunctions: answer.missingFunctions ?? [],
+    unusableKeys: answer.unusableKeys ?? [],
+  };
+}
+
+/** Throws `MalformedBytesError` for a report that cannot be read. */
+export async function answerReadiness(
+  call: Pick<OperationCall, "parts" | "caller">,
+  from: string,
+  { functions, keys, report }: LinkRequest<"readiness">,
+): Promise<LinkAnswer<"readiness">> {
+  const { parts } = call;
+  const { view } = parts.group;
+  if (report) await keepReport(call, from, recordTables.readinessReport.decode(report));
+  const sharesIdentities = isSharedWith(view, from);
+  // A region that does not share identities is not told which functions and keys there are.
+  const asked = (names: readonly string[] | null | undefined): readonly string[] =>
+    sharesIdentities ? (names ?? []).slice(0, maxNames) : [];
+  return {
+    featureLevel: featureLevel(view),
+    sharesIdentities,
+    standsIn: parts.access.known.standsInFor().includes(from),
+    missingFunctions: asked(functions).filter((name) => !isCallable(parts, name)),
+    unusableKeys: asked(keys).filter((keyId) => {
+      const key = findKey(keySearch(parts), keyId);
+      return key === undefined || !mayDo(key, "use");
+    }),
+  };
+}
+
+function isCallable({ group, identity, functionRules }: ServiceParts, name: string): boolean {
+  const known = { view: group.view, identity, functionRules };
+  const place = findRotationFunction(known, rotationFunctionArn(identity, name));
+  if (place === undefined) return false;
+  return place.builtin !== undefined || typeof functionAddress(place, functionRules) !== "string";
+}
+
+/** A report that says the same as the last one is not written again. */
+async function keepReport(
+  call: Pick<OperationCall, "parts" | "caller">,
+  from: string,
+  report: ReadinessReport,
+): Promise<void> {
+  const { readinessReport: table } = recordTables;
+  const findings = boundedFindings(report.findings);
+  await changeRecords(call, (records) => {
+    const known = records.get(table, from)?.findings;
+    if (
+      known !== undefined &&
+      JSON.stringify(boundedFindings(known)) === JSON.stringify(findings)
+    ) {
+      return;
+    }
+    records.put(table, from, { findings, reportedAt: call.parts.clock.now() });
+  });
+}
+
+/**
+ * Whether this region and `region` have had the same identities at least once, and still follow.
+ */
+export function isSharedWith(view: Pick<StateView, "record">, region: string): boolean {
+  const home = identityHome(view);
+  // Epoch 0: told to follow, and nothing has arrived yet.
+  return home !== undefined && home.epoch > 0 && home.regions.includes(region);
+}
+
+/**
+ * The placement of a received document as this region may store it. Throws `upgrade_under_way` or
+ * `identities_not_shared` for a rule's replica that it could not guard.
+ */
+export function admittedPlacement(
+  { view, region, from }: { readonly view: StateView; region: string; from: string },
+  placement: Placement,
+): Placement {
+  const isUpgraded = (): boolean => featureLevel(view) >= protectionFeatureLevel;
+  if (ruleOrigin(placement, region) === undefined) {
+    // Older members would drop the field, and their state would differ.
+    return placement.protection === undefined || isUpgraded()
+      ? placement
+      : without(placement, "protection");
+  }
+  if (!isUpgraded()) throw refuseCall("upgrade_under_way", {});
+  if (!isSharedWith(view, from)) throw refuseCall("identities_not_shared", { region: from });
+  return placement;
+}

@@ -1,0 +1,125 @@
+// A region that stands in for another serves requests addressed to that one, by a signature's scope
+// or by a secret's ARN, so that applications survive a failover without a change. Such a request
+// sees only the secrets that the two regions share, under the other region's ARNs.
+import type { Principal } from "../access/principal.ts";
+import { arnIn, secretRegionIn, type SecretArn } from "../base/arn.ts";
+import {
+  firstPlacement,
+  isHolder,
+  owedCopy,
+  withNewHome,
+  type Placement,
+} from "../secrets/placement.ts";
+import { isHiddenTombstone, ruleOrigin } from "../secrets/rule-replicas.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
+import type { KnownPrincipals } from "./access/known-principals.ts";
+import type { Caller } from "./caller.ts";
+import type { OperationCall } from "./operation-call.ts";
+import type { SecretPage } from "./search/sorted-search.ts";
+
+/** The other region that a request is addressed to, if this region stands in for it now. */
+export function addressedRegion(
+  known: Pick<KnownPrincipals, "standsInFor">,
+  { signedFor }: Pick<Principal, "signedFor">,
+  secretId?: string,
+): string | undefined {
+  const regions = known.standsInFor();
+  if (regions.length === 0) return undefined;
+  const region = signedFor ?? secretRegionIn(secretId ?? "");
+  return regions.find((each) => each === region);
+}
+
+/**
+ * The caller of a request for `secretId`. The lost region's ARN addresses the whole request to that
+ * region, the use of keys included, as a signature would.
+ */
+export function addressedCaller(
+  { access }: Pick<OperationCall["parts"], "access">,
+  caller: Caller,
+  secretId: unknown,
+): Caller {
+  if (typeof secretId !== "string" || !secretId.startsWith("arn:")) return caller;
+  const signedFor = addressedRegion(access.known, caller.principal, secretId);
+  if (signedFor === undefined) return caller;
+  return { ...caller, principal: { ...caller.principal, signedFor } };
+}
+
+/**
+ * Whether a secret exists for a request that is addressed to `addressed`, or else to this region.
+ */
+export function isVisible(secret: SecretRecord, addressed: string | undefined): boolean {
+  return !isHiddenTombstone(secret) && (addressed === undefined || isHolder(secret, addressed));
+}
+
+/** A page of a search without the secrets that do not exist for the caller. */
+export function visiblePage({ parts, caller }: OperationCall, page: SecretPage): SecretPage {
+  const addressed = addressedRegion(parts.access.known, caller.principal);
+  const asker = { ...caller, onAllowed: undefined, isUntold: true } as const;
+  const listedBy = new Map<string, boolean>();
+  // A rule's replica is listed only for a caller who may list secrets in its origin.
+  const mayList = (secret: SecretRecord): boolean => {
+    const origin = ruleOrigin(secret.placement, addressed ?? parts.identity.region);
+    if (origin === undefined) return true;
+    const resource = { named: "*", arn: "*", placed: secret };
+    const isListed =
+      listedBy.get(origin) ??
+      parts.authorize(asker, "secretsmanager:ListSecrets", resource) === undefined;
+    listedBy.set(origin, isListed);
+    return isListed;
+  };
+  const visible = page.secrets.map((secret) => isVisible(secret, addressed) && mayList(secret));
+  const isKept = (_entry: unknown, at: number): boolean => visible[at] === true;
+  return { ...page, secrets: page.secrets.filter(isKept), places: page.places.filter(isKept) };
+}
+
+/**
+ * The placement of a secret that is created by a request for the lost region: as if it had been
+ * taken over from there, so that a failback brings it along. `before`: a tombstone of its name.
+ */
+export function standInPlacement(
+  { parts, caller, keyring }: OperationCall,
+  arn: SecretArn,
+  before: SecretRecord | undefined,
+): { readonly placement?: Placement } {
+  const origin = addressedRegion(parts.access.known, caller.principal);
+  if (origin === undefined) return {};
+  const { region } = parts.identity;
+  const first = { ...firstPlacement(arn), family: keyring.familyOf(arn, 1), generation: 0 };
+  const known = before?.placement ?? first;
+  const others = known.copies.filter((copy) => copy.region !== origin);
+  const back = owedCopy({ region: origin, kmsKeyId: undefined }, "copy", parts.clock.now());
+  const lost = before?.placement === undefined ? { home: origin, grantedBy: origin } : {};
+  const taken = { home: region, grantedBy: region, copies: [...others, back] };
+  const regions = [region, ...others.map((copy) => copy.region)];
+  const placement = withNewHome({ ...known, ...lost }, taken);
+  return { placement: { ...placement, protection: { origin, regions } } };
+}
+
+/** The fields of the AWS API that hold an ARN which this region translates, or a list of such. */
+const arnFields: ReadonlySet<string> = new Set([
+  "arn",
+  "kmsKeyId",
+  "kmsKeyIds",
+  "rotationLambdaArn",
+  "secretList",
+  "secretValues",
+  "versions",
+]);
+
+/**
+ * A request or response with the ARNs of `from` replaced by those of `to`. Values are untouched.
+ */
+export function withArnsIn<Message>(message: Message, from: string, to: string): Message {
+  const translated = (value: unknown): unknown => {
+    if (typeof value === "string") return arnIn(value, from, to);
+    if (Array.isArray(value)) return value.map(translated);
+    if (typeof value !== "object" || value === null) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([name, each]) => [
+        name,
+        arnFields.has(name) ? translated(each) : each,
+      ]),
+    );
+  };
+  return translated(message) as Message;
+}
