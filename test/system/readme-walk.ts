@@ -13,8 +13,12 @@ export function stepsBelow(heading: string, document: string): readonly Step[] {
   const level = heading.slice(0, heading.indexOf(" ") + 1);
   const [, below = ""] = document.split(`\n${heading}\n`);
   const [section = ""] = below.split(`\n${level}`);
-  const blocks = [...section.matchAll(/^```text\n([^]*?)^```$/gm)].map(([, block = ""]) => block);
-  return blocks.flatMap((block) => block.split(/^\$ /m).slice(1).map(stepFrom));
+  return stepsIn(section);
+}
+
+export function stepsIn(markdown: string): readonly Step[] {
+  const blocks = [...markdown.matchAll(/^```(?:text|console)\n([^]*?)^```$/gm)];
+  return blocks.flatMap(([, block = ""]) => block.split(/^\$ /m).slice(1).map(stepFrom));
 }
 
 function stepFrom(text: string): Step {

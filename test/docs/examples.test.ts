@@ -1,0 +1,127 @@
+// The `console` blocks of the README and the manual, typed into a shell as a reader would, against
+// the node that the README's own command starts.
+import assert from "node:assert/strict";
+import { spawn, type ChildProcessByStdio } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Readable } from "node:stream";
+import { after, before, describe, it } from "mocha";
+import { findFreePorts } from "../../cluster/local/free-ports.ts";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { isShown, stepsIn } from "../system/readme-walk.ts";
+import { findAwsClis } from "../system/secret-clients.ts";
+
+const serve = "holdfast server dev --data-dir ./holdfast-dev";
+const source = "source ./holdfast-dev/admin.env";
+const decision = /[\w-]+\/[0-9a-f]{16}/g;
+
+/** With the least number of commands, so that a page cannot pass by having none. */
+const pages = {
+  "README.md": 3,
+  "docs/getting-started.md": 6,
+  "docs/secrets.md": 12,
+  "docs/access-control.md": 15,
+  "docs/encryption.md": 7,
+};
+
+describe("the manual's examples", function () {
+  this.timeout(180_000);
+
+  let folder: string;
+  let server: ChildProcessByStdio<null, Readable, null>;
+  let aws: string | undefined;
+
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), "holdfast-manual-"));
+    const advertise = `127.0.0.1:${await fourFreePorts()}`;
+    server = shell(`exec ${serve.replace("holdfast", holdfast)}`, {
+      HOLDFAST_ADVERTISE: advertise,
+    });
+    aws = (await findAwsClis())[0]?.program;
+    await new Promise<void>((resolve, reject) => {
+      let printed = "";
+      server.stdout.on("data", (chunk: Buffer) => {
+        printed += chunk.toString();
+        if (printed.includes("Holdfast is ready")) resolve();
+      });
+      server.once("close", () => {
+        reject(new Error(`The node exited:\n${printed}`));
+      });
+    });
+  });
+
+  after(async () => {
+    if (server.kill()) await once(server, "close");
+    rmSync(folder, { recursive: true });
+  });
+
+  const holdfast = `'${process.execPath}' '${holdfastProgram}'`;
+
+  function shell(script: string, variables: NodeJS.ProcessEnv = {}): typeof server {
+    return spawn("bash", ["-o", "pipefail", "-c", `exec 2>&1\n${script}`], {
+      cwd: folder,
+      stdio: ["ignore", "pipe", "inherit"],
+      env: {
+        PATH: process.env["PATH"],
+        HOME: folder,
+        AWS_EC2_METADATA_DISABLED: "true",
+        ...variables,
+      },
+    });
+  }
+
+  async function typed(command: string): Promise<{ printed: string; exitCode: unknown }> {
+    const programs = `holdfast() { ${holdfast} "$@"; }; aws() { command '${aws ?? "aws"}' "$@"; }`;
+    const child = shell(`${programs}\n${source} || exit\n${command}`);
+    const chunks: Buffer[] = [];
+    child.stdout.on("data", (chunk: Buffer) => chunks.push(chunk));
+    const [exitCode] = (await once(child, "close")) as [unknown];
+    return { printed: Buffer.concat(chunks).toString(), exitCode };
+  }
+
+  it("start the node with the command that this test runs", () => {
+    for (const path of ["README.md", "docs/getting-started.md"]) {
+      assert.ok(page(path).includes(`\n${serve}\n`), path);
+    }
+  });
+
+  for (const [path, least] of Object.entries(pages)) {
+    it(`work as ${path} shows them`, async function () {
+      const steps = stepsIn(page(path));
+      assert.ok(steps.length >= least, `${steps.length} commands`);
+      if (aws === undefined && steps.some(({ command }) => command.startsWith("aws "))) {
+        console.warn("      The AWS CLI is not installed: skipped.");
+        this.skip();
+      }
+      const actualIds = new Map<string, string>();
+      const withActualIds = (text: string): string =>
+        text.replaceAll(decision, (id) => actualIds.get(id) ?? id);
+
+      for (const { command, shown } of steps) {
+        const { printed, exitCode } = await typed(withActualIds(command));
+
+        const [id] = shown.match(decision) ?? [];
+        const [actual] = printed.match(decision) ?? [];
+        if (id !== undefined && actual !== undefined) actualIds.set(id, actual);
+        const expected = withActualIds(shown);
+        assert.ok(isShown(expected, printed), `$ ${command}\n${printed}\ninstead of\n${expected}`);
+        if (shown === "") assert.equal(exitCode, 0, `$ ${command}\n${printed}`);
+      }
+    });
+  }
+});
+
+function page(path: string): string {
+  return readFileSync(join(packageFolder(), path), "utf8");
+}
+
+/** The first of four consecutive ports. */
+async function fourFreePorts(): Promise<number> {
+  for (;;) {
+    const [first = 0, , , last] = await findFreePorts(4);
+    if (last === first + 3) return first;
+  }
+}
