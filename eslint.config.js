@@ -115,8 +115,23 @@ export default defineConfig(
     },
   },
   {
-    files: ["src/cli/**/*.ts", "scripts/**/*.{ts,js,mjs}", "cluster/**/*.ts", "test/**/*.ts"],
+    files: ["scripts/**/*.{ts,js,mjs}", "cluster/**/*.ts", "test/**/*.ts"],
     rules: { "no-console": "off" },
+  },
+  {
+    files: ["src/cli/**/*.ts", "src/server/offline/**/*.ts"],
+    // It echoes the line editor's own cursor movements.
+    ignores: ["src/cli/ask-secret.ts"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        ...refusedSyntax,
+        {
+          selector: "MemberExpression[object.object.name='process'][property.name='write']",
+          message: "Use printOut, printErr or printValue of base/terminal.ts: they escape text.",
+        },
+      ],
+    },
   },
   {
     files: ["test/**/*.ts"],

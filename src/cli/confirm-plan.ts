@@ -1,5 +1,6 @@
 // Commands that show a plan first: `--dry-run` stops after it, `--yes` skips the question.
 import type { Command } from "commander";
+import { printErr } from "../base/terminal.ts";
 import { SecretAsker } from "./ask-secret.ts";
 import { UsageError } from "./usage-error.ts";
 
@@ -16,7 +17,7 @@ export function withPlanOptions(command: Command): Command {
 
 /** Shows the plan on standard error. Throws `UsageError` unless the operator agrees. */
 export async function confirmPlan(plan: string, { yes }: PlanOptions): Promise<void> {
-  process.stderr.write(`${plan}\n`);
+  printErr(`${plan}\n`);
   if (yes === true) return;
   using asker = new SecretAsker();
   if (await asker.confirm("Type yes to continue: ")) return;

@@ -1,11 +1,11 @@
 // How a command ends when it does not succeed: one sentence, and an exit code for scripts.
 import { CommanderError, type Command } from "commander";
+import { oneLine, withoutCredentials } from "../base/terminal.ts";
 import { HoldfastError, SettingsError, type CallErrorCode } from "../client/client.ts";
 import { AnsweredNo } from "./answered-no.ts";
 import { NodeRefused, NodeUnreachable } from "./ask-node.ts";
 import { DownloadError } from "./backup-download.ts";
 import { OfflineFailure } from "./run-offline.ts";
-import { printable } from "./tables.ts";
 import { UsageError } from "./usage-error.ts";
 
 /** What the process ends with. */
@@ -60,7 +60,7 @@ export function reportFailure(error: unknown, command: Command): FailureReport {
   const hint = hintFor(error, command);
   const request = error.requestId === undefined ? "" : `, request ${error.requestId}`;
   return {
-    sentence: `${sentence(error.message, hint)} ${printable(`(${error.awsType}${request})`)}`,
+    sentence: `${sentence(error.message, hint)} ${oneLine(`(${error.awsType}${request})`)}`,
     exitCode: error.code === "unreachable" ? exitCodes.unreachable : exitCodes.refusal,
   };
 }
@@ -96,9 +96,8 @@ export function usageSentence(text: string, command: Command): string {
   return `${sentence(plain.charAt(0).toUpperCase() + plain.slice(1), showsMore(command))}\n`;
 }
 
-/** Whoever wrote the text, it goes to a terminal. */
 function sentence(text: string, hint: string): string {
-  return `${printable(text.replaceAll("\n", " ")).replace(/\.$/, "")}; ${hint}`;
+  return `${withoutCredentials(text.replaceAll("\n", " ")).replace(/\.$/, "")}; ${hint}`;
 }
 
 function showsMore(command: Command): string {

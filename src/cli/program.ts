@@ -1,6 +1,7 @@
 // The command line as a whole: its commands, its options, and how it ends.
 import { Command, Option } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
+import { printErr, printOut } from "../base/terminal.ts";
 import { addAuditCommands } from "./commands/audit.ts";
 import { addAccessCommands } from "./commands/access.ts";
 import { addBackupCommands } from "./commands/backup.ts";
@@ -42,7 +43,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     return exitCodes.success;
   } catch (error) {
     const { sentence, exitCode } = reportFailure(error, current ?? program);
-    if (sentence !== "") process.stderr.write(`${sentence}\n`);
+    if (sentence !== "") printErr(`${sentence}\n`);
     return exitCode;
   }
 }
@@ -98,6 +99,8 @@ export function buildProgram(onAction: (command: Command) => void): Command {
 function withOurErrors(command: Command): void {
   for (const inner of command.commands) withOurErrors(inner);
   command.exitOverride().configureOutput({
+    writeOut: (text) => void printOut(text),
+    writeErr: printErr,
     outputError: (text, write) => {
       write(usageSentence(text, command));
     },

@@ -1,5 +1,6 @@
 // What all commands share: settings, a client that is closed again, and the answer printed.
 import type { Command } from "commander";
+import { oneLine, printOut, printValue } from "../base/terminal.ts";
 import { HoldfastClient, HoldfastError, type ClientOptions } from "../client/client.ts";
 import { optionsFromEnvironment, readSetting } from "../client/environment.ts";
 import { AnsweredNo } from "./answered-no.ts";
@@ -27,7 +28,7 @@ export type Output =
       /** It is printed, and the exit code says that it is no success. */
       readonly isFailure?: boolean;
     }
-  /** Exactly these bytes, for a pipe. */
+  /** Exactly these bytes: only for a value that was asked for as such. */
   | { readonly kind: "raw"; readonly bytes: Uint8Array | string };
 
 /** Runs `action` with a client made from the options and the environment, and prints. */
@@ -121,8 +122,8 @@ export async function runListing(
   const options = command.optsWithGlobals<GlobalOptions>();
   using client = new HoldfastClient(optionsFromEnvironment(settings(options)));
   for await (const { text, json } of lines(client)) {
-    const line = options.output === "table" ? text : JSON.stringify(json);
-    if ((await writeUnlessClosed(`${line}\n`)) === "closed") return;
+    const line = options.output === "table" ? oneLine(text) : JSON.stringify(json);
+    if ((await printOut(`${line}\n`)) === "closed") return;
   }
 }
 
@@ -144,30 +145,12 @@ function settings(
 }
 
 async function print(output: Output, options: GlobalOptions): Promise<void> {
-  if (output.kind === "raw") return write(output.bytes);
-  const { name, message, columns, text, isFailure } = output;
-  if (options.output === "table") await write(text ?? tableOf(name, message, columns));
-  else await write(`${JSON.stringify(awsJson(name, message), undefined, 2)}\n`);
-  if (isFailure === true) throw new AnsweredNo();
-}
-
-/** Who reads only the first lines closes the pipe: that is their good right. */
-async function writeUnlessClosed(text: string): Promise<"written" | "closed"> {
-  try {
-    await write(text);
-    return "written";
-  } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "EPIPE") return "closed";
-    throw error;
+  if (output.kind === "raw") {
+    await printValue(output.bytes);
+    return;
   }
-}
-
-/** A pipe takes its time: the process must not end before. */
-function write(bytes: Uint8Array | string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    process.stdout.write(bytes, (error) => {
-      if (error === undefined || error === null) resolve();
-      else reject(error);
-    });
-  });
+  const { name, message, columns, text, isFailure } = output;
+  if (options.output === "table") await printOut(text ?? tableOf(name, message, columns));
+  else await printOut(`${JSON.stringify(awsJson(name, message), undefined, 2)}\n`);
+  if (isFailure === true) throw new AnsweredNo();
 }

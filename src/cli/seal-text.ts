@@ -1,5 +1,6 @@
 // How one node stands to the region's keys, for a person and for a program.
 import type { SealKind, SealState } from "../base/node-order.ts";
+import { printOut } from "../base/terminal.ts";
 import { memberTable } from "./tables.ts";
 
 const sealedWith: Readonly<Record<SealKind, string>> = {
@@ -26,7 +27,5 @@ export function printSeal(seal: SealState, output: "table" | "json"): void {
   const told = Object.fromEntries(
     Object.entries(members).filter(([, value]) => value !== undefined),
   );
-  process.stdout.write(
-    output === "json" ? `${JSON.stringify(told, undefined, 2)}\n` : memberTable(told),
-  );
+  void printOut(output === "json" ? `${JSON.stringify(told, undefined, 2)}\n` : memberTable(told));
 }

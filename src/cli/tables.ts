@@ -1,5 +1,6 @@
 // An answer as a person reads it in a terminal.
 import Table from "cli-table3";
+import { printable } from "../base/terminal.ts";
 import { awsJson } from "./aws-json.ts";
 
 /** A list of messages with a row each; of their members only the named ones. */
@@ -13,12 +14,39 @@ export function tableOf(name: string, message: object, columns: Columns | undefi
   const json = awsJson(name, message);
   if (columns === undefined) return memberTable(json);
   const { [columns.list]: list, ...others } = json;
-  const table = new Table({ head: [...columns.members], style: plain });
-  for (const row of (list ?? []) as readonly Record<string, unknown>[]) {
-    table.push(columns.members.map((member) => cell(row[member])));
-  }
+  const rows = ((list ?? []) as readonly Record<string, unknown>[]).map((row) =>
+    columns.members.map((member) => cell(row[member])),
+  );
   const rest = Object.keys(others).length > 0 ? memberTable(others) : "";
-  return `${rest}${table.toString()}\n`;
+  return `${rest}${grid([columns.members, ...rows])}\n`;
+}
+
+/** The library's layout takes quadratic time, so it draws this many rows at once. */
+const rowsPerChunk = 20;
+
+/** One table of all rows: chunks with the same column widths, joined at their borders. */
+function grid(rows: readonly (readonly string[])[]): string {
+  const colWidths = (rows[0] ?? []).map((_, column) =>
+    rows.reduce((widest, row) => Math.max(widest, paddedWidth(row[column] ?? "")), 0),
+  );
+  const chunks: string[] = [];
+  for (let at = 0; at < rows.length; at += rowsPerChunk) {
+    const chars = at === 0 ? {} : { "top-left": "├", "top-mid": "┼", "top-right": "┤" };
+    const table = new Table({ colWidths, chars, style: plain });
+    table.push(...rows.slice(at, at + rowsPerChunk).map((row) => [...row]));
+    const drawn = table.toString();
+    const isLast = at + rowsPerChunk >= rows.length;
+    chunks.push(isLast ? drawn : drawn.slice(0, drawn.lastIndexOf("\n")));
+  }
+  return chunks.join("\n");
+}
+
+/** In terminal columns, with a space on either side. Beyond ASCII the library measures it. */
+function paddedWidth(text: string): number {
+  if (/^[ -~]*$/.test(text)) return text.length + 2;
+  const table = new Table({ style: plain });
+  table.push([text]);
+  return table.width - 2;
 }
 
 /** No colours: the output may go anywhere. */
@@ -52,12 +80,4 @@ function inline(value: unknown): string {
   }
   const rows = Object.entries(value) as [string, unknown][];
   return rows.map(([name, item]) => `${name}: ${inline(item)}`).join("; ");
-}
-
-/** Nobody's value gets to steer the terminal: control characters are shown, not sent. */
-export function printable(text: string): string {
-  // eslint-disable-next-line no-control-regex -- control characters are what it looks for
-  return text.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g, (char) => {
-    return `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
-  });
 }

@@ -99,6 +99,15 @@ export function failureOf(error: ServiceError, repeatability: Repeatability): Fa
   };
 }
 
+/** Throws a `HoldfastError` for a token that no header can carry: grpc-js would quote it. */
+export function requireSendable(token: string): void {
+  if (/^[ -~]*$/.test(token)) return;
+  throw new HoldfastError(
+    "The token has more than one line, or a character that no token has. Nothing was sent.",
+    { code: "unrecognized_client", awsType: "UnrecognizedClientException", requestId: undefined },
+  );
+}
+
 /** No node could be reached, so nothing was done. */
 export function unreachable(endpoint: string, reason: string): HoldfastError {
   const facts = { code: "unreachable", awsType: "ServiceUnavailable", requestId: undefined };

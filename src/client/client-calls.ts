@@ -15,6 +15,7 @@ import {
 import {
   failureOf,
   finalError,
+  requireSendable,
   unreachable,
   type Failure,
   type HoldfastError,
@@ -124,7 +125,7 @@ export class ClientCalls {
 
   constructor(settings: CallSettings, world: World) {
     this.name = settings.region;
-    this.#settings = settings;
+    this.#settings = { ...settings, token: settings.token.trim() };
     this.#world = world;
     this.#connections = settings.endpoints.map(
       (endpoint) => new NodeConnection(endpoint, settings, world.clock),
@@ -151,6 +152,7 @@ export class ClientCalls {
 
   /** Resolves to the answer; rejects with a `HoldfastError`. */
   async call(call: LogicalCall): Promise<object> {
+    requireSendable(this.#settings.token);
     const end = this.#world.clock.monotonicMs() + this.#settings.deadlineMs;
     if (call.repeatability !== "read") this.#leaderSearch.noteWrite(this.#routes.leader);
     const failures = { all: 0, unreachable: 0, throttled: 0 };
@@ -175,6 +177,7 @@ export class ClientCalls {
    * a `HoldfastError`. Nothing but the connection's own life limits how long it takes.
    */
   async *stream({ service, method, request, reply }: StreamCall): AsyncGenerator<object> {
+    requireSendable(this.#settings.token);
     const shown = {
       service: publicService(service),
       method,
@@ -199,6 +202,7 @@ export class ClientCalls {
 
   /** Chooses among the nodes and goes on by itself, until its signal aborts or this is closed. */
   async *watch(options: WatchOptions): AsyncGenerator<WatchResponse> {
+    requireSendable(this.#settings.token);
     const nodes = this.#connections.map((node): WatchedNode => ({
       endpoint: node.endpoint,
       isReady: (timeoutMs) => node.isReady(timeoutMs),

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { once } from "node:events";
+import { inspect } from "node:util";
 import { describe, it } from "mocha";
 import { publicService } from "../../src/base/public-services.ts";
 import { refuseCall, type RefusalCode } from "../../src/base/errors.ts";
@@ -25,6 +26,25 @@ describe("HoldfastClient", () => {
 
     assert.deepEqual(seen, [{ secretId: "db" }]);
     assert.deepEqual(found, { name: "db", versionStages: ["AWSCURRENT"], createdDate });
+  });
+
+  it("trims a token, and rejects a malformed one without showing it", async () => {
+    await using region = await serveRegion(() => Promise.resolve({ name: "db" }));
+    using padded = clientOf([region], [], { token: ` ${token}\r\n` });
+    using broken = clientOf([region], [], { token: `${token}\nsecond line` });
+
+    assert.equal((await padded.getSecretValue({ secretId: "db" })).name, "db");
+    const calls = [
+      () => broken.deleteSecret({ secretId: "db" }),
+      () => broken.watch({}).next(),
+      () => broken.createBackup()[Symbol.asyncIterator]().next(),
+    ];
+    for (const call of calls) {
+      await assert.rejects(call, (error) => {
+        assert.ok(error instanceof HoldfastError);
+        return !inspect(error).includes(token);
+      });
+    }
   });
 
   it("has a method for every operation", async () => {

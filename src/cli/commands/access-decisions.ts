@@ -2,6 +2,7 @@
 // and of a whole table of expectations.
 import type { Command } from "commander";
 import { parse } from "yaml";
+import { oneLine, printable } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { collectTag } from "../argument-values.ts";
@@ -28,7 +29,7 @@ function addExplain(access: Command): void {
           kind: "message",
           name: "ExplainDecisionResponse",
           message,
-          text: `${message.reasons.join("\n")}\n`,
+          text: `${message.reasons.map(oneLine).join("\n")}\n`,
         };
       });
     });
@@ -64,7 +65,7 @@ function addCan(access: Command): void {
             kind: "message",
             name: "TestAccessResponse",
             message,
-            text: `${message.reasons.join("\n")}\n`,
+            text: `${message.reasons.map(oneLine).join("\n")}\n`,
           };
         });
       },
@@ -112,7 +113,7 @@ function addTest(access: Command): void {
           lines.push(surprise);
         }
         lines.push(`${expectations.length - failures} of ${expectations.length} are as expected.`);
-        return { kind: "raw", bytes: `${lines.join("\n")}\n` };
+        return { kind: "raw", bytes: printable(`${lines.join("\n")}\n`) };
       });
       if (failures > 0) throw new AnsweredNo();
     });
@@ -128,7 +129,7 @@ async function surpriseOf(
   const request = { principal, action, resource, context };
   const { allowed, reasons } = await client.access("TestAccess", request);
   if (allowed === (expect === "allow")) return undefined;
-  return `Expected to ${expect}: ${reasons.join("\n  ")}`;
+  return `Expected to ${expect}: ${reasons.map(oneLine).join("\n  ")}`;
 }
 
 /** Throws a `UsageError` that names the first entry that is none. */

@@ -1,6 +1,7 @@
 // `holdfast cluster resume`: shows what a restored or forced cluster would do, then lifts its hold.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
+import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type {
   BackupStatus,
@@ -10,7 +11,6 @@ import type {
 } from "../../generated/public-contract.ts";
 import { confirmPlan, withPlanOptions, type PlanOptions } from "../confirm-plan.ts";
 import { runCommand, type Output } from "../run-command.ts";
-import { printable } from "../tables.ts";
 
 export function addResume(cluster: Command): void {
   withPlanOptions(cluster.command("resume"))
@@ -37,7 +37,7 @@ async function onceIndexed(
   request: { readonly dryRun?: true },
 ): Promise<ResumeClusterResponse> {
   let response = await client.resumeCluster(request);
-  if (response.indexing === true) process.stderr.write("Waiting for the leader's index...\n");
+  if (response.indexing === true) printErr("Waiting for the leader's index...\n");
   while (response.indexing === true) {
     await pause(500);
     response = await client.resumeCluster(request);
@@ -65,7 +65,7 @@ function planText(
     `Replication with: ${regions.join(", ") || "no other region"}`,
     `Scheduled backups to: ${backup?.destination ?? "not configured"}`,
   ];
-  return `${printable(lines.join("\n"))}\n`;
+  return `${lines.map(oneLine).join("\n")}\n`;
 }
 
 function secretLines(title: string, held: HeldSecrets | undefined): readonly string[] {

@@ -1,13 +1,13 @@
 // `holdfast cluster wait`: the step between two restarts of a rolling upgrade.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
+import { oneLine, printErr, printOut } from "../../base/terminal.ts";
 import { isOutage } from "../../client/call-errors.ts";
 import { HoldfastError, type ClientOptions } from "../../client/client.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { wholeNumber } from "../argument-values.ts";
 import { surveyRegion, type MemberSurvey, type RegionSurvey } from "../region-survey.ts";
 import { clientOptionsOf, type GlobalOptions } from "../run-command.ts";
-import { printable } from "../tables.ts";
 
 const pollMs = 250;
 
@@ -22,9 +22,9 @@ export function addWait(cluster: Command): void {
       const waiting = await waitUntilReady(clientOptionsOf(command), timeout * 1_000);
       const isReady = waiting.length === 0;
       if (command.optsWithGlobals<GlobalOptions>().output === "json") {
-        console.log(JSON.stringify({ Ready: isReady, Waiting: waiting }, undefined, 2));
-      } else if (isReady) console.log("Every member is ready.");
-      else console.error(`Not ready after ${timeout} s. Do not restart another member.`);
+        await printOut(`${JSON.stringify({ Ready: isReady, Waiting: waiting }, undefined, 2)}\n`);
+      } else if (isReady) await printOut("Every member is ready.\n");
+      else printErr(`Not ready after ${timeout} s. Do not restart another member.\n`);
       if (!isReady) throw new AnsweredNo();
     });
 }
@@ -40,7 +40,7 @@ async function waitUntilReady(options: ClientOptions, timeoutMs: number): Promis
       return [`${options.endpoints.join(", ")} does not respond`];
     });
     for (const reason of waiting.filter((each) => !earlier.includes(each))) {
-      console.error(`Waiting: ${printable(reason)}.`);
+      printErr(`Waiting: ${oneLine(reason)}.\n`);
     }
     if (waiting.length === 0 || performance.now() >= deadline) return waiting;
     earlier = waiting;

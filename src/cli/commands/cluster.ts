@@ -3,6 +3,7 @@
 import { createInterface } from "node:readline/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
+import { printErr } from "../../base/terminal.ts";
 import { HoldfastError, type HoldfastClient } from "../../client/client.ts";
 import { wholeNumber } from "../argument-values.ts";
 import { joinText } from "../join-text.ts";
@@ -156,7 +157,7 @@ function addRemove(cluster: Command): void {
       await runCommand(
         command,
         async (client) => {
-          if (force !== undefined) process.stderr.write(forceWarning);
+          if (force !== undefined) printErr(forceWarning);
           if (yes === undefined) await requireTyped(nodeId);
           const message = await client.removeMember({ nodeId, force });
           const text = `${nodeId} is removed. Its id is never used again.`;

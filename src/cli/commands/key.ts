@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import type { KeyMetadata, Tag } from "../../generated/public-contract.ts";
 import { collectTag, wholeNumber } from "../argument-values.ts";
 import { givenPolicy, withPolicyOptions, type PolicyOptions } from "../given-policy.ts";
-import { runCommand, type Output } from "../run-command.ts";
+import { runCommand, type GlobalOptions, type Output } from "../run-command.ts";
 import { UsageError } from "../usage-error.ts";
 import { addAliasCommands } from "./key-alias.ts";
 
@@ -207,12 +207,9 @@ function addPolicy(policy: Command): void {
     .action(async (keyId: string, _options: object, command: Command) => {
       await runCommand(command, async (client) => {
         const message = await client.keys.getKeyPolicy({ keyId });
-        return {
-          kind: "message",
-          name: "GetKeyPolicyResponse",
-          message,
-          text: message.policy ?? "",
-        };
+        return command.optsWithGlobals<GlobalOptions>().output === "json"
+          ? { kind: "message", name: "GetKeyPolicyResponse", message }
+          : { kind: "raw", bytes: message.policy ?? "" };
       });
     });
   withPolicyOptions(policy.command("put").description("replace the policy"))

@@ -1,6 +1,7 @@
 // The commands that prepare for the loss of a region: protect, readiness and stand-in.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
+import { printable, printErr } from "../../base/terminal.ts";
 import { HoldfastError, type HoldfastClient } from "../../client/client.ts";
 import type {
   CheckReadinessResponse,
@@ -9,7 +10,6 @@ import type {
 } from "../../generated/public-contract.ts";
 import { collectTag, wholeNumber } from "../argument-values.ts";
 import { runCommand, type Output } from "../run-command.ts";
-import { printable } from "../tables.ts";
 import { requireTyped } from "./region-confirm.ts";
 
 /** An assessment reads every secret. */
@@ -56,7 +56,7 @@ async function protect(
   if (wait === 0) {
     return { kind: "message", name: "ProtectRegionResponse", message: added, text: rule };
   }
-  process.stderr.write(rule);
+  printErr(rule);
   const message = await followProgress(client, to, wait);
   const { ruleSecrets = 0, ruleInSync = 0 } = message;
   const isFailure = ruleInSync < ruleSecrets || isBlocked(message);
@@ -101,7 +101,7 @@ async function followProgress(
       // Identities take a moment to arrive in a region that was just told to follow.
       const isStuck = isBlocked(status) && asked > begun + 3_000;
       if (isLate || isStuck || isSettled(status)) return status;
-      if (progressText(status) !== shown) process.stderr.write((shown = progressText(status)));
+      if (progressText(status) !== shown) printErr((shown = progressText(status)));
     }
     // The leader should spend its time replicating, not counting.
     await pause(Math.min(Math.max(250, 3 * (performance.now() - asked)), 10_000));

@@ -2,6 +2,7 @@
 // about which secrets, and what was left over when one took over from another.
 import { setTimeout as pause } from "node:timers/promises";
 import { Option, type Command } from "commander";
+import { printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type {
   FailBackRequest,
@@ -156,7 +157,7 @@ async function failOver(
   const { region: asked = "" } = await client.regions("ListRegions", {});
   if (asked !== to) return undefined;
   const preview = await client.regions("FailOver", { from, ...scopeOf(flags), dryRun: true });
-  process.stderr.write(`${reportText(preview)}${riskText(preview)}`);
+  printErr(`${reportText(preview)}${riskText(preview)}`);
   await requireTyped(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
   const answer = await untilComplete(flags, (scope) =>
     client.regions("FailOver", { from, ...scope }),

@@ -1,5 +1,6 @@
 // The commands that tell how secrets are rotated, and what to do about a rotation that went wrong.
 import type { Command } from "commander";
+import { oneLine } from "../../base/terminal.ts";
 import type {
   DescribeRotationResponse,
   RotationFinding,
@@ -8,7 +9,6 @@ import type {
 import { wholeNumber } from "../argument-values.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { runCommand, type Output } from "../run-command.ts";
-import { printable } from "../tables.ts";
 import { addFunctionCommands } from "./rotation-functions.ts";
 
 export function addRotationOrders(rotation: Command): void {
@@ -67,7 +67,7 @@ function addShow(rotation: Command): void {
 function told(message: DescribeRotationResponse): string {
   const happened = message.timelines.flatMap(({ versionId, purpose, moments }) => [
     "",
-    `${purpose === "test" ? "Test" : "Rotation"} to version ${printable(versionId ?? "")}`,
+    `${purpose === "test" ? "Test" : "Rotation"} to version ${oneLine(versionId ?? "")}`,
     ...moments.map(momentLine),
   ]);
   return `${[...factLines(message), ...happened].join("\n")}\n`;
@@ -87,7 +87,7 @@ function factLines({ rotation = {}, ...how }: DescribeRotationResponse): readonl
     ["Next attempt", timeOf(rotation.dueDate)],
   ];
   return facts.flatMap(([what, fact]) =>
-    fact === undefined ? [] : [`${`${what}:`.padEnd(18)}${printable(fact)}`],
+    fact === undefined ? [] : [`${`${what}:`.padEnd(18)}${oneLine(fact)}`],
   );
 }
 
@@ -98,7 +98,7 @@ function momentLine({
   outcome = "",
   reason,
 }: RotationMoment): string {
-  const why = reason === undefined ? "" : `: ${printable(reason)}`;
+  const why = reason === undefined ? "" : `: ${oneLine(reason)}`;
   return `  ${timeOf(date) ?? ""}  attempt ${attempt}  ${step.padEnd(6)}  ${outcome}${why}`;
 }
 

@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { textOf } from "../../base/bytes.ts";
 import type { Command } from "commander";
 import type { KeyProof, NextSeal, SealState } from "../../base/node-order.ts";
+import { printOut } from "../../base/terminal.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { wholeNumber } from "../argument-values.ts";
 import { askNode } from "../ask-node.ts";
@@ -123,9 +124,9 @@ async function changeSeal(node: FoundNode, { proofs, options, command }: SealOrd
   const next = await nextSeal(options);
   const { sealId, shares } = await askNode(node, { kind: "prepare_seal", proofs, next });
   if (shares.length > 0 && output === "json") {
-    process.stdout.write(`${JSON.stringify({ SealId: sealId, Shares: shares })}\n`);
+    void printOut(`${JSON.stringify({ SealId: sealId, Shares: shares })}\n`);
   } else if (shares.length > 0) {
-    process.stdout.write(`${shares.join("\n")}\n`);
+    void printOut(`${shares.join("\n")}\n`);
   }
   if (options.yes === undefined) {
     using asker = new SecretAsker();

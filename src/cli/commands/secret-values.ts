@@ -1,5 +1,6 @@
 // The commands that write and read values, and look at versions and labels.
 import type { Command } from "commander";
+import { printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type {
   ReplicaRegion,
@@ -57,7 +58,7 @@ function addCreate(secret: Command): void {
       );
       // Whoever has piped one in, and not said so, has to hear of it.
       if (Object.keys(value).length === 0) {
-        process.stderr.write("The secret has no value yet: holdfast secret put gives it one\n");
+        printErr("The secret has no value yet: holdfast secret put gives it one\n");
       }
     });
 }

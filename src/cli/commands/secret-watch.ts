@@ -1,11 +1,11 @@
 // The command that tells what becomes of secrets, a line a change, until it is interrupted.
 import type { Command } from "commander";
+import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient, WatchEvent } from "../../client/client.ts";
 import type { Tag } from "../../generated/public-contract.ts";
 import { collect, collectTag } from "../argument-values.ts";
 import { awsJson } from "../aws-json.ts";
 import { runListing, type LineOutput } from "../run-command.ts";
-import { printable } from "../tables.ts";
 
 interface WatchCommandOptions {
   readonly prefix?: readonly string[];
@@ -49,5 +49,5 @@ function lineOf({ time = 0, kind, name, versionIdsToStages, position }: WatchEve
     ([versionId, stages]) => `${stages.join(",")}=${versionId}`,
   );
   const words = [new Date(time).toISOString(), kind, name, ...versions, position];
-  return words.map((word) => printable(word ?? "-")).join("  ");
+  return words.map((word) => oneLine(word ?? "-")).join("  ");
 }

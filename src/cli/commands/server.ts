@@ -6,6 +6,7 @@ import { Option, type Command } from "commander";
 import type { LaunchEvent, LaunchOrder, NodeFlags } from "../../base/launch-order.ts";
 import type { NextSeal } from "../../base/node-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
+import { printErr, printOut } from "../../base/terminal.ts";
 import { wholeNumber } from "../argument-values.ts";
 import { askNode } from "../ask-node.ts";
 import { requireNode } from "../find-node.ts";
@@ -33,7 +34,7 @@ export function addServerCommands(server: Command): void {
     .addHelpText("after", example("run --config /etc/holdfast/config.json"))
     .action(async ({ config }: { readonly config: string }) => {
       await runServer({ kind: "run", config }, async (event) => {
-        if (event.kind === "notice") process.stderr.write(`${event.message}\n`);
+        if (event.kind === "notice") printErr(`${event.message}\n`);
       });
     });
 }
@@ -149,14 +150,14 @@ async function launch(order: ManagedOrder, flags: SealFlags): Promise<void> {
         return;
       case "sealed":
         if (!(await unsealFrom(flags.passphraseFile, dataDir))) {
-          process.stderr.write(sealedText(dataDir));
+          printErr(sealedText(dataDir));
         }
         return;
       case "notice":
-        process.stderr.write(`${event.message}\n`);
+        printErr(`${event.message}\n`);
         return;
       case "ready":
-        process.stdout.write(readyText(event, order, process.stdout.isTTY ? "terminal" : "log"));
+        await printOut(readyText(event, order, process.stdout.isTTY ? "terminal" : "log"));
     }
   });
 }
@@ -169,7 +170,7 @@ async function createSeal(dataDir: string, next: NextSeal): Promise<void> {
     // Anything but a terminal is probably a log, which must not hold them.
     const file = process.stdout.isTTY ? undefined : join(dataDir, "unseal-shares");
     if (file !== undefined) writeDurableFile(file, `${shares.join("\n")}\n`, "owner");
-    process.stdout.write(sharesText(shares, next.threshold, file));
+    await printOut(sharesText(shares, next.threshold, file));
   }
   await askNode(node, { kind: "confirm_seal", sealId });
 }

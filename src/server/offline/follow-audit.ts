@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { filesOfNode, parseTrailFileName, trailFileName } from "../../audit/trail-file-name.ts";
 import type { FollowAuditOrder } from "../../base/offline-order.ts";
+import { printOut } from "../../base/terminal.ts";
 import { eventsIn, lineOf, newest, type FoundEvent } from "./search-audit.ts";
 import { findTrails } from "./trail-files.ts";
 
@@ -28,7 +29,7 @@ export async function followAudit(
   // Nor is anybody there to see it when the command line was killed.
   const parent = process.ppid;
   await follow({ paths, limit, isEnded: () => isEnded || process.ppid !== parent }, (event) => {
-    process.stdout.write(`${form === "json" ? JSON.stringify(event) : lineOf(event)}\n`);
+    void printOut(`${form === "json" ? JSON.stringify(event) : lineOf(event)}\n`);
   });
 }
 

@@ -3,6 +3,7 @@
 import { createInterface } from "node:readline";
 import { systemClock } from "../../base/clock.ts";
 import type { ForceNewClusterOrder } from "../../base/offline-order.ts";
+import { printErr } from "../../base/terminal.ts";
 import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
 import { forceNewCluster } from "../../storage/force-new-cluster.ts";
 import { factsOfData, holdsMore } from "./data-report.ts";
@@ -15,7 +16,7 @@ import { OfflineRefusal, reportText, type Report } from "./report.ts";
  */
 export async function forceCluster(
   order: ForceNewClusterOrder,
-  warn: (text: string) => void = (text) => process.stderr.write(text),
+  warn: (text: string) => void = printErr,
 ): Promise<Report> {
   const { dataDir, peerDataDirs } = order;
   const summary = await summarizeData(dataDir);
@@ -97,7 +98,7 @@ function warningOf({ dataDir, peerDataDirs }: ForceNewClusterOrder, summary: Dat
 
 /** One line of standard input; nothing, when it ends without one. */
 async function ask(question: string): Promise<string> {
-  process.stderr.write(question);
+  printErr(question);
   const input = createInterface({ input: process.stdin });
   try {
     const line = await new Promise<string>((resolve) => {

@@ -4,6 +4,7 @@
 // arguments, an order as JSON and the form of the output.
 import { InvariantViolation } from "../../base/assert.ts";
 import { offlineExitCodes, type OfflineOrder } from "../../base/offline-order.ts";
+import { printErr, printOut } from "../../base/terminal.ts";
 import { exitCodeFor } from "../exit.ts";
 import { inspectData } from "./data-report.ts";
 import { followAudit } from "./follow-audit.ts";
@@ -48,10 +49,10 @@ const [, , order = "", form = "table"] = process.argv;
 try {
   const report = await carryOut(JSON.parse(order) as OfflineOrder, form);
   if (report !== undefined) {
-    process.stdout.write(form === "json" ? reportJson(report) : reportText(report));
+    await printOut(form === "json" ? reportJson(report) : reportText(report));
   }
 } catch (error) {
   if (!isForPeople(error)) throw error;
-  process.stderr.write(`${error.message.replace(/\.$/, "")}\n`);
+  printErr(`${error.message.replace(/\.$/, "")}\n`);
   process.exitCode = offlineExitCodes.refused;
 }

@@ -1,4 +1,5 @@
 // What a command on files has to say: lines for a person, the same as JSON for a program.
+import { oneLine } from "../../base/terminal.ts";
 
 /** Each fact under its name in JSON, with its label for people. */
 export type Fact = readonly [name: string, label: string, value: string | number];
@@ -32,5 +33,5 @@ export function time(ms: number): string {
 }
 
 function shown(value: string | number): string {
-  return typeof value === "string" ? value : value.toLocaleString("en-US");
+  return typeof value === "string" ? oneLine(value) : value.toLocaleString("en-US");
 }

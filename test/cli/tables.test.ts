@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import Table from "cli-table3";
+import { describe, it } from "mocha";
+import { tableOf } from "../../src/cli/tables.ts";
+
+describe("a table that is drawn in chunks", () => {
+  for (const count of [0, 1, 19, 20, 45]) {
+    it(`looks like one drawn at once, with ${count} rows`, () => {
+      const secretList = Array.from({ length: count }, (_, at) => ({
+        name: "n".repeat(at + 1),
+        description: ["", "two\nlines", "秘密の説明はとても長い"][at % 3] ?? "",
+      }));
+      const members = ["Name", "Description"];
+      const whole = new Table({ head: members, style: { head: [], border: [] } });
+      whole.push(...secretList.map(({ name, description }) => [name, description]));
+
+      const drawn = tableOf("ListSecretsResponse", { secretList }, { list: "SecretList", members });
+
+      assert.equal(drawn, `${whole.toString()}\n`);
+    });
+  }
+});
