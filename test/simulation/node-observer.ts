@@ -1,5 +1,5 @@
 // Sees every node, every disk and every message at once, and knows what must never happen: the
-// invariants of consensus.md 4.4, by their numbers there. Cheap at every step: what did not change
+// invariants of README.md, by their numbers there. Cheap at every step: what did not change
 // is not looked at again, and a chain of the log stands for everything before it.
 import { hasSameBytes, hex } from "../../src/base/bytes.ts";
 import { logIndex, type NodeId } from "../../src/base/ids.ts";
