@@ -13,6 +13,8 @@ export interface RegionRefusalFacts {
   region_join_impossible: { reason: keyof typeof regionJoinSentences };
   region_parcel_refused: { reason: "out_of_order" | "not_authentic" };
   identities_elsewhere: { region: string };
+  identities_decided_here: { region: string };
+  orphan_not_adopted: { region: string; reason: string };
   orphan_not_found: None;
   orphan_without_value: None;
 }
@@ -41,6 +43,13 @@ export const regionSentences: {
     reason === "out_of_order"
       ? "The parcel is not the next one."
       : "The parcel was not sealed by that region for this one, or has been changed.",
-  orphan_not_found: () => "There is no such orphan. `holdfast region orphans list` shows them.",
+  identities_decided_here: ({ region }) =>
+    `${region} manages the shared identities; run this command in the region that is to follow. ` +
+    "To move them, use `holdfast region switchover`. To do it here anyway, add --force.",
+  orphan_not_adopted: ({ region, reason }) =>
+    `The primary region ${region} did not confirm the new version, and the orphan is kept: ${reason}`,
+  orphan_not_found: () =>
+    "There is no such orphan in this region. `holdfast region orphans list` shows them, in the " +
+    "region that retains them.",
   orphan_without_value: () => "This orphan keeps settings, and has no value to adopt.",
 };

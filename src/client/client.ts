@@ -116,6 +116,7 @@ export class HoldfastClient implements Disposable {
   }
 
   close(): void {
+    this.#regions.close();
     for (const calls of [this.#calls, ...this.#others]) calls.close();
   }
 

@@ -1,9 +1,10 @@
 // Which region is asked: the near one, and another where that does not decide about the secret, or
 // does not answer. A secret may get another home at any time, and back.
+import { setTimeout as sleep } from "node:timers/promises";
 import { inRegion, regionOf, storedSecretArn, type SecretArn } from "../base/arn.ts";
 import { assert } from "../base/assert.ts";
 import { LruCache } from "../base/lru-cache.ts";
-import type { DescribeSecretResponse } from "../generated/public-contract.ts";
+import type { DescribeSecretResponse, StatusResponse } from "../generated/public-contract.ts";
 import { finalError, HoldfastError, isOutage, type CallErrorCode } from "./call-errors.ts";
 import type { ClientCalls, LogicalCall } from "./client-calls.ts";
 
@@ -16,14 +17,15 @@ const nearOnly: ReadonlySet<string> = new Set([
   "StopReplicationToReplica",
 ]);
 
-/** The region could not do it, and has done nothing: another one may. */
-const elsewhere: ReadonlySet<CallErrorCode> = new Set([
-  "replica_read_only",
+/** The region serves nothing at the moment. */
+const down: ReadonlySet<CallErrorCode> = new Set([
   "unreachable",
   "no_leader",
   "timed_out",
   "node_locked",
 ]);
+/** The region could not do it, and has done nothing: another one may. */
+const elsewhere: ReadonlySet<CallErrorCode> = new Set(["replica_read_only", ...down]);
 /** Of a region that is only tried: it has no copy, or does not know who asks. */
 const notThere: ReadonlySet<CallErrorCode> = new Set([
   ...elsewhere,
@@ -33,16 +35,33 @@ const notThere: ReadonlySet<CallErrorCode> = new Set([
 ]);
 
 const rememberedHomes = 1_000;
+const probeIntervalMs = 1_000;
+
+/** Keeps no process alive. */
+function untilNextProbe(): Promise<void> {
+  return sleep(probeIntervalMs, undefined, { ref: false });
+}
 
 export class RegionCalls {
   readonly #near: Region;
   readonly #others: readonly Region[];
   /** Of each secret that was changed, the region that did it. */
   readonly #homes = new LruCache<string, Region>(rememberedHomes);
+  /** Asked last, until a call or a probe succeeds there. */
+  readonly #down = new Set<Region>();
+  readonly #probed = new Set<Region>();
+  readonly #pause: () => Promise<void>;
+  #isClosed = false;
 
-  constructor(near: Region, others: readonly Region[]) {
+  constructor(near: Region, others: readonly Region[], pause = untilNextProbe) {
     this.#near = near;
     this.#others = others;
+    this.#pause = pause;
+  }
+
+  /** Stops probing. */
+  close(): void {
+    this.#isClosed = true;
   }
 
   /** Resolves to the answer; rejects with the `HoldfastError` that tells most. */
@@ -60,24 +79,60 @@ export class RegionCalls {
     for (const region of this.#regionsFor(meant, written)) {
       try {
         const reply = await callIn(region, call, meant);
+        this.#down.delete(region);
         if (reply === undefined) continue;
         if (written !== undefined) this.#homes.set(written, region);
         return reply;
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
+        this.#noteFailure(region, error);
         const passed = region === meant ? elsewhere : notThere;
         if (!mayAskOthers(call, error, passed)) throw finalError(failure, error);
-        failure = tellingFailure(failure, error);
+        failure = tellingFailure(failure, error, region === meant ? "meant" : "tried");
       }
     }
     assert(failure !== undefined, "a region was asked");
     throw failure;
   }
 
+  #noteFailure(region: Region, { code }: HoldfastError): void {
+    if (!down.has(code)) return;
+    this.#down.add(region);
+    if (!this.#probed.has(region)) void this.#probe(region);
+  }
+
+  async #probe(region: Region): Promise<void> {
+    this.#probed.add(region);
+    for (;;) {
+      await this.#pause();
+      if (this.#isClosed || !this.#down.has(region)) break;
+      if (await isServing(region)) this.#down.delete(region);
+    }
+    this.#probed.delete(region);
+  }
+
   /** In the order in which they are asked. */
-  #regionsFor(meant: Region, written: string | undefined): ReadonlySet<Region> {
+  #regionsFor(meant: Region, written: string | undefined): readonly Region[] {
     const home = written === undefined ? undefined : this.#homes.get(written);
-    return new Set([home ?? meant, meant, this.#near, ...this.#others]);
+    const rank = (region: Region): number => Number(this.#down.has(region));
+    const preferred = new Set([home ?? meant, meant, this.#near, ...this.#others]);
+    return [...preferred].sort((one, other) => rank(one) - rank(other));
+  }
+}
+
+async function isServing(region: Region): Promise<boolean> {
+  const probe = {
+    service: "Cluster",
+    method: "Status",
+    request: {},
+    repeatability: "read",
+  } as const;
+  try {
+    const { leader, locked } = (await region.call(probe)) as StatusResponse;
+    return leader !== undefined && locked !== true;
+  } catch (error) {
+    // A region that rejects the caller is up, and the caller's next call should learn why.
+    return error instanceof HoldfastError && !isOutage(error.code);
   }
 }
 
@@ -118,8 +173,13 @@ function mayAskOthers(
 }
 
 /** A home that does not answer is why all the others refuse. */
-function tellingFailure(earlier: HoldfastError | undefined, last: HoldfastError): HoldfastError {
-  return earlier === undefined || isOutage(last.code) ? finalError(earlier, last) : earlier;
+function tellingFailure(
+  earlier: HoldfastError | undefined,
+  last: HoldfastError,
+  from: "meant" | "tried",
+): HoldfastError {
+  if (earlier === undefined || isOutage(last.code)) return finalError(earlier, last);
+  return from === "meant" && !isOutage(earlier.code) ? last : earlier;
 }
 
 function arnOf(request: object): SecretArn | undefined {

@@ -43,6 +43,9 @@ export const overwriterFeatureLevel = 13;
 /** The first level whose nodes know replicas that a rule made, and stand in for other regions. */
 export const protectionFeatureLevel = 13;
 
+/** The first level whose nodes keep that a secret came back by a failback. */
+export const returnFeatureLevel = 13;
+
 const neededLevels: Readonly<Record<CommandKind, number>> = {
   initialize_keys: 1,
   create_secret: 1,

@@ -17,6 +17,12 @@ export function forgottenFrom({ afterMs, untilMs }: Fields<"ForgottenTime">): Fo
   };
 }
 
+/** Whether a state of this time is later than the backup from which its region was restored. */
+export function isForgottenTime(at: number, times: readonly ForgottenTime[]): boolean {
+  // The last one has no end: the caller knows that the state is of an earlier cluster.
+  return times.some(({ after, until }, n) => after < at && (at <= until || n === times.length - 1));
+}
+
 /** Whether the document as it is here was made in such a time. */
 export function isOfForgottenTime(
   { changedAt }: Pick<SecretRecord, "changedAt">,

@@ -13,7 +13,7 @@ import { changeRecords, type PlannedRecords } from "../services/change-records.t
 import { requireAllowed, type Handler, type OperationCall } from "../services/operation-call.ts";
 import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
-import { takenOver, underReign, withoutRegion } from "./identity-standing.ts";
+import { identityHome, takenOver, underReign, withoutRegion } from "./identity-standing.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 
@@ -34,12 +34,13 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
 };
 
 /** What is here alone is replaced, once the other region has been heard. */
-const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other }) => {
+const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {
   const { region } = call.parts.identity;
   await requireAskable(call, "FollowIdentities");
   await changeRecords(call, (records) => {
     if (other !== region) requireKnown(records, other);
     requireUnlimited(call, records);
+    if (force !== true) requireNotFollowed(records, { region, other });
     // Whoever follows itself has no part in it any more, and keeps what it has.
     if (other === region) {
       records.remove(table, identityHomeId);
@@ -51,6 +52,20 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
   });
   return {};
 };
+
+/**
+ * Throws `identities_decided_here`: in the wrong region, or repeated after a failover, the command
+ * would end the sharing or give up the newer identities.
+ */
+function requireNotFollowed(
+  records: PlannedRecords,
+  { region, other }: { readonly region: string; readonly other: string },
+): void {
+  const home = records.get(table, identityHomeId);
+  if (home === undefined || decidingRegion(home) !== region) return;
+  if (home.regions.length < 2 || !home.regions.includes(other)) return;
+  throw refuseCall("identities_decided_here", { region });
+}
 
 export const identityHandlers: Handlers = {
   ShareIdentities: shareIdentities,
@@ -80,14 +95,28 @@ export function takeIdentityHome(call: OperationCall, from: string): Promise<voi
   );
 }
 
-/** Given away, it is nobody's until the other region has everything. */
-export function giveIdentityHome(call: OperationCall, to: string | undefined): Promise<void> {
-  return changeIdentityHome(call, (home, region) => {
-    const givenTo = to ?? home.before;
-    const isGivable = home.region === region && home.givenTo === undefined && givenTo !== undefined;
-    if (!isGivable || !home.regions.includes(givenTo)) return undefined;
-    return { ...home, givenTo, returnable: to !== undefined };
-  });
+/**
+ * Given away, it is nobody's until the other region has everything, so it is given only to one that
+ * responds and follows. Without `to` it goes back to where it came from. Returns whether no
+ * handover is in progress.
+ */
+export async function giveIdentityHome(
+  call: OperationCall,
+  to: string | undefined,
+  isFollower: (region: string) => Promise<boolean>,
+): Promise<boolean> {
+  const { group, identity } = call.parts;
+  const heirOf = (home: IdentityHome | undefined): string | undefined => {
+    const isGivable = home?.region === identity.region && home.givenTo === undefined;
+    return isGivable ? home.regions.find((each) => each === (to ?? home.before)) : undefined;
+  };
+  const givenTo = heirOf(identityHome(group.view));
+  if (givenTo !== undefined && (await isFollower(givenTo))) {
+    await changeIdentityHome(call, (home) =>
+      heirOf(home) === givenTo ? { ...home, givenTo, returnable: to !== undefined } : undefined,
+    );
+  }
+  return identityHome(group.view)?.givenTo === undefined;
 }
 
 /** Whoever joins under its name one day is not told for that reason. */

@@ -23,7 +23,10 @@ export function isSameReign(one: Reign, other: Reign): boolean {
 }
 
 /** Another region decides from now on; what was heard before counts for nothing. */
-export function underReign({ regions }: Pick<IdentityHome, "regions">, reign: Reign): IdentityHome {
+export function underReign(
+  { regions, replaced = [] }: Pick<IdentityHome, "regions"> & Partial<IdentityHome>,
+  reign: Reign,
+): IdentityHome {
   const { region, epoch } = reign;
   return {
     region,
@@ -32,8 +35,14 @@ export function underReign({ regions }: Pick<IdentityHome, "regions">, reign: Re
     heardFrom: "",
     revision: 0,
     digest: new Uint8Array(),
-    replaced: [],
+    replaced,
   };
+}
+
+/** The record of the region `here` once it has learnt of a later reign. */
+export function afterHearingOf(reign: Reign, home: IdentityHome, here: string): IdentityHome {
+  const deposed = reign.region !== here && (decidingRegion(home) === here || home.deposed === true);
+  return { ...underReign(home, reign), deposed };
 }
 
 /**

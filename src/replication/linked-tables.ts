@@ -139,6 +139,7 @@ export const linkedTables: readonly LinkedTable[] = [
   keys,
   keyAliases,
   rotationFunctions,
+  { ...alike(recordTables.revocation), since: 1 },
 ];
 
 /** Records that are the same, byte for byte, wherever they are. */

@@ -2,6 +2,7 @@
 // nothing, or without. Worked through in pieces, so that a call has an end; asked again it goes on.
 import { regionOf } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
+import { featureLevel, returnFeatureLevel } from "../machine/feature-level.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";
 import {
   homeRegionOf,
@@ -43,12 +44,13 @@ export interface MoveOptions {
 }
 
 export interface Gift {
+  readonly kind: "switchover" | "failback";
   /** Where a secret of this region is to go; nothing: it stays. */
   readonly destination: (secret: SecretRecord) => string | undefined;
   /** Whether what is on its way to the region already is waited for. */
   readonly isMeant: (region: string) => boolean;
   /** Throws for a region that does not answer. */
-  readonly requireAnswer: (region: string) => Promise<void>;
+  readonly requireAnswer: (region: string) => Promise<unknown>;
 }
 
 /**
@@ -58,9 +60,11 @@ export interface Gift {
  */
 export async function giveHomes(
   call: OperationCall,
-  { destination, isMeant, requireAnswer }: Gift,
+  { kind, destination, isMeant, requireAnswer }: Gift,
   options: MoveOptions,
 ): Promise<HomesMoved> {
+  const isReturn = kind === "failback" && featureLevel(call.parts.group.view) >= returnFeatureLevel;
+  const mark = isReturn ? { returned: true as const } : {};
   const waiting: string[] = [];
   const wait = ({ name }: SecretRecord): false => {
     if (waiting.length < namedMost) waiting.push(name);
@@ -90,7 +94,7 @@ export async function giveHomes(
         copy.region === to ? owedCopy(copy, "lead", at) : copy,
       );
       const given = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
-      return { kind: "placed", placement: given };
+      return { kind: "placed", placement: { ...given, ...mark } };
     },
   });
   const isHeard = waiting.length === 0 && (moved.secrets === 0 || options.mode === "dry_run");

@@ -12,10 +12,10 @@ import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { sharedSecrets } from "./document-digests.ts";
 import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
-import { knownRegions, ownAddresses, requireHeardOf, requireKnown } from "./known-regions.ts";
+import { knownRegions, requireHeardOf, requireKnown } from "./known-regions.ts";
 import { giveHomes, isInScope, takeHomes, type Gift, type MoveOptions } from "./move-homes.ts";
 import { reportedFindings } from "./protection/protection-handlers.ts";
-import { reached, type RegionWire } from "./region-wire.ts";
+import { probe, reached, type RegionWire } from "./region-wire.ts";
 import type { RegionLinks } from "./sending/region-links.ts";
 
 export interface MovingParts {
@@ -31,16 +31,18 @@ function switchOver({ wire }: MovingParts): Handler<"SwitchOver"> {
   return async (call, { to, ...scope }) => {
     await requireAllowedNow(call, "SwitchOver", undefined);
     requireKnown(call, to);
+    const isFollower = answering(call, wire);
     const gift: Gift = {
+      kind: "switchover",
       destination: (secret) => (hasCopyAt(secret, to) ? to : undefined),
       isMeant: (region) => region === to,
-      requireAnswer: answering(call, wire),
+      requireAnswer: isFollower,
     };
     await gift.requireAnswer(to);
     const options = optionsOf(scope);
     const { secrets, waiting, isComplete } = await giveHomes(call, gift, options);
-    if (movesAll(options)) await giveIdentityHome(call, to);
-    return { secrets, waiting, complete: isComplete };
+    const isHeard = !movesAll(options) || (await giveIdentityHome(call, to, isFollower));
+    return { secrets, waiting, complete: isComplete && isHeard };
   };
 }
 
@@ -58,23 +60,19 @@ function hasCopyAt({ placement }: SecretRecord, region: string): boolean {
 }
 
 /**
- * Nobody decides about what is on its way to a region that is gone: it is asked before. Throws
- * `region_unreachable`, and `region_unknown`.
+ * Nobody decides about what is on its way to a region that is gone: it is asked before. Resolves
+ * with whether it shares identities. Throws `region_unreachable`, and `region_unknown`.
  */
-function answering(call: OperationCall, wire: RegionWire): Gift["requireAnswer"] {
-  const asked = new Map<string, Promise<unknown>>();
-  const ask = async (region: string): Promise<unknown> => {
-    const { view } = call.parts.group;
-    const known = requireKnown(call, region);
-    // Not an announcement: what the region knows to be missing stays on record there.
-    const owed = 1;
-    const addresses = [...(await ownAddresses(view))];
-    return reached(() => wire.ask(known, "offer", { secrets: [], addresses, owed }));
+function answering(call: OperationCall, wire: RegionWire): (region: string) => Promise<boolean> {
+  const asked = new Map<string, Promise<boolean>>();
+  const ask = async (region: string): Promise<boolean> => {
+    const { identities } = await reached(() => probe(wire, requireKnown(call, region)));
+    return Boolean(identities);
   };
-  return async (region) => {
+  return (region) => {
     const answer = asked.get(region) ?? ask(region);
     asked.set(region, answer);
-    await answer;
+    return answer;
   };
 }
 
@@ -123,14 +121,17 @@ async function requireHomeOrHeardOf(call: OperationCall, region: string): Promis
   requireHeardOf(call, region);
 }
 
-/** Back to where each came from when another region took it over. */
+/** Back to where each came from when this region took it over. What came back stays. */
 function failBack({ wire }: MovingParts): Handler<"FailBack"> {
   return async (call, scope) => {
     await requireAllowedNow(call, "FailBack", undefined);
     const to = new Set<string>();
     const { region } = call.parts.identity;
+    const isFollower = answering(call, wire);
     const gift: Gift = {
+      kind: "failback",
       destination: (secret) => {
+        if (secret.placement?.returned === true) return undefined;
         // A home that was brought back from a backup has followed itself.
         const before = secret.placement?.lineage.findLast(({ home }) => home !== region)?.home;
         if (before === undefined || !hasCopyAt(secret, before)) return undefined;
@@ -138,11 +139,11 @@ function failBack({ wire }: MovingParts): Handler<"FailBack"> {
         return before;
       },
       isMeant: () => true,
-      requireAnswer: answering(call, wire),
+      requireAnswer: isFollower,
     };
     const options = optionsOf(scope);
     const { secrets, waiting, isComplete } = await giveHomes(call, gift, options);
-    if (movesAll(options)) await giveIdentityHome(call, undefined);
-    return { to: [...to].sort(), secrets, waiting, complete: isComplete };
+    const isHeard = !movesAll(options) || (await giveIdentityHome(call, undefined, isFollower));
+    return { to: [...to].sort(), secrets, waiting, complete: isComplete && isHeard };
   };
 }

@@ -1,14 +1,15 @@
 // What was kept aside when another region took over: seen, read, made a version, or thrown away,
 // and only ever by a person.
-import { storedSecretArn } from "../base/arn.ts";
+import { arnSuffix, storedSecretArn } from "../base/arn.ts";
 import { textOf } from "../base/bytes.ts";
 import { refuseCall } from "../base/errors.ts";
-import { epochMs } from "../base/ids.ts";
+import { epochMs, type ClusterId } from "../base/ids.ts";
 import { Plaintext } from "../base/plaintext.ts";
 import { keyRefOf } from "../crypto/sealed-blob.ts";
 import type { Orphan } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import { isReplica } from "../secrets/placement.ts";
+import { homeRegionOf, isReplica } from "../secrets/placement.ts";
+import type { SecretRecord, ValueKind } from "../secrets/secret.ts";
 import { changeRecords, planUntilApplied, readRecord } from "../services/change-records.ts";
 import type { Resource } from "../services/authorization.ts";
 import { openingMaterial } from "../services/keys/key-of-secret.ts";
@@ -22,9 +23,19 @@ import {
 } from "../services/operation-call.ts";
 import type { ResponseOf } from "../services/operations/operations.ts";
 import type { Handlers } from "../services/secrets/secret-handlers.ts";
+import { internal } from "../storage/codecs/internal-codec.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { decodeSecret } from "../storage/codecs/row-codec.ts";
+import { requireKnown } from "./known-regions.ts";
 import { secretOfOrphan } from "./orphan-access.ts";
+import { reached, type RegionWire } from "./region-wire.ts";
+import { deliverAdoption } from "./sending/deliver-parcel.ts";
+import { ownLinkKeys } from "./sending/own-link-keys.ts";
+
+interface AdoptionDeps {
+  readonly service: { readonly clusterId: ClusterId };
+  readonly wire: RegionWire;
+}
 
 const { orphan: table } = recordTables;
 const pageSize = 100;
@@ -78,20 +89,40 @@ function settingsOf(
   };
 }
 
-/** The value becomes a version of the secret as it is now, in the secret's home. */
-const adoptOrphan: Handler<"AdoptOrphan"> = async (call, { id, label, dryRun }) => {
-  const { orphan, secret: resource } = await requireOrphan(call, "AdoptOrphan", id);
-  requireAllowed(call, "PutSecretValue", resource);
-  const secret = call.parts.group.view.secret(orphan.name);
-  if (secret?.arn !== orphan.arn) throw refuseCall("secret_not_found", {});
-  if (isReplica(secret)) throw refuseCall("replica_read_only", {});
+/** The value becomes a version of the secret as it is now, wherever its primary region is. */
+function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
+  return async (call, { id, label, dryRun }) => {
+    const { orphan, secret: resource } = await requireOrphan(call, "AdoptOrphan", id);
+    requireAllowed(call, "PutSecretValue", resource);
+    const secret = call.parts.group.view.secret(orphan.name);
+    if (secret?.arn !== orphan.arn) throw refuseCall("secret_not_found", {});
+    // Only a caller who could make this region the primary may write through it.
+    if (isReplica(secret)) requireAllowed(call, "FailOver", undefined);
+    const { name } = secret;
+    // Another version may have its name by now.
+    const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
+    const versionId = isFree ? orphan.versionId : call.parts.entropy.uuid();
+    using plaintext = openedOrphan(call, orphan);
+    if (dryRun === true) return { name, versionId };
+    const adopted = { secret, versionId, label, value: { kind: kindOf(orphan), plaintext } };
+    await (isReplica(secret) ? adoptInPrimary(deps, call, adopted) : adoptHere(call, adopted));
+    await discard(call, id);
+    return { name, versionId };
+  };
+}
+
+interface Adopted {
+  readonly secret: SecretRecord;
+  readonly versionId: string;
+  readonly label: string | undefined;
+  readonly value: { readonly kind: ValueKind; readonly plaintext: Plaintext };
+}
+
+async function adoptHere(
+  call: OperationCall,
+  { secret, versionId, label, value }: Adopted,
+): Promise<void> {
   const { name, arn } = secret;
-  // Another version may have its name by now.
-  const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
-  const versionId = isFree ? orphan.versionId : call.parts.entropy.uuid();
-  using plaintext = openedOrphan(call, orphan);
-  if (dryRun === true) return { name, versionId };
-  const value = { kind: kindOf(orphan), plaintext };
   await planUntilApplied(() => {
     const { kmsKeyId } = call.parts.group.view.secret(name) ?? secret;
     return propose(call, {
@@ -103,9 +134,37 @@ const adoptOrphan: Handler<"AdoptOrphan"> = async (call, { id, label, dryRun }) 
       limits: call.parts.limits.secret,
     });
   });
-  await discard(call, id);
-  return { name, versionId };
-};
+}
+
+/** Throws `region_unreachable` and `orphan_not_adopted`, and what `sealFor` throws. */
+async function adoptInPrimary(
+  { service: { clusterId }, wire }: AdoptionDeps,
+  call: OperationCall,
+  { secret, versionId, label, value }: Adopted,
+): Promise<void> {
+  const { name, arn, placement } = secret;
+  const region = homeRegionOf(secret);
+  const primary = requireKnown(call, region);
+  // The caller must be allowed to use the secret's key, as for any write.
+  sealFor(call, { ...secret, versionId }, value);
+  const keys = await ownLinkKeys(call, call.keyring);
+  const leaving = { SecretId: arn, region, versionIds: [versionId] };
+  await call.parts.trail.tellFirst("ReplicationStarted", [leaving]);
+  const kind =
+    internal.ValueKind[value.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY"];
+  const answer = await reached(() =>
+    deliverAdoption({ call, clusterId, keys, wire }, primary, {
+      name,
+      suffix: arnSuffix(arn),
+      family: placement?.family,
+      label,
+      value: { versionId, kind, value: value.plaintext.reveal() },
+    }),
+  );
+  if (answer?.outcome === internal.ItemOutcome.ITEM_OUTCOME_DONE) return;
+  const reason = answer?.reason ?? "It runs an earlier release. Adopt it after the failback.";
+  throw refuseCall("orphan_not_adopted", { region, reason });
+}
 
 /** The settings of a secret that is gone protect its values: whoever discards them lifts that. */
 const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => {
@@ -118,12 +177,14 @@ const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => 
   return {};
 };
 
-export const orphanHandlers: Handlers = {
-  ListOrphans: listOrphans,
-  GetOrphan: getOrphan,
-  AdoptOrphan: adoptOrphan,
-  DiscardOrphan: discardOrphan,
-};
+export function orphanHandlers(deps: AdoptionDeps): Handlers {
+  return {
+    ListOrphans: listOrphans,
+    GetOrphan: getOrphan,
+    AdoptOrphan: adoptOrphan(deps),
+    DiscardOrphan: discardOrphan,
+  };
+}
 
 function discard(call: OperationCall, id: string): Promise<void> {
   return changeRecords(call, (records) => {

@@ -1,5 +1,5 @@
 // The operations on the regions of a fleet: who knows whom, and who decides about which secrets.
-import { refuseCall } from "../base/errors.ts";
+import { describeRefusal, refuseCall } from "../base/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
@@ -8,6 +8,7 @@ import type { SecretRecord } from "../secrets/secret.ts";
 import { decidingRegion } from "../services/access/identity-home.ts";
 import { changeRecords } from "../services/change-records.ts";
 import { requireAllowedNow, type Handler } from "../services/operation-call.ts";
+import { isOnHold } from "../services/recovery-hold.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
@@ -23,12 +24,12 @@ import {
 } from "./known-regions.ts";
 import type { LinkAnswer, LinkRequest } from "./link-codec.ts";
 import { movingHandlers } from "./moving-handlers.ts";
-import { countOrphans } from "./orphan-handlers.ts";
+import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
 import { ownLinkKeys } from "./sending/own-link-keys.ts";
 import { forgetProtection } from "./protection/protection-handlers.ts";
 import { cardFrom, ownCard } from "./region-card.ts";
 import { lagOf, type RegionLag } from "./sending/region-lag.ts";
-import type { RegionLinks } from "./sending/region-links.ts";
+import type { LinkState, RegionLinks } from "./sending/region-links.ts";
 import { ticketId, type RegionServiceParts } from "./receiving/link-handlers.ts";
 import { ticketFrom, ticketText, type RegionTicketContent } from "./region-ticket.ts";
 import { reached, type RegionWire } from "./region-wire.ts";
@@ -55,6 +56,7 @@ export function regionHandlers(parts: RegionHandlerParts): Handlers {
     ForgetRegion: forgetRegion,
     CompareRegion: compareRegion(parts),
     ...movingHandlers(parts),
+    ...orphanHandlers(parts),
   };
 }
 
@@ -63,13 +65,18 @@ function listRegions({ service, links }: RegionHandlerParts): Handler<"ListRegio
     await requireAllowedNow(call, "ListRegions", undefined);
     const { view } = call.parts.group;
     const regions = (await knownRegions(view)).map(async (known) => {
-      const { heardAt, trouble } = links.stateOf(known.region);
+      const { heardAt, trouble, remote } = links.stateOf(known.region);
       const lag = await lagOf(known.region, view);
       const now = call.parts.clock.now();
       return {
         ...shownRegion(known),
         heardAt: heard(heardAt),
-        trouble: trouble ?? replicationTrouble(view, known.region, lag),
+        trouble:
+          holdTrouble(view) ??
+          trouble ??
+          replicationTrouble(view, known.region, lag) ??
+          identityTrouble(view, known.region, remote),
+        hasOrphans: remote?.hasOrphans,
         ...lag,
         behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
       };
@@ -85,6 +92,25 @@ function listRegions({ service, links }: RegionHandlerParts): Handler<"ListRegio
       identityRegions: home?.regions ?? [],
     };
   };
+}
+
+function holdTrouble(view: QueryView): string | undefined {
+  return isOnHold(view) ? describeRefusal({ code: "cluster_on_hold", facts: {} }) : undefined;
+}
+
+/** Such as after it was restored from a backup of before it shared them. */
+function identityTrouble(
+  view: QueryView,
+  region: string,
+  remote: LinkState["remote"],
+): string | undefined {
+  const home = identityHome(view);
+  const isFollowed = home !== undefined && decidingRegion(home) === region;
+  if (!isFollowed || remote?.sharesIdentities !== false) return undefined;
+  return (
+    `This region follows the identities of ${region}, which does not share them: ` +
+    'run "holdfast region identities share" there.'
+  );
 }
 
 /** What is wrong although the region responds. */

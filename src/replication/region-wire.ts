@@ -17,6 +17,11 @@ export interface RegionWire {
   ): Promise<LinkAnswer<Call>>;
 }
 
+/** An offer of nothing. It claims a backlog, so that the last announcement stays on record. */
+export function probe(wire: RegionWire, region: KnownRegion): Promise<LinkAnswer<"offer">> {
+  return wire.ask(region, "offer", { secrets: [], owed: 1 });
+}
+
 /** Nobody answered for the region; the message says what happened instead. */
 export class RegionUnreachable extends Error {
   override readonly name = "RegionUnreachable";

@@ -34,6 +34,8 @@ export interface Placement extends DocumentMark {
   readonly supersededBy?: DocumentMark;
   /** Which regions hold it only by a protection rule. From feature level 13. */
   readonly protection?: Protection;
+  /** The home got the secret by a failback, so another failback leaves it there. */
+  readonly returned?: true;
 }
 
 /**
@@ -219,6 +221,7 @@ export function withNewHome(
     generation: generation + 1,
     family,
     lineage: [...lineage, markOf(placement)].slice(-lineageMax),
+    ...(home === placement.home && placement.returned && { returned: true }),
     copies,
     ...(protection && { protection }),
   };

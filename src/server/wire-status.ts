@@ -161,6 +161,8 @@ export const wireStatus: Readonly<Record<RefusalCode, WireStatus>> = {
   region_ticket_refused: badRequest(status.PERMISSION_DENIED, "AccessDeniedException"),
   region_join_impossible: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
   region_parcel_refused: badRequest(status.ABORTED, "InvalidRequestException"),
+  identities_decided_here: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
+  orphan_not_adopted: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
   orphan_not_found: badRequest(status.NOT_FOUND, "ResourceNotFoundException"),
   orphan_without_value: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
 

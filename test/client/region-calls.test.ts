@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, it } from "mocha";
 import { HoldfastError, type CallErrorCode } from "../../src/client/call-errors.ts";
 import type { LogicalCall } from "../../src/client/client-calls.ts";
@@ -13,6 +14,7 @@ class Region {
   /** By which ids it was asked, for anything but a description. */
   readonly ids: unknown[] = [];
   refusal: CallErrorCode | undefined;
+  probes = 0;
 
   constructor(refusal?: CallErrorCode) {
     this.refusal = refusal;
@@ -25,6 +27,11 @@ class Region {
   call({ method, request }: LogicalCall): Promise<object> {
     if (method === "DescribeSecret") {
       return Promise.resolve({ replicationStatus: this.copies.map((region) => ({ region })) });
+    }
+    if (method === "Status") {
+      this.probes += 1;
+      if (this.refusal === "unreachable") return Promise.reject(refused(this.refusal));
+      return Promise.resolve(this.refusal === "no_leader" ? {} : { leader: "n1" });
     }
     this.ids.push("secretId" in request && request.secretId);
     return this.refusal === undefined
@@ -43,6 +50,57 @@ const read: LogicalCall = { ...write("GetSecretValue"), repeatability: "read" };
 function isRefused(code: CallErrorCode): (error: unknown) => boolean {
   return (error) => error instanceof HoldfastError && error.code === code;
 }
+
+describe("a region that is known to be down", () => {
+  function outage(code: CallErrorCode) {
+    const [near, other] = [new Region(code), new Region()];
+    const pauses: (() => void)[] = [];
+    const pause = () => new Promise<void>((resolve) => pauses.push(resolve));
+    const probe = async (): Promise<void> => {
+      for (const resume of pauses.splice(0)) resume();
+      await nextTurn();
+    };
+    return { near, other, probe, calls: new RegionCalls(near, [other], pause) };
+  }
+
+  for (const code of ["unreachable", "no_leader"] as const) {
+    it(`delays only the first call, and is used again once a probe succeeds: ${code}`, async () => {
+      const { near, other, probe, calls } = outage(code);
+      await calls.call(read);
+      await probe();
+
+      assert.deepEqual(await calls.call(read), { from: other });
+      assert.deepEqual(await calls.call(write()), { from: other });
+      assert.deepEqual([near.asked, near.probes], [1, 1]);
+
+      near.refusal = undefined;
+      await probe();
+      await calls.call(read);
+      await probe();
+      assert.deepEqual([near.asked, near.probes], [2, 2]);
+    });
+  }
+
+  it("is still tried for what no other region can do, and its error is reported", async () => {
+    const { near, other, calls } = outage("unreachable");
+    await calls.call(read);
+    other.refusal = "secret_not_found";
+    await assert.rejects(calls.call(read), isRefused("unreachable"));
+
+    near.refusal = "replica_read_only";
+    await assert.rejects(calls.call(write()), isRefused("replica_read_only"));
+  });
+
+  it("is not probed after the client is closed", async () => {
+    const { near, probe, calls } = outage("unreachable");
+    await calls.call(read);
+
+    calls.close();
+    await probe();
+
+    assert.equal(near.probes, 0);
+  });
+});
 
 describe("calls to the regions of a fleet", () => {
   it("go to the near one, and to the secret's home where that is another", async () => {

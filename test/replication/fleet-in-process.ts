@@ -19,7 +19,6 @@ import {
   type LinkCall,
   type LinkRequest,
 } from "../../src/replication/link-codec.ts";
-import { orphanHandlers } from "../../src/replication/orphan-handlers.ts";
 import { protectionHandlers } from "../../src/replication/protection/protection-handlers.ts";
 import { RegionProtection } from "../../src/replication/protection/region-protection.ts";
 import { ownLinkKeys } from "../../src/replication/sending/own-link-keys.ts";
@@ -152,7 +151,6 @@ export class RegionInProcess {
       ...rotationHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
       ...protectionHandlers(this.protection),
-      ...orphanHandlers,
       ...identityHandlers,
       ...accessHandlers,
       ...listenerHandlers,

@@ -317,7 +317,9 @@ describe("who decides about identities", () => {
   it("can be taken back from a region that was lost before it had all", async () => {
     cutOff(here);
     await europe.call("FailOver", { from: here });
+    fleet.network = (sent, deliver) => deliver(sent.body);
     await europe.call("FailBack", {});
+    cutOff(here);
     await assertRefused(
       europe.call("CreatePrincipal", { principal: "user/bob" }),
       "identities_elsewhere",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { randomValueArn } from "../rotation/scripted-rotation.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 
@@ -122,6 +123,79 @@ describe("a home that follows itself after a restore", () => {
     await fleet.settle();
 
     assert.deepEqual((await europe.call("FailBack", {})).to, ["us-east-1"]);
+  });
+});
+
+describe("a primary region that is restored from a backup of before a drill", () => {
+  it("replicates its writes again, and its status shows what the replica retains", async () => {
+    const backup = america.keep();
+    await america.call("SwitchOver", { to: "eu-west-1" });
+    await fleet.settle();
+    await write(europe, 2, "during the drill");
+    await fleet.settle();
+    await europe.call("FailBack", {});
+    await fleet.settle();
+    america = await fleet.restore(america, backup);
+    await fleet.introduce(europe, america);
+
+    await write(america, 3, "after the restore");
+    await fleet.settle();
+
+    assert.equal(await europe.value(secretId), "after the restore");
+    const { orphans = [] } = await europe.call("ListOrphans", {});
+    assert.ok(orphans.some(({ versionId }) => versionId === versionToken(2)));
+    assert.ok((await america.push("eu-west-1")).hasOrphans);
+  });
+});
+
+describe("a rotated secret whose primary region is restored from an older backup", () => {
+  beforeEach(async () => {
+    const rotation = { secretId, rotationLambdaArn: randomValueArn };
+    await america.call("RotateSecret", { ...rotation, clientRequestToken: versionToken(9) });
+    await america.call("AbandonRotation", { secretId });
+    const backup = america.keep();
+    fleet.clock.advance(1_000);
+    await write(america, 2, "rotated");
+    await fleet.settle();
+    fleet.clock.advance(1_000);
+    america = await fleet.restore(america, backup);
+    await fleet.introduce(europe, america);
+    await america.call("CompareRegion", { region: "eu-west-1" });
+  });
+
+  it("gets the value that logs in back from its replica, and stays the primary", async () => {
+    await fleet.settle();
+
+    assert.deepEqual(
+      [await america.value(secretId), await europe.value(secretId)],
+      ["rotated", "rotated"],
+    );
+    await write(america, 3, "third");
+    await fleet.settle();
+    assert.equal(await europe.value(secretId), "third");
+  });
+
+  for (const changes of [1, 3]) {
+    it(`retains ${changes} changes of settings since the restore as an orphan`, async () => {
+      for (let count = 1; count <= changes; count += 1) {
+        await america.call("TagResource", { secretId, tags: [{ key: "n", value: `${count}` }] });
+      }
+
+      await fleet.settle();
+
+      assert.equal(await america.value(secretId), "rotated");
+      const { orphans: [orphan] = [] } = await america.call("ListOrphans", {});
+      const { tags } = await america.call("GetOrphan", { id: orphan?.id });
+      assert.deepEqual(tags, [`n=${changes}`]);
+    });
+  }
+
+  it("keeps a value that was written since the restore", async () => {
+    await write(america, 3, "reset by hand");
+
+    await fleet.settle();
+
+    assert.equal(await europe.value(secretId), "reset by hand");
   });
 });
 

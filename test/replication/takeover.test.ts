@@ -146,7 +146,8 @@ describe("a failover", () => {
     ];
     assert.equal((await america.call("GetOrphan", { id: version })).secretString, "never sent");
     assert.deepEqual((await america.call("GetOrphan", { id: settings })).tags, ["late=yes"]);
-    await assertRefused(america.call("AdoptOrphan", { id: version }), "replica_read_only");
+    await america.call("AdoptOrphan", { id: version });
+    assert.equal(await europe.value(secretId), "never sent");
   });
 
   it("is undone without a loss, and what was kept aside can be adopted then", async () => {

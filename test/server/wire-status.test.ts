@@ -127,6 +127,8 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   region_ticket_refused: "AccessDeniedException",
   region_join_impossible: "InvalidRequestException",
   region_parcel_refused: "InvalidRequestException",
+  identities_decided_here: "InvalidRequestException",
+  orphan_not_adopted: "InvalidRequestException",
   orphan_not_found: "ResourceNotFoundException",
   orphan_without_value: "InvalidRequestException",
   watch_ended: ["ServiceUnavailableException", 503],

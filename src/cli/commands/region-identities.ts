@@ -11,7 +11,7 @@ export function addIdentityCommands(identities: Command): void {
 function addShow(identities: Command): void {
   identities
     .command("show")
-    .description("tell which region decides, and what was replaced when this one began to follow")
+    .description("tell which region decides, and what was replaced in this one")
     .action(async (_options: object, command: Command) => {
       await runCommand(command, async (client) => {
         const message = await client.regions("ListRegions", {});
@@ -45,11 +45,12 @@ function addFollow(identities: Command): void {
     .command("follow")
     .description("replace those of this region by another's, from now on")
     .argument("<region>", "the region that decides; this region's own name ends it")
-    .action(async (region: string, _options: object, command: Command) => {
+    .option("--force", "also in the region that decides now")
+    .action(async (region: string, { force }: { readonly force?: true }, command: Command) => {
       await runCommand(command, async (client) => ({
         kind: "message",
         name: "FollowIdentitiesResponse",
-        message: await client.regions("FollowIdentities", { region }),
+        message: await client.regions("FollowIdentities", { region, force }),
         text: `${region} decides from now on.\n`,
       }));
     });

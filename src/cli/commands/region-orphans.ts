@@ -52,7 +52,9 @@ interface OrphanFlags {
 function addAdopt(orphans: Command): void {
   orphans
     .command("adopt")
-    .description("make the value of one a new version of its secret; asked in the secret's home")
+    .description(
+      "make the value of one a new version of its secret; run it where `orphans list` shows it",
+    )
     .argument("<id>", "as `orphans list` has it, in quotes")
     .option("--label <label>", "the staging label it gets; AWSCURRENT unless given")
     .option("--dry-run", "tell what would be done, and do nothing")

@@ -48,7 +48,16 @@ function addStatus(region: Command): void {
         message: await client.regions("ListRegions", {}),
         columns: {
           list: "Regions",
-          members: ["Region", "HeardAt", "Owed", "Failed", "Changes", "BehindSeconds", "Trouble"],
+          members: [
+            "Region",
+            "HeardAt",
+            "Owed",
+            "Failed",
+            "Changes",
+            "BehindSeconds",
+            "HasOrphans",
+            "Trouble",
+          ],
         },
       }));
     });

@@ -42,6 +42,7 @@ import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
 import { outcomes, receiveItem, type ItemAnswer, type ReceivedItem } from "./receive-items.ts";
 import { cardFrom, ownCard } from "../region-card.ts";
 import { tellReceived } from "../tell-link.ts";
+import { takeAdoption } from "./take-adoption.ts";
 import { standingFor, takeIdentities } from "./take-identities.ts";
 import { answerReadiness } from "../protection/target-status.ts";
 
@@ -64,6 +65,7 @@ export type LinkHandler<Call extends LinkCall> = (
   from: KnownRegion,
 ) => Promise<LinkAnswer<Call>>;
 
+const anyOrphan = { table: recordTables.orphan.name, prefix: "", after: undefined };
 const patienceMs = 20_000;
 /** What is kept aside at once: a command has to fit into a message between nodes. */
 const orphanBytesMost = 1_048_576;
@@ -71,7 +73,8 @@ const orphanBytesMost = 1_048_576;
 export const linkHandlers: {
   readonly [Call in Exclude<LinkCall, "join">]: LinkHandler<Call>;
 } = {
-  offer: async (parts, { secrets = [], owed, failed, identityFormat }, from) => {
+  offer: async (parts, offer, from) => {
+    const { secrets = [], owed, failed } = offer;
     const { view, call } = await prepareLeaderCall(parts);
     parts.onHeard(from.region);
     const names = (secrets ?? []).map(({ name }) => textOr(name));
@@ -85,7 +88,8 @@ export const linkHandlers: {
       previous: cursor.previous,
       wanted: await wantedOf(call, from.region, secrets ?? []),
       addresses: [...(await ownAddresses(view))],
-      identities: standingFor(view, from, identityFormat ?? 0),
+      identities: await standingFor(view, from, offer),
+      hasOrphans: (await view.records({ ...anyOrphan, limit: 1 })).length > 0,
     };
   },
 
@@ -110,7 +114,7 @@ export const linkHandlers: {
     const content = opened(() =>
       openParcel(place, { own: keys, sender: publicKeysOf(from) }, sealed),
     );
-    const { received, identities } = await receivedFrom(call, from, content);
+    const { received, identities, adoption } = await receivedFrom(call, from, content);
     await keepOrphans(call, received);
     const heard = { sequence: place.sequence, previous: parcelDigest(place, sealed) };
     const changed = await writeDown(call, { from, heard, identities }, received);
@@ -118,7 +122,7 @@ export const linkHandlers: {
       parts.services.trail.tell("ReceiveIdentities", { region: from.region });
     }
     tellReceived(parts.services, from.region, received, changed);
-    return { answers: received.map((item) => answerOf(item, changed)) };
+    return { answers: adoption ? [adoption] : received.map((item) => answerOf(item, changed)) };
   },
 
   compare: async (parts, digests, from) => {
@@ -232,6 +236,7 @@ function opened(open: () => Uint8Array): Uint8Array {
 interface Received {
   readonly received: readonly ReceivedItem[];
   readonly identities: PlannedRecords | undefined;
+  readonly adoption?: ItemAnswer;
 }
 
 /**
@@ -247,11 +252,15 @@ async function receivedFrom(
   const { lastAt } = group.view.counters();
   const now = epochMs(Math.max(clock.now(), lastAt));
   const { versions: versionsMost } = limits.secret;
-  const here = { view: group.view, now };
   const place = { ...identity, authorize: services.authorize, from: from.region, versionsMost };
+  const here = { view: group.view, now, restoredAt: group.view.forgottenTimes().at(-1)?.until };
   const slices = new WorkSlices(clock, caller.deadlineMs);
   try {
     const said = decodeAs(internal.ParcelContent, content, "the content of a parcel");
+    if (said.adoption) {
+      const adoption = await takeAdoption({ parts: services, caller }, from.region, said.adoption);
+      return { received: [], identities: undefined, adoption };
+    }
     const forgotten = said.forgotten.map(forgottenFrom);
     const hearing = { ...here, ...place, keys: keySearch(services), forgotten };
     const received: ReceivedItem[] = [];
@@ -260,7 +269,7 @@ async function receivedFrom(
       received.push(receiveItem({ ...hearing, keyring: requireKeyring(keys) }, item));
     }
     requireOnce(received);
-    const hearingIdentities = { ...here, keyring: requireKeyring(keys) };
+    const hearingIdentities = { ...hearing, keyring: requireKeyring(keys) };
     const identities =
       said.identities && (await takeIdentities(hearingIdentities, from, said.identities));
     return { received, identities: identities ?? undefined };

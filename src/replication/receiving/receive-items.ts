@@ -23,6 +23,7 @@ import { isOfForgottenTime } from "../forgotten-times.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
 import { orphansOf, type Successor } from "../orphans.ts";
 import { mayReplace, type OverwriteDeps } from "./overwrite-access.ts";
+import { hasNewerCredential, returnedPlacement } from "./return-document.ts";
 import {
   bringsKnownValue,
   heardDocument,
@@ -47,6 +48,8 @@ export interface Hearing extends Receiver, Pick<OverwriteDeps, "authorize" | "ac
   readonly versionsMost: number;
   /** Of whoever speaks. */
   readonly forgotten: readonly ForgottenTime[];
+  /** When this region was last restored from a backup. */
+  readonly restoredAt: number | undefined;
 }
 
 export const outcomes = internal.ItemOutcome;
@@ -71,7 +74,25 @@ function receiveDocument(
   requireAnnounced(hearing, item, document);
   const isByHolder = isFromHolder(hearing, local, document);
   const judged = judgeDocument(local, { ...heardSecret(hearing, local, item), isByHolder });
+  if (local?.placement !== undefined && hasNewerCredential(hearing, local, { document, judged })) {
+    const placement = returnedPlacement(hearing, local.placement, document.placement);
+    const placed = placement && placedSecret(name, local, { kind: "placed", placement });
+    return { name, answer: failed(isReturning), orphans: [], ...(placed && { placed }) };
+  }
   if (judged.kind !== "take") return { name, answer: answerTo(judged, hearing, name), orphans: [] };
+  return acceptDocument(hearing, local, document);
+}
+
+const isReturning =
+  "The replica was rotated after the backup from which this region was restored, and is sending " +
+  "the newer value back.";
+
+function acceptDocument(
+  hearing: Hearing,
+  local: SecretRecord | undefined,
+  document: HeardDocument,
+): ReceivedItem {
+  const { name } = document.secret;
   if (local !== undefined && hasAll(local, document.secret)) {
     return { name, answer: done, orphans: [] };
   }
@@ -243,7 +264,7 @@ function placedSecret(
 }
 
 function orphansLeftBehind(
-  { view, now, from, versionsMost, forgotten }: Hearing,
+  { view, now, from, region, versionsMost, forgotten, restoredAt }: Hearing,
   local: SecretRecord,
   successor: Pick<Successor, "placement" | "versions">,
 ): readonly RecordWrite[] {
@@ -252,8 +273,13 @@ function orphansLeftBehind(
     successor.versions !== undefined &&
     local.placement?.home === from &&
     isOfForgottenTime(local, forgotten);
+  // A returned document knows nothing of changes since the restore, whatever their marks say.
+  const isOverwritten =
+    successor.placement.home === region &&
+    !isReplica(local) &&
+    local.changedAt >= (restoredAt ?? Infinity);
   return orphansOf(view, local, {
-    successor: { ...successor, versionsMost, isForgotten },
+    successor: { ...successor, versionsMost, isForgotten: isForgotten || isOverwritten },
     now,
   });
 }

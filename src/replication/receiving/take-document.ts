@@ -6,6 +6,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { without } from "../../base/without.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
+import { featureLevel, returnFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { PlacementChange } from "../../secrets/commands/place-secret.ts";
 import { owedByNewHome, type Placement } from "../../secrets/placement.ts";
@@ -199,7 +200,8 @@ function principalHere(
 }
 
 /** Whoever is made the home owes every other region the document from now on. */
-function placementHere(placement: Placement, { region, now }: Receiver): Placement {
+function placementHere(told: Placement, { view, region, now }: Receiver): Placement {
+  const placement = featureLevel(view) < returnFeatureLevel ? without(told, "returned") : told;
   if (placement.home !== region) return placement;
   return { ...placement, copies: owedByNewHome(placement.copies, now) };
 }
@@ -222,7 +224,8 @@ function sealedAgain(
   );
 }
 
-function kindFrom(code: Fields<"PlainValue">["kind"]): ValueKind {
+/** Throws `MalformedBytesError`. */
+export function kindFrom(code: Fields<"PlainValue">["kind"]): ValueKind {
   if (code === internal.ValueKind.VALUE_KIND_STRING) return "string";
   if (code === internal.ValueKind.VALUE_KIND_BINARY) return "binary";
   throw new MalformedBytesError("Cannot read a document: the kind of a value is not known");

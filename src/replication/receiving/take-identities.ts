@@ -5,13 +5,15 @@ import { hasSameBytes } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { IdentityHome, KnownRegion } from "../../generated/record-types.ts";
-import type { QueryView } from "../../machine/state-view.ts";
-import { identityHomeId } from "../../services/access/identity-home.ts";
+import type { ForgottenTime, QueryView } from "../../machine/state-view.ts";
+import { heardCluster, identityHomeId } from "../../services/access/identity-home.ts";
 import { PlannedRecords } from "../../services/change-records.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
+import { isForgottenTime } from "../forgotten-times.ts";
 import {
+  afterHearingOf,
   identityHome,
   isLater,
   isSameReign,
@@ -19,91 +21,161 @@ import {
   type Reign,
 } from "../identity-standing.ts";
 import { identityFormat, linkedTables, type TakingRecords } from "../linked-tables.ts";
-import { placeOf, recordsOf } from "../sending/tell-identities.ts";
+import { maxRevocations, placeOf, recordsOf } from "../sending/tell-identities.ts";
+
+type Sender = Pick<KnownRegion, "region" | "clusterId">;
+type Piece = Fields<"IdentityPiece">;
 
 /** What is named of all that was replaced. */
 const namedMost = 1_000;
+const { identityHome: homes, revocation, principal, accessKey, accessToken } = recordTables;
+/** A deleted record of these tables cannot come back: its revocation is applied first. */
+const revocable = [principal, accessKey, accessToken].map(({ name }) => name);
 
 /** Nothing for a region that has no part in it. */
-export function standingFor(
+export async function standingFor(
   view: QueryView,
-  from: Pick<KnownRegion, "region" | "clusterId">,
-  format: number,
-): Fields<"IdentityStanding"> | undefined {
+  from: Sender,
+  offer: Pick<Fields<"RegionOffer">, "identityFormat" | "identityEpoch">,
+): Promise<Fields<"IdentityStanding"> | undefined> {
   const home = identityHome(view);
   if (home?.regions.includes(from.region) !== true) return undefined;
   const { region, epoch, revision, digest } = home;
+  const format = offer.identityFormat ?? 0;
   const isHeard = home.heardFrom === sourceOf(from, format);
-  return { region, epoch, takesGone: true, ...(isHeard && { revision, digest }) };
+  const standing = { region, epoch, takesGone: true, ...(isHeard && { revision, digest }) };
+  const reign = { region: from.region, epoch: counterOf(offer.identityEpoch, "an epoch") };
+  const willSend = reign.epoch > 0 && !isLater(home, reign);
+  if (!willSend || !isUnsettled(home, from, format)) return standing;
+  const fence = fenceOf(view);
+  const revocations: Uint8Array[] = [];
+  for await (const { content } of recordsOf(view, revocation.name)) revocations.push(content);
+  return { ...standing, fence, revocations: revocations.slice(0, 2 * maxRevocations) };
 }
 
 /**
  * What revisions are relative to. After a restore they mean something else, and after an upgrade of
  * either region they may have skipped a table.
  */
-function sourceOf({ clusterId }: Pick<KnownRegion, "clusterId">, format: number): string {
+function sourceOf({ clusterId }: Sender, format: number): string {
   return format === 0 ? clusterId : `${clusterId} ${Math.min(format, identityFormat)}`;
+}
+
+/** Whether this region may know revocations that the sender lacks and can apply. */
+function isUnsettled(home: IdentityHome, from: Sender, format: number): boolean {
+  return format > 0 && (home.heardFrom !== sourceOf(from, format) || home.digest.length === 0);
+}
+
+function fenceOf(view: QueryView): number {
+  return view.record({ table: homes.name, id: identityHomeId })?.revision ?? 0;
 }
 
 export interface IdentityHearing {
   readonly view: QueryView;
   readonly keyring: Keyring;
   readonly now: EpochMs;
+  readonly region: string;
+  /** Of the sender. */
+  readonly forgotten: readonly ForgottenTime[];
 }
 
 /**
- * A plan that is yet to be carried out; nothing when somebody else is followed by now. Throws
- * `MalformedBytesError`.
+ * A plan that is yet to be carried out; nothing when somebody else is followed by now, or something
+ * was revoked here since the piece was prepared. Throws `MalformedBytesError`.
  */
 export async function takeIdentities(
-  { view, keyring, now }: IdentityHearing,
-  from: Pick<KnownRegion, "region" | "clusterId">,
-  piece: Fields<"IdentityPiece">,
+  hearing: IdentityHearing,
+  from: Sender,
+  piece: Piece,
 ): Promise<PlannedRecords | undefined> {
+  const { view, region } = hearing;
   const records = new PlannedRecords(view);
-  const home = records.get(recordTables.identityHome, identityHomeId);
+  const home = records.get(homes, identityHomeId);
   const reign = { region: textOr(piece.region), epoch: counterOf(piece.epoch, "an epoch") };
+  const format = piece.format ?? 0;
   if (home === undefined || !isFollowed(home, from.region, reign)) return undefined;
-
-  const taking = { records, view, keyring, now };
-  const replaced = takeRecords(taking, piece.records ?? []);
-  if (piece.tellsGone === true) removeGone(taking, piece.gone ?? []);
-  else if (piece.isWhole === true) {
-    replaced.push(...(await removeOthers(taking, view, piece)));
+  if (isUnsettled(home, from, format) && counterOf(piece.fence, "a fence") !== fenceOf(view)) {
+    return undefined;
   }
-  // Later it is what the deciding region itself has changed.
-  const isFirst = home.digest.length === 0;
-  records.put(recordTables.identityHome, identityHomeId, {
-    ...homeAfter(home, { from: from.region, reign }, piece),
-    heardFrom: sourceOf(from, piece.format ?? 0),
-    revision: counterOf(piece.revision, "a revision"),
-    replaced: isFirst ? [...home.replaced, ...replaced].slice(0, namedMost) : home.replaced,
+  if (isSameReign(home, reign) && isAheadOf(from, home, hearing.forgotten)) {
+    const own = underReign(home, { region, epoch: home.epoch + 1 });
+    records.put(homes, identityHomeId, { ...own, givenTo: from.region });
+    return records;
+  }
+  // A region that decided stops with the first piece, so that it changes nothing behind it.
+  const isNewReign = reign.region === from.region && home.region === region;
+  const before = isNewReign ? afterHearingOf(reign, home, region) : home;
+  const replaced = await takePiece({ ...hearing, records }, { home: before, from }, piece);
+  records.put(homes, identityHomeId, {
+    ...homeAfter(before, { here: region, from, reign }, piece),
+    replaced: [...new Set([...home.replaced, ...replaced])].slice(-namedMost),
   });
   return records;
 }
 
-function homeAfter(
-  home: IdentityHome,
-  { from, reign }: { readonly from: string; readonly reign: Reign },
-  { isWhole, regions, returnable, digest }: Fields<"IdentityPiece">,
-): IdentityHome {
-  if (isWhole !== true) return home;
-  const before = returnable === true ? from : undefined;
-  return { ...underReign({ regions: regions ?? [] }, reign), before, digest: bytesOr(digest) };
+/**
+ * Whether the sender was restored from a backup that is older than what it had sent here. This
+ * region then returns its records, as in a failback, instead of losing them.
+ */
+function isAheadOf(from: Sender, home: IdentityHome, forgotten: readonly ForgottenTime[]): boolean {
+  const { sentAt } = home;
+  return heardCluster(home) !== from.clusterId && isForgottenTime(sentAt ?? 0, forgotten);
 }
 
-function isFollowed(
+/** Returns what is to be listed as replaced: nothing while the sender only reports its changes. */
+async function takePiece(
+  taking: TakingRecords & Pick<IdentityHearing, "view">,
+  { home, from }: { readonly home: IdentityHome; readonly from: Sender },
+  piece: Piece,
+): Promise<readonly string[]> {
+  const { changed, added } = takeRecords(taking, piece.records ?? []);
+  if (piece.tellsGone === true) removeGone(taking, piece.gone ?? []);
+  else if (piece.isWhole === true) {
+    changed.push(...(await removeOthers(taking, taking.view, piece)));
+  }
+  const wasComplete = home.digest.length > 0;
+  if (wasComplete && heardCluster(home) === from.clusterId) return [];
+  const isRestored = wasComplete && home.region === from.region;
+  // What is added may be what was deleted here.
+  const revived = added.filter(
+    (place) => isRestored || (home.deposed === true && !isIn(revocable, place)),
+  );
+  return [...changed, ...revived].filter((place) => !isIn([revocation.name], place));
+}
+
+function isIn(tables: readonly string[], place: string): boolean {
+  return tables.some((name) => place.startsWith(`${name} `));
+}
+
+function homeAfter(
   home: IdentityHome,
-  from: string,
-  reign: Pick<IdentityHome, "region" | "epoch">,
-): boolean {
+  { here, from, reign }: { readonly here: string; readonly from: Sender; readonly reign: Reign },
+  piece: Piece,
+): IdentityHome {
+  const heardFrom = sourceOf(from, piece.format ?? 0);
+  const cursor = { heardFrom, revision: counterOf(piece.revision, "a revision") };
+  if (piece.isWhole !== true) {
+    return {
+      ...home,
+      ...cursor,
+      ...(home.heardFrom !== heardFrom && { digest: new Uint8Array() }),
+    };
+  }
+  const next = underReign({ regions: piece.regions ?? [] }, reign);
+  // The records change here from now on: whoever takes over has to send all of them.
+  if (reign.region === here) return { ...next, ...(piece.returnable && { before: from.region }) };
+  const sentAt = counterOf(piece.atMs, "the time of a state");
+  return { ...next, ...cursor, digest: bytesOr(piece.digest), sentAt };
+}
+
+function isFollowed(home: IdentityHome, from: string, reign: Reign): boolean {
   if (!home.regions.includes(from)) return false;
   return isLater(reign, home) || (isSameReign(reign, home) && reign.region === from);
 }
 
-/** Gives the places where there was something else. */
-function takeRecords(taking: TakingRecords, told: readonly Fields<"LinkedRecord">[]): string[] {
-  const replaced: string[] = [];
+/** Returns the places where there was something else, and those where there was nothing. */
+function takeRecords(taking: TakingRecords, told: readonly Fields<"LinkedRecord">[]) {
+  const [changed, added]: [string[], string[]] = [[], []];
   for (const record of told) {
     // A newer release may link more tables than this one has.
     const table = linkedTables.find(({ name }) => name === record.table);
@@ -115,10 +187,10 @@ function takeRecords(taking: TakingRecords, told: readonly Fields<"LinkedRecord"
     own?.fill(0);
     if (isSame) continue;
     table.take(taking, id, content);
-    const isReplaced = known !== undefined && taking.records.isWritten(table, id);
-    if (isReplaced) replaced.push(placeOf({ table, id }));
+    if (!taking.records.isWritten(table, id)) continue;
+    (known === undefined ? added : changed).push(placeOf({ table, id }));
   }
-  return replaced;
+  return { changed, added };
 }
 
 function removeGone(taking: TakingRecords, gone: readonly string[]): void {

@@ -1,13 +1,16 @@
 // One parcel on its way to another region: sealed for it alone, and its answers written down.
-import { describeRefusal } from "../../base/errors.ts";
+import { describeRefusal, RefusedError } from "../../base/errors.ts";
 import { parcelDigest, sealParcel, type ParcelPlace } from "../../crypto/region-parcel.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
-import { encodeAs, internal, type Fields } from "../../storage/codecs/internal-codec.ts";
+import { counterOf, encodeAs, internal, type Fields } from "../../storage/codecs/internal-codec.ts";
+import { bytesOr } from "../../storage/codecs/message-fields.ts";
 import { forgottenTo } from "../forgotten-times.ts";
+import type { LinkAnswer } from "../link-codec.ts";
 import { publicKeysOf } from "../receiving/link-handlers.ts";
 import { outcomes, type ItemAnswer } from "../receiving/receive-items.ts";
+import { probe } from "../region-wire.ts";
 import { tellAnswered, tellLeaving } from "../tell-link.ts";
 import type { PackedItem } from "./packed-item.ts";
 import type { PushParts } from "./push-documents.ts";
@@ -18,6 +21,9 @@ const unreadable: ItemAnswer = {
   outcome: outcomes.ITEM_OUTCOME_FAILED,
   reason: describeRefusal({ code: "decryption_failed", facts: {} }),
 };
+
+/** How often an adoption may lose its position to another parcel. */
+const maxAttempts = 5;
 
 /** Behind which parcel the next one comes. */
 export type ParcelPosition = Pick<ParcelPlace, "sequence" | "previous">;
@@ -35,21 +41,61 @@ export interface Delivered {
   readonly next: ParcelPosition;
 }
 
+/** The position of the next parcel, from the answer to an offer. */
+export function nextPosition({ sequence, previous }: LinkAnswer<"offer">): ParcelPosition {
+  return {
+    sequence: counterOf(sequence, "the place of a parcel") + 1,
+    previous: bytesOr(previous),
+  };
+}
+
+function sealContent(
+  { call, clusterId, keys }: PushParts,
+  to: KnownRegion,
+  position: ParcelPosition,
+  said: Fields<"ParcelContent">,
+) {
+  const { identity, entropy, group } = call.parts;
+  const place = { ...position, from: { clusterId, region: identity.region }, to };
+  const forgotten = group.view.forgottenTimes().map(forgottenTo);
+  const content = encodeAs(internal.ParcelContent, { ...said, forgotten });
+  const sealed = sealParcel(place, { own: keys, receiver: publicKeysOf(to) }, content, entropy);
+  content.fill(0);
+  return { place, sealed };
+}
+
+/**
+ * Sends an orphan to the primary region of its secret, between the parcels of the link. Returns no
+ * answer from a release that knows no adoption. Throws what the wire throws.
+ */
+export async function deliverAdoption(
+  parts: PushParts,
+  to: KnownRegion,
+  adoption: Fields<"Adoption">,
+): Promise<ItemAnswer | undefined> {
+  for (let attempt = 1; ; attempt += 1) {
+    const position = nextPosition(await probe(parts.wire, to));
+    const { sealed } = sealContent(parts, to, position, { adoption });
+    try {
+      return (await parts.wire.ask(to, "deliver", { ...position, ...sealed })).answers?.[0];
+    } catch (error) {
+      const code = error instanceof RefusedError ? error.refusal.code : undefined;
+      const isOvertaken = code === "region_parcel_refused" || code === "records_changed";
+      if (!isOvertaken || attempt === maxAttempts) throw error;
+    }
+  }
+}
+
 export async function deliver(
-  { call, clusterId, keys, wire }: PushParts,
+  parts: PushParts,
   to: KnownRegion,
   { position, items, identities }: Delivery,
 ): Promise<Delivered> {
-  const { identity, entropy, trail } = call.parts;
-  const place = { ...position, from: { clusterId, region: identity.region }, to };
-  const content = encodeAs(internal.ParcelContent, {
-    items: items.flatMap(({ item }) => item ?? []),
-    identities,
-    forgotten: call.parts.group.view.forgottenTimes().map(forgottenTo),
-  });
+  const { call, wire } = parts;
+  const { trail } = call.parts;
+  const said = { items: items.flatMap(({ item }) => item ?? []), identities };
+  const { place, sealed } = sealContent(parts, to, position, said);
   for (const record of identities?.records ?? []) record.content?.fill(0);
-  const sealed = sealParcel(place, { own: keys, receiver: publicKeysOf(to) }, content, entropy);
-  content.fill(0);
   if (identities !== undefined) await trail.tellFirst("SendIdentities", [{ region: to.region }]);
   await tellLeaving(call.parts, to.region, items);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });

@@ -8,15 +8,14 @@ import { owedTerm } from "../../secrets/queries/index-entries.ts";
 import { replicaKeyId } from "../../secrets/rule-replicas.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { WorkSlices } from "../../services/work-slices.ts";
-import { counterOf } from "../../storage/codecs/internal-codec.ts";
-import { bytesOr } from "../../storage/codecs/message-fields.ts";
+import { identityHome } from "../identity-standing.ts";
 import { ownAddresses } from "../known-regions.ts";
 import type { LinkAnswer } from "../link-codec.ts";
 import { identityFormat } from "../linked-tables.ts";
 import { offerBytes, offerOf } from "../offered-secret.ts";
 import { outcomes, type ItemAnswer } from "../receiving/receive-items.ts";
 import type { RegionWire } from "../region-wire.ts";
-import { deliver, writeAnswers, type ParcelPosition } from "./deliver-parcel.ts";
+import { deliver, nextPosition, writeAnswers, type ParcelPosition } from "./deliver-parcel.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
 import {
   packedParcel,
@@ -44,7 +43,13 @@ export interface PushRound {
   readonly goOnAfter: IndexPlace | undefined;
   /** Where the other region is reached now. */
   readonly addresses: readonly string[];
+  /** Whether it retains orphans. */
+  readonly hasOrphans: boolean;
+  /** Whether it counts this region among those that share its identities. */
+  readonly sharesIdentities: boolean;
 }
+
+type RemoteState = Pick<PushRound, "addresses" | "hasOrphans" | "sharesIdentities">;
 
 /** What is offered at once: several parcels. */
 const secretsMost = 1_024;
@@ -66,7 +71,7 @@ export async function pushRound(
   after?: IndexPlace,
 ): Promise<PushRound> {
   const offer = await offerSecrets(parts, to, after);
-  const { position, addresses } = offer;
+  const { position, remote } = offer;
   const identities = await identitiesFor(parts, to.region, offer.identities);
   if (identities === undefined) return deliverSecrets(parts, to, offer);
   // Secrets that name them come after them.
@@ -74,14 +79,14 @@ export async function pushRound(
   await deliver(parts, to, { position, items: [], identities });
   // There may be other changes by now, again and again: secrets do not wait for those.
   if (isWhole) return deliverSecrets(parts, to, await offerSecrets(parts, to, after));
-  return { answered: 0, hasFailed: false, hasMore: true, goOnAfter: after, addresses };
+  return { answered: 0, hasFailed: false, hasMore: true, goOnAfter: after, ...remote };
 }
 
 interface AnsweredOffer extends OfferedSecrets {
   /** The last place that was looked at. */
   readonly end: IndexPlace | undefined;
   readonly position: ParcelPosition;
-  readonly addresses: readonly string[];
+  readonly remote: RemoteState;
   readonly identities: LinkAnswer<"offer">["identities"];
 }
 
@@ -97,22 +102,25 @@ async function offerSecrets(
     after === undefined ? owed : await view.indexed({ ...range, after, limit: secretsMost + 1 });
   // As they are now: what changes while the other region answers is owed again.
   const secrets = await offeredSecrets(parts.call, to.region, ahead.slice(0, secretsMost));
+  const home = identityHome(view);
   const offer = await parts.wire.ask(to, "offer", {
     secrets: secrets.map(({ offered }) => offered),
     addresses: [...(await ownAddresses(view))],
     owed: owed.length,
     failed: [...(await failedReplicas(view, to.region, maxNamedFailures))],
     identityFormat,
+    identityEpoch: home?.region === parts.call.parts.identity.region ? home.epoch : 0,
   });
   return {
     secrets,
     wanted: offer.wanted ?? [],
     end: ahead.at(-1),
-    position: {
-      sequence: counterOf(offer.sequence, "the place of a parcel") + 1,
-      previous: bytesOr(offer.previous),
+    position: nextPosition(offer),
+    remote: {
+      addresses: offer.addresses ?? [],
+      hasOrphans: offer.hasOrphans === true,
+      sharesIdentities: Boolean(offer.identities),
     },
-    addresses: offer.addresses ?? [],
     identities: offer.identities,
   };
 }
@@ -127,7 +135,7 @@ interface ToldParcel extends Pick<PushRound, "answered" | "hasFailed"> {
 async function deliverSecrets(
   parts: PushParts,
   to: KnownRegion,
-  { secrets, wanted, end, position, addresses }: AnsweredOffer,
+  { secrets, wanted, end, position, remote }: AnsweredOffer,
 ): Promise<PushRound> {
   const { clock } = parts.call.parts;
   const endsMs = clock.monotonicMs() + roundMs;
@@ -149,7 +157,7 @@ async function deliverSecrets(
     hasFailed: told.some(({ hasFailed }) => hasFailed),
     hasMore: goOnAfter !== undefined || told.some(({ hasLeft }) => hasLeft),
     goOnAfter,
-    addresses,
+    ...remote,
   };
 }
 

@@ -33,6 +33,8 @@ export interface LinkState {
   readonly heardAt: number | undefined;
   /** Why the last round failed, or the last comparison of copies. */
   readonly trouble: string | undefined;
+  /** What the region said of itself in the last round that succeeded. */
+  readonly remote: Pick<PushRound, "hasOrphans" | "sharesIdentities"> | undefined;
 }
 
 const patienceMs = 30_000;
@@ -47,6 +49,7 @@ const retry = { firstMs: 10_000, maxMs: 3_600_000 };
 interface Link {
   heardAt: number | undefined;
   trouble: string | undefined;
+  remote: LinkState["remote"];
   failures: number;
   readonly comparison: CopyComparison;
   goOnAfter: IndexPlace | undefined;
@@ -76,8 +79,8 @@ export class RegionLinks {
   }
 
   stateOf(region: string): LinkState {
-    const { heardAt, trouble, comparison } = this.#linkTo(region);
-    return { heardAt, trouble: trouble ?? comparison.trouble };
+    const { heardAt, trouble, comparison, remote } = this.#linkTo(region);
+    return { heardAt, trouble: trouble ?? comparison.trouble, remote };
   }
 
   onHeard(region: string): void {
@@ -142,6 +145,7 @@ export class RegionLinks {
       if (round === undefined) return beatMs;
       link.heardAt = clock.now();
       link.trouble = undefined;
+      link.remote = round;
       if (link.failures >= failuresOfCut) trail.tell("ReachRegion", { region });
       link.failures = 0;
       return round.hasMore ? 0 : beatMs;
@@ -208,6 +212,7 @@ export class RegionLinks {
     const link: Link = {
       heardAt: undefined,
       trouble: undefined,
+      remote: undefined,
       failures: 0,
       comparison: new CopyComparison(this.#parts),
       goOnAfter: undefined,

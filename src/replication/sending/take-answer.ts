@@ -77,7 +77,13 @@ function superseded({ here, placement, copy, answer }: AnsweredCopy): Placement 
   if (compareMarks(mark, placement) <= 0) return undefined;
   // It was to take over, and knows of somebody who has since: that is all there was to tell.
   const heard = copy.task === "lead" ? withCopy(placement, { ...copy, task: "copy" }) : placement;
-  return { ...heard, supersededBy: mark };
+  if (mark.home !== here) return { ...heard, supersededBy: mark };
+  // The secret is on its way back here.
+  if (copy.task === "lead") return heard;
+  // This region was restored from a backup of before it got the secret back. No document will
+  // come, so it starts a later epoch; the replica retains what only it has.
+  const own = { home: here, grantedBy: here, copies: placement.copies };
+  return withNewHome({ ...placement, supersededBy: mark }, own);
 }
 
 function answeredCopy({ placement, copy, sent: { mark } }: AnsweredCopy): RegionCopy {

@@ -8,14 +8,15 @@ import type { QueryView } from "../../machine/state-view.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { requireKeyring } from "../../services/require-keyring.ts";
 import { identityHomeId } from "../../services/access/identity-home.ts";
+import { mergeRevocation } from "../../services/access/revocations.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import {
+  afterHearingOf,
   identityHome,
   isLater,
   isSameReign,
-  underReign,
   type Reign,
 } from "../identity-standing.ts";
 import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables.ts";
@@ -25,6 +26,10 @@ import type { PushParts } from "./push-documents.ts";
 /** What a parcel has of them at most, and one change more. */
 const pieceBytesMost = 524_288;
 const pageSize = 1_000;
+/** All of them fit into the answer to an offer. */
+export const maxRevocations = 10_000;
+const revocationBatch = 200;
+const { revocation: revocations } = recordTables;
 
 /**
  * Nothing, when `to` does not follow, or has everything. The caller wipes the records. Throws
@@ -45,6 +50,7 @@ export async function identitiesFor(
   }
   if (home.region !== identity.region) return undefined;
   const reign = reignFor(home, to);
+  await mergeRevocations(call, standing);
   const listing = await linkedRows(group.view);
   const heard = bytesOr(standing.digest);
   if (isSameReign(theirs, reign) && hasSameBytes(listing.digest, heard)) return undefined;
@@ -53,7 +59,39 @@ export async function identitiesFor(
   const since = known > (group.view.counters().recordRevision ?? 0) ? 0 : known;
   const gone = goneSince(listing, standing);
   const changes = changesSince(since, { listing, gone, keyring: requireKeyring(keys) });
-  return { ...reign, regions: [...home.regions], format: identityFormat, ...changes };
+  const state = { format: identityFormat, fence: standing.fence, atMs: listing.at };
+  await pruneRevocations(call, listing);
+  return { ...reign, regions: [...home.regions], ...state, ...changes };
+}
+
+/** Before this region's records replace the follower's. Throws `MalformedBytesError`. */
+async function mergeRevocations(
+  call: PushParts["call"],
+  standing: Fields<"IdentityStanding">,
+): Promise<void> {
+  const told = standing.revocations ?? [];
+  for (let at = 0; at < told.length; at += revocationBatch) {
+    const batch = told.slice(at, at + revocationBatch).map((bytes) => revocations.decode(bytes));
+    await changeRecords(call, (records) => {
+      for (const revocation of batch) mergeRevocation(records, revocation);
+      const home = records.get(recordTables.identityHome, identityHomeId);
+      // The fence, as for a revocation that is made here.
+      if (home === undefined || records.writes.length === 0) return;
+      records.put(recordTables.identityHome, identityHomeId, home);
+    });
+  }
+}
+
+/** Drops the oldest beyond the limit, a batch at a time. Followers drop them in turn. */
+async function pruneRevocations(call: PushParts["call"], { rows }: Listing): Promise<void> {
+  const kept = rows.filter(({ table }) => table.name === revocations.name);
+  if (kept.length < maxRevocations + revocationBatch) return;
+  const oldest = kept
+    .map(({ id, content }) => ({ id, at: revocations.decode(content).at }))
+    .sort((one, other) => one.at - other.at);
+  await changeRecords(call, (records) => {
+    for (const { id } of oldest.slice(0, revocationBatch)) records.remove(revocations, id);
+  });
 }
 
 /** Whoever it is given to decides with the last word it hears. */
@@ -91,7 +129,7 @@ async function hearOfLater({ call }: Pick<PushParts, "call">, reign: Reign): Pro
   await changeRecords(call, (records) => {
     const home = records.get(table, identityHomeId);
     if (home === undefined || !isLater(reign, home)) return;
-    records.put(table, identityHomeId, underReign(home, reign));
+    records.put(table, identityHomeId, afterHearingOf(reign, home, call.parts.identity.region));
   });
 }
 
@@ -131,6 +169,8 @@ function digestOf(rows: readonly LinkedRow[], regions: readonly string[]): Uint8
 
 interface Listing {
   readonly revision: number;
+  /** The time of the state that it lists. */
+  readonly at: number;
   readonly rows: readonly LinkedRow[];
   readonly digest: Uint8Array;
   /** What has gone since the listings before, oldest first. */
@@ -150,7 +190,7 @@ const departuresKept = 100;
 const listings = new WeakMap<QueryView, Listing>();
 
 async function linkedRows(view: QueryView): Promise<Listing> {
-  const revision = view.counters().recordRevision ?? 0;
+  const { recordRevision: revision = 0, lastAt: at } = view.counters();
   const known = listings.get(view);
   if (known?.revision === revision) return known;
   const rows: LinkedRow[] = [];
@@ -160,7 +200,7 @@ async function linkedRows(view: QueryView): Promise<Listing> {
   rows.sort((one, other) => one.revision - other.revision);
   const departures = known === undefined ? [] : [...known.departures, departureFrom(known, rows)];
   const digest = digestOf(rows, identityHome(view)?.regions ?? []);
-  const listing = { revision, rows, digest, departures: departures.slice(-departuresKept) };
+  const listing = { revision, at, rows, digest, departures: departures.slice(-departuresKept) };
   listings.set(view, listing);
   return listing;
 }

@@ -135,7 +135,7 @@ export const auditedMembers: {
   CheckReadiness: ["to"],
   SetStandIn: ["region", "enabled"],
   ShareIdentities: ["region"],
-  FollowIdentities: ["region"],
+  FollowIdentities: ["region", "force"],
   SwitchOver: ["to", "prefix", "dryRun", "name"],
   FailOver: ["from", "prefix", "dryRun", "name"],
   FailBack: ["prefix", "dryRun", "name"],

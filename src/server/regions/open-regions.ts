@@ -15,7 +15,6 @@ import { answerLink } from "../../replication/receiving/answer-link.ts";
 import type { RegionServiceParts } from "../../replication/receiving/link-handlers.ts";
 import { identityHandlers } from "../../replication/identity-handlers.ts";
 import { knownRegions } from "../../replication/known-regions.ts";
-import { orphanHandlers } from "../../replication/orphan-handlers.ts";
 import { protectionHandlers } from "../../replication/protection/protection-handlers.ts";
 import { RegionProtection } from "../../replication/protection/region-protection.ts";
 import { lagOf, type RegionLag } from "../../replication/sending/region-lag.ts";
@@ -79,7 +78,6 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
     handlers: {
       ...regionHandlers({ service, links, wire, join }),
       ...protectionHandlers(protection),
-      ...orphanHandlers,
       ...identityHandlers,
       ...listenerHandlers,
     },

@@ -11,6 +11,7 @@ import { requireDecidesHere } from "./identity-home.ts";
 import { administratorReplaced } from "./known-principals.ts";
 import { entityArn, entityId, type EntityName } from "./names.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
+import { recordRevocations } from "./revocations.ts";
 
 export interface AccessChange {
   readonly action: AccessOperationName;
@@ -36,7 +37,9 @@ export async function changeAccess<Reply>(
     if (effect === "gives") requireWholeSession(call, target);
     const giver = effect === "gives" ? requireMayGive(call, records, target) : "limited";
     if (giver === "unlimited") noteReplacedAdministrator(records, setting);
-    return plan(records, setting);
+    const reply = plan(records, setting);
+    recordRevocations(records, call.parts.group.view, setting.now);
+    return reply;
   });
 }
 

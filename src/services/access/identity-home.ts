@@ -22,3 +22,8 @@ export function requireDecidesHere(records: Pick<PlannedRecords, "get">, region:
 export function decidingRegion({ region, givenTo }: IdentityHome): string {
   return givenTo ?? region;
 }
+
+/** The cluster whose identities were received last; `heardFrom` has their format after it. */
+export function heardCluster({ heardFrom }: IdentityHome): string {
+  return heardFrom.split(" ")[0] ?? "";
+}

@@ -10,7 +10,7 @@ import { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { changeAccess, requireAccess, type AccessChange } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
-import { addAccessKey, addToken } from "./plan-credentials.ts";
+import { addAccessKey, addToken, removeCredential } from "./plan-credentials.ts";
 import { needPrincipal } from "./plan-entities.ts";
 import { sealAccessKey } from "./seal-access-key.ts";
 
@@ -133,16 +133,7 @@ async function changeCredential<Credential extends CredentialRecord>(
     const found = records.get(table, id);
     if (found?.principal !== holder) throw refuseCall("credential_not_found", { id, holder });
     const changed = change(found);
-    if (changed !== undefined) {
-      records.put(table, id, changed);
-      return;
-    }
-    records.remove(table, id);
-    const principal = needPrincipal(records, holder);
-    records.put(recordTables.principal, holder, {
-      ...principal,
-      accessKeys: principal.accessKeys.filter((each) => each !== id),
-      tokens: principal.tokens.filter((each) => each !== id),
-    });
+    if (changed === undefined) removeCredential(records, table, found);
+    else records.put(table, id, changed);
   });
 }

@@ -13,11 +13,10 @@ import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
 import {
   addPrincipal,
-  countUse,
   needPrincipal,
+  removePrincipal,
   requireSessionsKnown,
   withBoundary,
-  withoutGroup,
   withTrust,
 } from "./plan-entities.ts";
 
@@ -92,13 +91,7 @@ export const deletePrincipal: Handler<"DeletePrincipal"> = async (call, request)
   const target = parseEntity(call.parts.identity.account, "principal", request.principal);
   const change = { action: "DeletePrincipal", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
-    const found = needPrincipal(records, entityId(target));
-    for (const id of found.accessKeys) records.remove(recordTables.accessKey, id);
-    for (const id of found.tokens) records.remove(recordTables.accessToken, id);
-    for (const name of found.attachedPolicies) countUse(records, name, -1);
-    for (const name of found.groups) withoutGroup(records, found, name);
-    withBoundary(records, found, undefined);
-    records.remove(recordTables.principal, entityId(target));
+    removePrincipal(records, needPrincipal(records, entityId(target)));
   });
   return {};
 };

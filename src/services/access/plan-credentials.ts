@@ -5,7 +5,7 @@ import type {
   AccessTokenRecord,
   PrincipalRecord,
 } from "../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { needPrincipal } from "./plan-entities.ts";
 
@@ -41,4 +41,19 @@ export function addToken(
   const tokens = [...holder.tokens, token.id];
   records.put(recordTables.principal, token.principal, { ...holder, tokens });
   return holder;
+}
+
+/** Throws `entity_not_found`. */
+export function removeCredential(
+  records: PlannedRecords,
+  table: Pick<RecordTable<unknown>, "name">,
+  { id, principal }: Pick<AccessTokenRecord, "id" | "principal">,
+): void {
+  records.remove(table, id);
+  const holder = needPrincipal(records, principal);
+  records.put(recordTables.principal, principal, {
+    ...holder,
+    accessKeys: holder.accessKeys.filter((each) => each !== id),
+    tokens: holder.tokens.filter((each) => each !== id),
+  });
 }

@@ -65,6 +65,16 @@ export function addPrincipal(
   return record;
 }
 
+/** With its credentials, and its uses of policies and groups. */
+export function removePrincipal(records: PlannedRecords, found: PrincipalRecord): void {
+  for (const id of found.accessKeys) records.remove(recordTables.accessKey, id);
+  for (const id of found.tokens) records.remove(recordTables.accessToken, id);
+  for (const name of found.attachedPolicies) countUse(records, name, -1);
+  for (const name of found.groups) withoutGroup(records, found, name);
+  withBoundary(records, found, undefined);
+  records.remove(recordTables.principal, entityId(found));
+}
+
 /** Throws `entity_exists`. */
 export function addGroup(
   records: PlannedRecords,

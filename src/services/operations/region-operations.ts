@@ -45,6 +45,7 @@ const listRegions = operation(
           behindSeconds: optional(integer()),
           failed: optional(integer()),
           failedSecrets: optional(names),
+          hasOrphans: optional(boolean),
         }),
       ),
     ),
@@ -81,7 +82,11 @@ const compareRegion = operation(
 
 const shareIdentities = operation("write", { region: required(region) }, {});
 
-const followIdentities = operation("write", { region: required(region) }, {});
+const followIdentities = operation(
+  "write",
+  { region: required(region), force: optional(boolean) },
+  {},
+);
 
 const ruleTags = listOf(
   structure({ key: required(text({ min: 1, max: 128 })), value: optional(text({ max: 256 })) }),

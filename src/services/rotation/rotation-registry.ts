@@ -3,7 +3,12 @@
 import { refuseCall } from "../../base/errors.ts";
 import type { RotationFunction } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { decidingRegion, identityHomeId, requireDecidesHere } from "../access/identity-home.ts";
+import {
+  decidingRegion,
+  heardCluster,
+  identityHomeId,
+  requireDecidesHere,
+} from "../access/identity-home.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { functionAddress, type FunctionRules } from "./function-address.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
@@ -63,7 +68,7 @@ export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (
     // It may have hidden a shared function, which only a full transfer brings.
     const home = records.get(identityHome, identityHomeId);
     if (home === undefined || home.region === region) return;
-    records.put(identityHome, identityHomeId, { ...home, heardFrom: "" });
+    records.put(identityHome, identityHomeId, { ...home, heardFrom: heardCluster(home) });
   });
   return {};
 };

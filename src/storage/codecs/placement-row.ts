@@ -23,6 +23,7 @@ export function placementTo(placement: Placement | undefined): Fields<"Placement
     supersededBy: placement.supersededBy && markTo(placement.supersededBy),
     ruleOrigin: placement.protection?.origin,
     ruleRegions: placement.protection && [...placement.protection.regions],
+    returned: placement.returned,
   };
 }
 
@@ -39,6 +40,7 @@ export function placementFrom(row: Maybe<Fields<"PlacementRow">>): Placement | u
     copies: (row.copies ?? []).map(copyFrom),
     ...(row.supersededBy && { supersededBy: markFrom(row.supersededBy) }),
     ...protectionFrom(row),
+    ...(row.returned === true && { returned: true }),
   };
 }
 

@@ -66,5 +66,6 @@ export const recordTables = {
   standIn: recordTable("region-stand-in", "StandIn"),
   identityHome: recordTable("identity-home", "IdentityHome"),
   timeGaps: recordTable("time-gaps", "TimeGaps"),
+  revocation: recordTable("revocation", "Revocation"),
   orphan: recordTable("orphan", "Orphan"),
 };

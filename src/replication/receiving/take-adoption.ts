@@ -1,0 +1,51 @@
+// An orphan of another region becomes a version of a secret whose primary region this is. The other
+// region has authorized it: it has a replica, so it could take over and write the value itself.
+import { arnSuffix } from "../../base/arn.ts";
+import { describeRefusal, refuseCall, RefusedError } from "../../base/errors.ts";
+import { Plaintext } from "../../base/plaintext.ts";
+import { isHolder } from "../../secrets/placement.ts";
+import { planUntilApplied } from "../../services/change-records.ts";
+import { keySearch } from "../../services/keys/find-key.ts";
+import { materialThatSeals } from "../../services/keys/key-material-of.ts";
+import { propose, type OperationCall } from "../../services/operation-call.ts";
+import { requireKeyring } from "../../services/require-keyring.ts";
+import { paddingIn, sealVersion } from "../../services/secrets/request-value.ts";
+import { present, type Fields } from "../../storage/codecs/internal-codec.ts";
+import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
+import { outcomes, type ItemAnswer } from "./receive-items.ts";
+import { kindFrom } from "./take-document.ts";
+
+/** Sent again, it changes nothing. Throws `MalformedBytesError`. */
+export async function takeAdoption(
+  call: Pick<OperationCall, "parts" | "caller">,
+  from: string,
+  { name, suffix, family, label, value: told }: Fields<"Adoption">,
+): Promise<ItemAnswer> {
+  const { group, keys, limits, trail } = call.parts;
+  const { versionId, kind, value } = present(told, "the value of an orphan");
+  using plaintext = Plaintext.take(bytesOr(value));
+  const adopt = () => {
+    const secret = group.view.secret(textOr(name));
+    const isShared = secret?.placement?.family === family && secret && isHolder(secret, from);
+    if (!isShared || arnSuffix(secret.arn) !== suffix) throw refuseCall("secret_not_found", {});
+    const keyring = requireKeyring(keys);
+    const target = { name: secret.name, arn: secret.arn };
+    const under = materialThatSeals(keySearch(call.parts), keyring, secret.kmsKeyId);
+    const home = { ...target, versionId: textOr(versionId), under, padding: paddingIn(group.view) };
+    return propose(call, {
+      kind: "put_secret_value",
+      ...target,
+      version: sealVersion(keyring, home, { kind: kindFrom(kind), plaintext }),
+      stages: typeof label === "string" ? [label] : undefined,
+      limits: limits.secret,
+    });
+  };
+  try {
+    const { arn } = await planUntilApplied(adopt);
+    trail.tell("ReceiveSecret", { SecretId: arn, region: from, home: call.parts.identity.region });
+    return { outcome: outcomes.ITEM_OUTCOME_DONE };
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error;
+    return { outcome: outcomes.ITEM_OUTCOME_FAILED, reason: describeRefusal(error.refusal) };
+  }
+}

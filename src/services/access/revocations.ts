@@ -1,0 +1,163 @@
+// Where regions share identities, taking access away leaves a record. A region whose identities are
+// about to replace another's first applies that region's records, so neither a failover nor a
+// restore brings back a principal, a credential or a session that any region knows to be revoked.
+import type { EpochMs } from "../../base/ids.ts";
+import type { PrincipalRecord, Revocation } from "../../generated/record-types.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import { readRecord, type PlannedRecords } from "../change-records.ts";
+import { identityHomeId } from "./identity-home.ts";
+import { removeCredential } from "./plan-credentials.ts";
+import { removePrincipal } from "./plan-entities.ts";
+
+const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
+const { revocation: table } = recordTables;
+
+type Enforcement = (records: PlannedRecords, revocation: Revocation) => void;
+
+/** How each kind takes effect. None of them ever grants anything. */
+const kinds = {
+  "principal-deleted": onPrincipal(removePrincipal),
+  "principal-disabled": onPrincipal((records, found, { holder, count }) => {
+    if (isInForce(count)) records.put(principal, holder, { ...found, disabled: true });
+  }),
+  "sessions-ended": onPrincipal((records, found, { holder, count }) => {
+    const sessionsEnded = Math.max(count, found.sessionsEnded ?? 0);
+    records.put(principal, holder, { ...found, sessionsEnded });
+  }),
+  "key-deleted": deletion(accessKey),
+  "key-disabled": deactivation(accessKey),
+  "token-deleted": deletion(accessToken),
+  "token-disabled": deactivation(accessToken),
+  "binding-deleted": (records, { holder, subject }) => {
+    const provider = records.get(identityProvider, holder);
+    if (provider === undefined) return;
+    const identities = provider.identities.filter(({ id }) => id !== subject);
+    records.put(identityProvider, holder, { ...provider, identities });
+  },
+} satisfies Readonly<Record<string, Enforcement>>;
+
+interface Change extends Pick<Revocation, "holder" | "subject"> {
+  readonly kind: keyof typeof kinds;
+  /** The new count, from the recorded one. */
+  readonly count: (known: number) => number;
+}
+
+const revoked = (known: number): number => (isInForce(known) ? known : known + 1);
+const lifted = (known: number): number => (isInForce(known) ? known + 1 : known);
+
+function isInForce(count: number): boolean {
+  return count % 2 === 1;
+}
+
+export function revocationId({ kind, subject }: Pick<Revocation, "kind" | "subject">): string {
+  return `${kind} ${subject}`;
+}
+
+/** Adds to a plan the records of what it takes away. `view` is the state before the plan. */
+export function recordRevocations(
+  records: PlannedRecords,
+  view: Pick<StateView, "record">,
+  at: EpochMs,
+): void {
+  const home = records.get(identityHome, identityHomeId);
+  if (home === undefined) return;
+  const changes = records.writes.flatMap(
+    ({ table: name, id }) => changesIn[name]?.({ records, view, id }) ?? [],
+  );
+  for (const { count: next, ...change } of changes) {
+    const known = records.get(table, revocationId(change))?.count ?? 0;
+    const count = next(known);
+    if (count > known) records.put(table, revocationId(change), { ...change, count, at });
+  }
+  // The fence: a transfer that was prepared without these revocations is rejected.
+  if (changes.length > 0) records.put(identityHome, identityHomeId, home);
+}
+
+/** Applies what another region has recorded, unless it is known here. */
+export function mergeRevocation(records: PlannedRecords, revocation: Revocation): void {
+  const id = revocationId(revocation);
+  if (revocation.count <= (records.get(table, id)?.count ?? 0)) return;
+  records.put(table, id, revocation);
+  // A newer release may have more kinds.
+  if (!Object.hasOwn(kinds, revocation.kind)) return;
+  kinds[revocation.kind as Change["kind"]](records, revocation);
+}
+
+interface Written {
+  readonly records: PlannedRecords;
+  readonly view: Pick<StateView, "record">;
+  readonly id: string;
+}
+
+const changesIn: Readonly<Record<string, (written: Written) => readonly Change[]>> = {
+  [principal.name]: principalChanges,
+  [accessKey.name]: (written) => credentialChanges("key", accessKey, written),
+  [accessToken.name]: (written) => credentialChanges("token", accessToken, written),
+  [identityProvider.name]: ({ records, view, id: holder }) => {
+    const left = new Set(records.get(identityProvider, holder)?.identities.map(({ id }) => id));
+    return (readRecord(view, identityProvider, holder)?.identities ?? [])
+      .filter(({ id }) => !left.has(id))
+      .map(({ id }) => ({ kind: "binding-deleted", holder, subject: id, count: revoked }));
+  },
+};
+
+function principalChanges({ records, view, id }: Written): readonly Change[] {
+  const [before, after] = [readRecord(view, principal, id), records.get(principal, id)];
+  if (before === undefined) return [];
+  const of = { holder: id, subject: before.uniqueId };
+  if (after === undefined) return [{ ...of, kind: "principal-deleted", count: revoked }];
+  const { disabled, sessionsEnded = 0 } = after;
+  const changes: Change[] = [];
+  if (disabled !== before.disabled) {
+    changes.push({ ...of, kind: "principal-disabled", count: disabled ? revoked : lifted });
+  }
+  if (sessionsEnded > (before.sessionsEnded ?? 0)) {
+    changes.push({ ...of, kind: "sessions-ended", count: () => sessionsEnded });
+  }
+  return changes;
+}
+
+interface Credential {
+  readonly principal: string;
+  readonly active: boolean;
+}
+
+function credentialChanges<Content extends Credential>(
+  kind: "key" | "token",
+  credentials: RecordTable<Content>,
+  { records, view, id }: Written,
+): readonly Change[] {
+  const [before, after] = [readRecord(view, credentials, id), records.get(credentials, id)];
+  // The deletion of a principal covers its credentials.
+  if (before === undefined || records.get(principal, before.principal) === undefined) return [];
+  const of = { holder: before.principal, subject: id };
+  if (after === undefined) return [{ ...of, kind: `${kind}-deleted`, count: revoked }];
+  if (after.active === before.active) return [];
+  return [{ ...of, kind: `${kind}-disabled`, count: after.active ? lifted : revoked }];
+}
+
+/** A new principal of the same name is not meant. */
+function onPrincipal(
+  enforce: (records: PlannedRecords, found: PrincipalRecord, revocation: Revocation) => void,
+): Enforcement {
+  return (records, revocation) => {
+    const found = records.get(principal, revocation.holder);
+    if (found?.uniqueId === revocation.subject) enforce(records, found, revocation);
+  };
+}
+
+function deletion<Content extends Credential>(credentials: RecordTable<Content>): Enforcement {
+  return (records, { subject: id }) => {
+    const found = records.get(credentials, id);
+    if (found !== undefined) removeCredential(records, credentials, { ...found, id });
+  };
+}
+
+function deactivation<Content extends Credential>(credentials: RecordTable<Content>): Enforcement {
+  return (records, { subject: id, count }) => {
+    const found = records.get(credentials, id);
+    if (found === undefined || !isInForce(count)) return;
+    records.put(credentials, id, { ...found, active: false });
+  };
+}
