@@ -201,7 +201,11 @@ describe("holdfast cluster", function () {
       1,
       /^Only 2 voters would be left.*"holdfast cluster members" shows who answers, and --force/,
     ],
-    ["cluster add", 2, /^Missing required argument 'node-id'; "holdfast cluster add --help"/],
+    [
+      "cluster promote",
+      2,
+      /^Missing required argument 'node-id'; "holdfast cluster promote --help"/,
+    ],
     ["cluster add n4 --valid soon", 2, /Expected a whole number/],
     ["cluster replace n2", 2, /^Missing required argument 'new-id'; /],
     ["cluster mebers", 2, /^Unknown command 'mebers' \(Did you mean members\?\); /],

@@ -79,6 +79,23 @@ describe("the operations on members", () => {
     ]);
   });
 
+  it("invite a node under the next ID that no earlier invitation has", async () => {
+    const earlier = {
+      digest: new Uint8Array(32),
+      lifetimeMs: 60_000,
+      intendedRole: "voter",
+    } as const;
+    await node.group.propose({
+      kind: "create_join_token",
+      nodeId: nodeId("us-east-1-n1"),
+      ...earlier,
+    });
+
+    const invitation = await node.call("InviteMember", {});
+
+    assert.equal(invitation.nodeId, "us-east-1-n2");
+  });
+
   it("invite a learner for as long as is asked", async () => {
     await node.call("InviteMember", { nodeId: "n4", lifetimeSeconds: 60, learner: true });
 

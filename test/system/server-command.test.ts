@@ -271,8 +271,15 @@ describe("holdfast server", function () {
     await first.start(`${init} --passphrase-file removed`).printed(/holdfast unseal --data-dir/);
   });
 
-  it("seals with a key program, which a joining node must name itself", async () => {
-    const flag = `--key-program 'sh -c "exec cat" wraps-nothing'`;
+  it("seals with a key program, which a joining node and a restore must name themselves", async () => {
+    // Binds the key to the cluster's ID, and otherwise leaves it as it is.
+    const program = join(folder.path, "key program.sh");
+    const id = '"$HOLDFAST_CLUSTER_ID"';
+    writeFileSync(
+      program,
+      `if [ $1 = wrap ]; then echo ${id}; else read id; [ $id = ${id} ] || exit 1; fi; cat`,
+    );
+    const flag = `--key-program 'sh "${program}"'`;
     const { first } = await region(flag);
     const second = machine();
     const line = `holdfast server join ${tokensOf(first)[0] ?? ""}`;
@@ -284,6 +291,11 @@ describe("holdfast server", function () {
 
     second.loadAdminEnv(first);
     assert.equal(await read(second), "s3cret");
+    await first.output("holdfast backup create region.hfb");
+    const restored = machine();
+    await restored.start(`holdfast server restore ${first.home}/region.hfb ${flag}`).ready();
+    restored.loadAdminEnv();
+    assert.equal(await read(restored), "s3cret");
   });
 
   it("gives clients the operator's certificate, and joining nodes the region's settings", async () => {
@@ -311,6 +323,7 @@ describe("holdfast server", function () {
       `IP Address:${second.environment["HOLDFAST_ADVERTISE"] ?? ""}, DNS:secrets.example.com`,
     );
     assert.match(second.read("config.json"), /10\.1\.0\.0\/16/);
+    assert.doesNotMatch(second.read("config.json"), /"limits"/);
   });
 
   it("restores a backup onto a new machine, which others join and old clients trust", async () => {

@@ -7,6 +7,7 @@
 //
 // Any member takes the request and forwards it to the leader.
 import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { hasSameBytes, hex, textOf, utf8 } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../base/errors.ts";
@@ -27,7 +28,12 @@ import type { ServiceParts } from "../../services/parts.ts";
 import { openRegionAuthority, readAuthority } from "../../services/region-authority.ts";
 import { nodeCaller } from "../../services/upkeep/node-caller.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { parseAddress, type Configuration, type ConfigurationFile } from "../config.ts";
+import {
+  configurationSchema,
+  parseAddress,
+  type Configuration,
+  type ConfigurationFile,
+} from "../config.ts";
 import { certificateProfiles } from "./managed-certificates.ts";
 
 const requestSchema = z.object({
@@ -100,7 +106,7 @@ export async function enrollNode(
   const [record, keyring] = [readAuthority(group.view), group.view.keyring()];
   if (record === undefined || keyring === undefined) throw rejected("no_authority");
 
-  const { clusterId, region, account, limits, trustedProxies, rotation, backup } = configuration;
+  const { clusterId, region, account } = configuration;
   const identity = { clusterId, region, account, nodeId: token.nodeId };
   const hostNames = [...new Set([...request.hostNames, ...sharedHostNames(configuration)])];
   const profiles = certificateProfiles({ ...identity, hostNames }, configuration.tls);
@@ -127,7 +133,7 @@ export async function enrollNode(
     through: membership.members().members.flatMap(({ addresses }) => addresses?.peer ?? []),
     seal: keyring.source?.kind ?? "key_file",
     unsealKey,
-    settings: { ...identity, hostNames, limits, trustedProxies, rotation, backup },
+    settings: { ...identity, hostNames, ...sharedSettings(configuration) },
   };
   return { ok: true, body: utf8(JSON.stringify(enrolled)) };
 }
@@ -167,6 +173,16 @@ function useToken(
       records.put(recordTables.enrollment, hex(digest), { nodeId, requestDigest, enrolledAt });
     } else if (!hasSameBytes(earlier.requestDigest, requestDigest)) throw rejected("used");
   });
+}
+
+/** Without sections that are at their defaults, which a later release may then change. */
+function sharedSettings(configuration: Configuration): Partial<Enrolled["settings"]> {
+  const sections = ["limits", "trustedProxies", "rotation", "backup"] as const;
+  const changed = sections.filter(
+    (name) =>
+      !isDeepStrictEqual(configuration[name], configurationSchema.shape[name].parse(undefined)),
+  );
+  return Object.fromEntries(changed.map((name) => [name, configuration[name]]));
 }
 
 /** The names that are not this machine's own, such as a load balancer's. */

@@ -31,13 +31,13 @@ const wanted = {
  * one. Throws `OperatorRefusal`.
  */
 export async function keyFromProof(
-  { source }: KeyringRecord,
+  { source, sealedIn }: KeyringRecord,
   proof: KeyProof,
   parts: ProofParts,
 ): Promise<SecretKey | undefined> {
   parts.wrongTries.requireFew();
   const bring = ways[proof.kind] as Way<KeyProof>;
-  const brought = bring(proof, source, parts);
+  const brought = bring(proof, source, parts, sealedIn);
   if (brought === undefined) {
     const kind = source?.kind ?? "key_file";
     throw new OperatorRefusal(`The region's keys are sealed with ${wanted[kind]}: bring that`);
@@ -56,6 +56,7 @@ type Way<Proof> = (
   proof: Proof,
   source: SealSource | undefined,
   parts: ProofParts,
+  sealedIn: KeyringRecord["sealedIn"],
 ) => Promise<SecretKey | undefined> | undefined;
 
 const ways: {
@@ -66,8 +67,8 @@ const ways: {
   share: ({ share }, source, parts) =>
     source?.kind === "shares" ? addShare(share, source, parts) : undefined,
   key_file: ({ file }, source) => (source === undefined ? fileKey(file) : undefined),
-  own_source: (_proof, source, { sources }) =>
-    sources.find(({ kind }) => kind === (source?.kind ?? "key_file"))?.fetch(source),
+  own_source: (_proof, source, { sources }, sealedIn) =>
+    sources.find(({ kind }) => kind === (source?.kind ?? "key_file"))?.fetch(source, sealedIn),
 };
 
 async function fileKey(file: string): Promise<SecretKey> {

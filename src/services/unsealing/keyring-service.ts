@@ -194,7 +194,7 @@ export class KeyringService implements KeyringHolder, Disposable {
   }
 
   async #openFrom(source: UnsealKeySource, record: KeyringRecord): Promise<boolean> {
-    using unsealKey = await source.fetch(record.source);
+    using unsealKey = await source.fetch(record.source, record.sealedIn);
     // Somebody may have locked the node, or unlocked it, meanwhile.
     if (this.#will !== "open" || this.#keyring !== undefined) return true;
     return this.#openWithOwn(record, unsealKey);

@@ -1,6 +1,7 @@
 // Where a node fetches the unseal key by itself, so that it comes back from a power cycle without
 // anybody's hands: a file, or a program that asks a key management service.
 import type { Entropy } from "../../base/entropy.ts";
+import type { ClusterId } from "../../base/ids.ts";
 import type { SealSource } from "../../base/seal-source.ts";
 import { KeyCommandError, unwrapKey, wrapKey, type KeyCommand } from "../../crypto/key-command.ts";
 import type { KeyringHome } from "../../crypto/keyring-fields.ts";
@@ -10,7 +11,7 @@ import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 export interface UnsealKeySource {
   readonly kind: "key_file" | "command";
   /** The key of a seal of this kind; the caller's from then on. Throws `isKeySourceError`s. */
-  readonly fetch: (source: SealSource | undefined) => Promise<SecretKey>;
+  readonly fetch: (source: SealSource | undefined, sealedIn?: ClusterId) => Promise<SecretKey>;
   /** A key for a new seal. Throws the same. */
   readonly draw: () => Promise<SealingKey>;
 }
@@ -42,9 +43,15 @@ export function commandSource(
 ): UnsealKeySource {
   return {
     kind: "command",
-    fetch: async (source) => {
+    fetch: async (source, sealedIn) => {
       const wrappedKey = source?.kind === "command" ? source.wrappedKey : new Uint8Array();
-      return unwrapKey(command, home, wrappedKey);
+      try {
+        return await unwrapKey(command, home, wrappedKey);
+      } catch (error) {
+        // A program may have bound the key to the cluster that this one was restored from.
+        if (sealedIn === undefined) throw error;
+        return unwrapKey(command, { ...home, clusterId: sealedIn }, wrappedKey);
+      }
     },
     draw: async () => {
       using drawn = SecretKey.take(entropy.bytes(keyBytes));
