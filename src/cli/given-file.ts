@@ -11,8 +11,9 @@ export interface Given {
   readonly limitBytes: number;
 }
 
-/** The bytes of a file. Throws a `UsageError`. */
+/** The bytes of a file, or of standard input for `-`. Throws a `UsageError`. */
 export async function readGivenFile(file: string, given: Given): Promise<Uint8Array> {
+  if (file === "-" || file === "/dev/stdin") return readGiven(process.stdin, given);
   try {
     await using handle = await open(file);
     return await readGiven(handle.createReadStream(), given);

@@ -1,14 +1,14 @@
-// Where the unseal key comes from: a file that only the user of the process can have written or
-// read. A file that anybody else could read is refused, for a key that leaked is worse than none.
+// Where the unseal key comes from: a file that is private to the user of the process
+// (private-file.ts). Any other is refused, for a key that leaked is worse than none.
 import { closeSync, constants, fstatSync, fsyncSync, openSync, readSync, writeSync } from "node:fs";
 import type { Stats } from "node:fs";
 import { assert } from "../base/assert.ts";
 import type { Entropy } from "../base/entropy.ts";
+import { privateFileFault } from "../base/private-file.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 
 const hexDigits = 2 * keyBytes;
 const newline = 0x0a;
-const othersMayUse = 0o077;
 
 /** The key file cannot be used. The message names the file, the fault and what to do about it. */
 export class UnsealKeyFileError extends Error {
@@ -19,8 +19,8 @@ export class UnsealKeyFileError extends Error {
  * Reads the key: 32 raw bytes, or 64 hexadecimal digits with at most one newline after them, which
  * is what an editor or `openssl rand -hex 32` leaves.
  *
- * Throws `UnsealKeyFileError` for a file that is missing, a symbolic link, not a regular file, of
- * another owner, open to others, linked twice, or of another length.
+ * Throws `UnsealKeyFileError` for a file that is missing, not a regular file, not private, linked
+ * twice, or of another length. A symbolic link is followed, and the file behind it is checked.
  */
 export function loadUnsealKeyFile(path: string): SecretKey {
   const file = openKeyFile(path);
@@ -54,20 +54,20 @@ export function createUnsealKeyFile(path: string, entropy: Entropy): void {
 function openKeyFile(path: string): number {
   try {
     // Without O_NONBLOCK a pipe put in the place of the file would hold the process for ever.
-    return openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (cause) {
     const code = errorCode(cause);
     if (code === "ENOENT") throw refusal(path, "there is no such file", cause);
-    if (code === "ELOOP") throw refusal(path, "it is a symbolic link; name the file itself", cause);
     throw refusal(path, `it could not be opened (${code})`, cause);
   }
 }
 
 function faultOf(stats: Stats): string | undefined {
   if (!stats.isFile()) return "it is not a regular file";
-  if (stats.uid !== process.geteuid?.()) return "it belongs to another user than this process";
-  if ((stats.mode & othersMayUse) !== 0) {
-    return `its mode is ${(stats.mode & 0o777).toString(8)}, which lets others use it; chmod it to 600`;
+  const fault = privateFileFault(stats);
+  if (fault === "owner") return "it belongs to another user than this process";
+  if (fault === "mode") {
+    return `its mode is ${(stats.mode & 0o777).toString(8)}, which lets others use it; chmod it to 600, or mount it with mode 440`;
   }
   if (stats.nlink !== 1) return `it has ${stats.nlink} names; a key file has one`;
   return undefined;

@@ -5,6 +5,7 @@ import { dirname, resolve } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
 import { clusterId, nodeId } from "../base/ids.ts";
+import { privateFileFault } from "../base/private-file.ts";
 import type { FirstStart } from "../services/access/first-start.ts";
 import { firstStartSchema } from "./first-start-schema.ts";
 import { auditSection, withSeenPaths } from "./audit-section.ts";
@@ -290,18 +291,21 @@ function readText(path: string): string {
 function readOwnersText(path: string): string {
   let descriptor: number;
   try {
-    descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW);
+    descriptor = openSync(path, constants.O_RDONLY);
   } catch (error) {
     throw unreadable(path, error);
   }
   try {
-    const { mode, uid } = fstatSync(descriptor);
-    if ((mode & 0o077) !== 0) {
+    const stats = fstatSync(descriptor);
+    const { mode } = stats;
+    if (stats.isDirectory()) throw new ConfigurationError(`${path} is a directory, not a file.`);
+    const fault = privateFileFault(stats);
+    if (fault === "mode") {
       throw new ConfigurationError(
         `${path} can be read by others (mode ${(mode & 0o777).toString(8)}): chmod 600 it.`,
       );
     }
-    if (uid !== (process.geteuid?.() ?? uid)) {
+    if (fault === "owner") {
       throw new ConfigurationError(`${path} belongs to another user than the one who runs this.`);
     }
     return readFileSync(descriptor, "utf8");

@@ -66,6 +66,12 @@ function preparePlace(path: string): void {
         'to the user of the node and have mode 700. "operatorSocket" names another place',
     );
   }
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === false) {
+    throw new ConfigurationError(
+      `Cannot listen for the node's operator at ${path}: something that is not a socket is ` +
+        'there. Move it, or set "operatorSocket" to another path',
+    );
+  }
   rmSync(path, { force: true });
 }
 

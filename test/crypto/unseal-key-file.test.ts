@@ -76,11 +76,21 @@ describe("loadRootKeyFile", () => {
     assertRefused(join(folder, "absent"), /there is no such file/);
   });
 
-  it("refuses a symbolic link, though the file behind it is fine", () => {
+  it("takes a key as Kubernetes mounts it: a link to a read-only file of the group", () => {
     const link = join(folder, "link");
     symlinkSync(keyFile(raw), link);
+    chmodSync(link, 0o440);
 
-    assertRefused(link, /it is a symbolic link/);
+    using key = loadUnsealKeyFile(link);
+    assert.deepEqual(key.reveal(), raw);
+  });
+
+  it("judges a symbolic link by the file behind it", () => {
+    const link = join(folder, "link");
+    symlinkSync(keyFile(raw), link);
+    chmodSync(link, 0o444);
+
+    assertRefused(link, /its mode is 444/);
   });
 
   it("refuses a file with a second name", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -394,6 +394,14 @@ describe("loadAdministrator", () => {
       writeFileSync(file, JSON.stringify({ ...withoutKey, ...half }), { mode: 0o600 });
       assert.throws(() => loadAdministrator(file), /must have both of accessKeyId and secret/);
     }
+  });
+
+  it("reads it as Kubernetes mounts it: a link to a read-only file of the group", () => {
+    symlinkSync(file, join(folder, "link"));
+    chmodSync(file, 0o440);
+
+    assert.deepEqual(loadAdministrator(join(folder, "link")), { ...administrator, oneTime: true });
+    assert.throws(() => loadAdministrator(folder), /is a directory, not a file/);
   });
 
   for (const mode of [0o640, 0o604, 0o620]) {

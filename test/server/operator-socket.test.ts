@@ -54,6 +54,14 @@ describe("the operator's socket", () => {
     return answer;
   }
 
+  it("does not replace a file that is in the socket's place", async () => {
+    mkdirSync(dirname(path), { mode: 0o700 });
+    writeFileSync(path, "precious");
+
+    await assert.rejects(listen(), /something that is not a socket is there/);
+    assert.equal(statSync(path).size, "precious".length);
+  });
+
   it("is the operator's alone, and takes the place of one that a dead process left", async () => {
     mkdirSync(dirname(path), { mode: 0o700 });
     writeFileSync(path, "");

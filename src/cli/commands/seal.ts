@@ -10,7 +10,7 @@ import { wholeNumber } from "../argument-values.ts";
 import { askNode } from "../ask-node.ts";
 import { SecretAsker } from "../ask-secret.ts";
 import { requireNode, withNodeOptions, type FoundNode, type NodeOptions } from "../find-node.ts";
-import { readGiven, readGivenFile } from "../given-file.ts";
+import { readGivenFile } from "../given-file.ts";
 import type { GlobalOptions } from "../run-command.ts";
 import { printSeal } from "../seal-text.ts";
 import { UsageError } from "../usage-error.ts";
@@ -200,7 +200,7 @@ async function* typedFor({ shares }: SealState): AsyncGenerator<string> {
 
 async function linesOf(file: string): Promise<readonly string[]> {
   const given = { what: "the key", limitBytes: 16 * 1024 };
-  const bytes = await (file === "-" ? readGiven(process.stdin, given) : readGivenFile(file, given));
+  const bytes = await readGivenFile(file, given);
   const lines = (textOf(bytes) ?? "").split("\n").map((line) => line.trim());
   return lines.filter((line) => line !== "");
 }

@@ -18,6 +18,9 @@ export async function makeAdministrator({
   if (!/^\d{12}$/.test(account)) {
     throw new OfflineRefusal(`"${account}" cannot be an account: it has twelve digits`);
   }
+  if (file === "-") {
+    throw new OfflineRefusal("Name a file to write: standard output is where the token is shown");
+  }
   const { token } = mintToken(systemEntropy);
   const content = {
     principalArn: `arn:aws:iam::${account}:user/administrator`,
