@@ -120,8 +120,6 @@ export default defineConfig(
   },
   {
     files: ["src/cli/**/*.ts", "src/server/offline/**/*.ts"],
-    // It echoes the line editor's own cursor movements.
-    ignores: ["src/cli/ask-secret.ts"],
     rules: {
       "no-restricted-syntax": [
         "error",
@@ -133,6 +131,8 @@ export default defineConfig(
       ],
     },
   },
+  // One table of every error: it grows with the product.
+  { files: ["src/base/errors.ts"], rules: { "max-lines": "off" } },
   {
     files: ["test/**/*.ts"],
     rules: {

@@ -5,6 +5,7 @@ import { operatorNames } from "../../src/access/policy-condition.ts";
 import { keysOfSecret, secretActions } from "../../src/access/secret-actions.ts";
 import { kmsReaders, roleKeyReaders, secretTagReaders } from "../../src/access/secret-keys.ts";
 import { NodeMetrics } from "../../src/observability/node-metrics.ts";
+import { backupFigures, type BackupStatusDeps } from "../../src/server/backups/backup-status.ts";
 import { limitsSection } from "../../src/server/limits-section.ts";
 import { addNodeFigures, type FiguredNode } from "../../src/server/metrics/node-figures.ts";
 import { wireStatus } from "../../src/server/wire-status.ts";
@@ -59,6 +60,7 @@ export function metricReference(): string {
   const metrics = new NodeMetrics();
   // The node is only consulted when the metrics are scraped.
   addNodeFigures(metrics, {} as FiguredNode);
+  for (const figure of backupFigures({} as BackupStatusDeps)) metrics.add(figure);
   const rows = metrics
     .definitions()
     .sort((one, other) => (one.name < other.name ? -1 : 1))

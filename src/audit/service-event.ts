@@ -58,6 +58,9 @@ const sources = {
   AdmitRegion: holdfast,
   LoseRegion: holdfast,
   ReachRegion: holdfast,
+  // A scheduled backup was stored and verified, or removed by retention.
+  StoreBackup: holdfast,
+  RemoveBackup: holdfast,
   // Of the trail itself.
   ContinueAuditTrail: holdfast,
   RecallAuditHead: holdfast,

@@ -159,6 +159,8 @@ export interface RefusalFacts extends RegionRefusalFacts {
   // Backups.
   backup_under_way: None;
   cluster_on_hold: None;
+  secret_arn_mismatch: None;
+  secret_has_orphans: None;
 
   // Watching.
   position_too_old: None;
@@ -403,6 +405,9 @@ const sentences: { [Code in RefusalCode]: (facts: RefusalFacts[Code]) => string 
 
   ...regionSentences,
 
+  secret_arn_mismatch: () => "The ARN must be a complete one, of this name, region and account.",
+  secret_has_orphans: () =>
+    "Unreplicated writes are retained under this ARN. Read and discard these orphans first.",
   cluster_on_hold: () =>
     "This cluster was restored or forced, and is on hold: it rotates nothing and contacts no other " +
     'region until an operator runs "holdfast cluster resume".',

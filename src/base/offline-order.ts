@@ -5,6 +5,8 @@
 export type OfflineOrder =
   | VerifyBackupOrder
   | RestoreBackupOrder
+  | ListBackupOrder
+  | ExtractSecretOrder
   | InspectDataOrder
   | MakeAdministratorOrder
   | ForceNewClusterOrder
@@ -12,16 +14,28 @@ export type OfflineOrder =
   | SearchAuditOrder
   | FollowAuditOrder;
 
-/** Paths may be relative: both programs run in the same folder. */
-export interface VerifyBackupOrder {
-  readonly kind: "verify_backup";
-  readonly file: string;
+/** What opens the keys in a backup. The backup says which kind of seal it has. */
+export interface UnsealChoice {
+  /** A key file, or a file with a passphrase or shares, a line each; `-` is standard input. */
   readonly rootKeyFile?: string | undefined;
+  /** Ask for the passphrase or the shares. */
+  readonly unseal?: true | undefined;
+  /** A key program and its arguments. */
+  readonly keyProgram?: readonly [string, ...string[]] | undefined;
+  /** A node's configuration: its unseal sources, and the S3 settings of its `backup` section. */
+  readonly config?: string | undefined;
+}
+
+/** Paths may be relative: both programs run in the same folder. */
+export interface VerifyBackupOrder extends UnsealChoice {
+  readonly kind: "verify_backup";
+  /** A file, a pipe, `-`, an S3 object, or a directory or S3 prefix for its newest backup. */
+  readonly file: string;
   /** Where the scratch data is put; the system's folder for temporary files unless given. */
   readonly scratchFolder?: string | undefined;
 }
 
-export interface RestoreBackupOrder {
+export interface RestoreBackupOrder extends UnsealChoice {
   readonly kind: "restore_backup";
   readonly file: string;
   /** The configuration of the node that the data is for; says the rest. */
@@ -31,7 +45,53 @@ export interface RestoreBackupOrder {
   readonly nodeId?: string | undefined;
   /** Minted unless given. */
   readonly clusterId?: string | undefined;
-  readonly rootKeyFile?: string | undefined;
+}
+
+export interface ListBackupOrder extends UnsealChoice {
+  readonly kind: "list_backup";
+  readonly file: string;
+  readonly prefix?: string | undefined;
+}
+
+/** Its result is a `BackedUpSecret`, as JSON on standard output. */
+export interface ExtractSecretOrder extends UnsealChoice {
+  readonly kind: "extract_secret";
+  readonly file: string;
+  readonly secretId: string;
+  /** Every version that has a label, or one: the current one unless another is named. */
+  readonly version:
+    "labelled" | { readonly versionId?: string | undefined; readonly stage?: string | undefined };
+}
+
+export interface BackedUpSecret {
+  readonly backup: {
+    readonly location: string;
+    readonly clusterId: string;
+    readonly region: string;
+    readonly createdAt: number;
+  };
+  readonly name: string;
+  readonly arn: string;
+  readonly settings: {
+    readonly description?: string | undefined;
+    readonly type?: string | undefined;
+    readonly kmsKeyId?: string | undefined;
+    readonly tags?: readonly { readonly key: string; readonly value: string }[] | undefined;
+  };
+  readonly resourcePolicy: string | undefined;
+  /** Present if rotation was on. */
+  readonly rotationFunction: string | undefined;
+  /** Present if it was a replica. */
+  readonly primaryRegion: string | undefined;
+  readonly replicaRegions: readonly string[];
+  readonly versions: readonly BackedUpVersion[];
+}
+
+export interface BackedUpVersion {
+  readonly versionId: string;
+  readonly stages: readonly string[];
+  readonly createdAt: number;
+  readonly value: { readonly text: string } | { readonly base64: string };
 }
 
 export interface InspectDataOrder {

@@ -15,7 +15,10 @@ export function privateFileFault({
 }: Pick<Stats, "mode" | "uid" | "gid">): "mode" | "owner" | undefined {
   const user = process.geteuid?.() ?? uid;
   if (uid !== user && uid !== 0) return "owner";
-  const isOwnGroup = [process.getegid?.(), ...(process.getgroups?.() ?? [])].includes(gid);
-  const mayGroupRead = isOwnGroup && (uid !== user || (mode & 0o200) === 0);
+  const mayGroupRead = isOwnGroup(gid) && (uid !== user || (mode & 0o200) === 0);
   return (mode & (mayGroupRead ? 0o037 : 0o077)) === 0 ? undefined : "mode";
+}
+
+function isOwnGroup(gid: number): boolean {
+  return [process.getegid?.(), ...(process.getgroups?.() ?? [])].includes(gid);
 }

@@ -1,52 +1,12 @@
-// A passphrase or a share from the one at the keyboard, without showing it; or from a pipe, a line
-// each.
-import { createInterface, type Interface } from "node:readline";
-import { Writable } from "node:stream";
+// A passphrase or a share that a command cannot do without.
+import { HiddenPrompt } from "../base/hidden-prompt.ts";
 import { UsageError } from "./usage-error.ts";
 
-export class SecretAsker implements Disposable {
-  readonly #reading: Interface;
-  readonly #lines: AsyncIterator<string>;
-  #isQuiet = false;
-
-  constructor() {
-    const isTerminal = process.stdin.isTTY;
-    const output = new Writable({
-      write: (chunk: Uint8Array, _encoding, done) => {
-        if (!this.#isQuiet) process.stderr.write(chunk);
-        done();
-      },
-    });
-    this.#reading = createInterface({ input: process.stdin, output, terminal: isTerminal });
-    this.#reading.on("SIGINT", () => {
-      process.stderr.write("\n");
-      process.exit(130);
-    });
-    this.#lines = this.#reading[Symbol.asyncIterator]();
-  }
-
-  /** What is typed is not shown. Throws `UsageError` when nothing comes. */
-  async ask(question: string): Promise<string> {
-    process.stderr.write(question);
-    this.#isQuiet = true;
-    const typed = await this.#line();
-    this.#isQuiet = false;
-    if (process.stdin.isTTY) process.stderr.write("\n");
+export class SecretAsker extends HiddenPrompt {
+  /** Throws `UsageError` when nothing comes. */
+  override async ask(question: string): Promise<string> {
+    const typed = await super.ask(question);
     if (typed !== "") return typed;
     throw new UsageError("Nothing was typed, and nothing was changed");
-  }
-
-  async confirm(question: string): Promise<boolean> {
-    process.stderr.write(question);
-    return (await this.#line()) === "yes";
-  }
-
-  [Symbol.dispose](): void {
-    this.#reading.close();
-  }
-
-  async #line(): Promise<string> {
-    const next = await this.#lines.next();
-    return next.done === true ? "" : next.value.trim();
   }
 }

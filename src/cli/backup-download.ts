@@ -1,14 +1,26 @@
 // A backup on its way into a file: whole and durable under its name, or not there at all.
+// Standard output, a pipe or a device is written as the backup arrives, and is never replaced.
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
+import {
+  constants,
+  existsSync,
+  fstatSync,
+  lstatSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+} from "node:fs";
 import { open, rename, rm, type FileHandle } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { printValue } from "../base/terminal.ts";
 import type { BackupSummary, CreateBackupResponse } from "../generated/public-contract.ts";
 import { UsageError } from "./usage-error.ts";
 
 /** The file is not what was sent, or the disk refused. The message is a sentence. */
 export class DownloadError extends Error {
   override readonly name = "DownloadError";
+  /** What became of the bytes that had arrived. */
+  remains = "nothing is left";
 }
 
 interface Destination {
@@ -22,6 +34,65 @@ export async function saveBackup(
   pieces: AsyncIterable<CreateBackupResponse>,
   { file, existing }: Destination,
 ): Promise<BackupSummary> {
+  const refuse = (reason: string): UsageError =>
+    new UsageError(`Cannot write a backup to "${file}": ${reason}`);
+  if (file.startsWith("s3://")) {
+    throw refuse(`pipe it, as in "holdfast backup create - | aws s3 cp - ${file}"`);
+  }
+  try {
+    if (isStandardOutput(file)) {
+      if (process.stdout.isTTY) throw refuse("standard output is a terminal; redirect it");
+      return await stream(pieces, writeToStandardOutput, file);
+    }
+    const stats = statSync(file, { throwIfNoEntry: false });
+    if (stats === undefined || stats.isFile()) {
+      return await saveFile(pieces, { file: followLinks(file), existing });
+    }
+    if (!stats.isFIFO() && !stats.isCharacterDevice()) throw refuse("it is not a file or a pipe");
+    await using handle = await open(file, constants.O_WRONLY);
+    return await stream(pieces, (bytes) => handle.writeFile(bytes), file);
+  } catch (error) {
+    throw asDownloadError(error, file);
+  }
+}
+
+/** By any name, such as /dev/stdout. */
+export function isStandardOutput(file: string): boolean {
+  if (file === "-") return true;
+  if (!/^\/(dev|proc)\//.test(file)) return false;
+  const [named, own] = [statSync(file, { throwIfNoEntry: false }), fstatSync(1)];
+  return named?.ino === own.ino && named.dev === own.dev;
+}
+
+async function writeToStandardOutput(bytes: Uint8Array): Promise<void> {
+  if ((await printValue(bytes)) === "written") return;
+  throw new DownloadError("The reader closed the pipe before the end of the backup");
+}
+
+async function stream(
+  pieces: AsyncIterable<CreateBackupResponse>,
+  write: (bytes: Uint8Array) => Promise<void>,
+  file: string,
+): Promise<BackupSummary> {
+  try {
+    return await writeAll(write, pieces);
+  } catch (cause) {
+    const error = asDownloadError(cause, file);
+    if (error instanceof DownloadError) error.remains = "discard what was written";
+    throw error;
+  }
+}
+
+/** The file that a link names, even one that is not there yet: the link itself is kept. */
+function followLinks(file: string): string {
+  if (lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return file;
+  return followLinks(resolve(realpathSync(dirname(file)), readlinkSync(file)));
+}
+
+async function saveFile(
+  pieces: AsyncIterable<CreateBackupResponse>,
+  { file, existing }: Destination,
+): Promise<BackupSummary> {
   if (existing === "kept") refuseExisting(file);
   const partial = `${file}.partial`;
   const handle = await openPartial(partial, existing);
@@ -32,7 +103,7 @@ export async function saveBackup(
   process.on("SIGINT", giveUp);
   process.on("SIGTERM", giveUp);
   try {
-    const summary = await writeAll(handle, pieces);
+    const summary = await writeAll((bytes) => handle.writeFile(bytes), pieces);
     await handle.sync();
     await handle.close();
     // Somebody may have come first meanwhile.
@@ -53,7 +124,7 @@ export async function saveBackup(
 }
 
 async function writeAll(
-  handle: FileHandle,
+  write: (bytes: Uint8Array) => Promise<void>,
   pieces: AsyncIterable<CreateBackupResponse>,
 ): Promise<BackupSummary> {
   const hash = createHash("sha256");
@@ -63,7 +134,7 @@ async function writeAll(
     if (piece.content !== undefined) {
       hash.update(piece.content);
       sizeBytes += piece.content.length;
-      await handle.writeFile(piece.content);
+      await write(piece.content);
     }
     summary = piece.summary ?? summary;
   }

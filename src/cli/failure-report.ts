@@ -25,6 +25,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   label_holder_required: '"holdfast secret versions ID" shows which version has the label',
   secret_exists: '"holdfast secret put" adds a version to a secret that exists',
   secret_deleted: '"holdfast secret restore" takes a deletion back',
+  secret_has_orphans: '"holdfast region orphans list" shows them',
   policy_malformed: '"holdfast secret policy validate" shows what is wrong with a policy',
   policy_too_broad: '"holdfast secret policy validate" shows what is wrong with a policy',
   rotation_not_configured: '"holdfast secret rotate ID --function ARN" configures it',
@@ -76,7 +77,7 @@ function reportOnThisMachine(error: unknown): FailureReport | undefined {
     return { sentence: sentence(error.message, hint), exitCode: exitCodes.unreachable };
   }
   if (!(error instanceof DownloadError)) return undefined;
-  return { sentence: sentence(error.message, "nothing is left"), exitCode: exitCodes.refusal };
+  return { sentence: sentence(error.message, error.remains), exitCode: exitCodes.refusal };
 }
 
 function hintFor({ code, decisionId }: HoldfastError, command: Command): string {

@@ -35,7 +35,7 @@ export type Output =
 export async function runCommand(
   command: Command,
   action: (client: HoldfastClient) => Promise<Output>,
-  patience: Pick<ClientOptions, "deadlineMs"> = {},
+  patience: Pick<ClientOptions, "deadlineMs" | "otherRegions"> = {},
 ): Promise<void> {
   const options = command.optsWithGlobals<GlobalOptions>();
   const settled = { ...optionsFromEnvironment(settings(options)), ...patience };
@@ -144,7 +144,7 @@ function settings(
   };
 }
 
-async function print(output: Output, options: GlobalOptions): Promise<void> {
+export async function print(output: Output, options: GlobalOptions): Promise<void> {
   if (output.kind === "raw") {
     await printValue(output.bytes);
     return;

@@ -116,7 +116,7 @@ function peer(text: string): NonNullable<NodeFlags["peer"]>[number] {
 }
 
 /** Split at white space, except inside quotes. No shell reads it. */
-function words(text: string): readonly [string, ...string[]] {
+export function words(text: string): readonly [string, ...string[]] {
   const [program, ...rest] = [...text.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)].map(
     ([, double, single, bare]) => double ?? single ?? bare ?? "",
   );

@@ -8,6 +8,8 @@
 import type {
   AccessOperations,
   ClusterOperations,
+  RecreateSecretRequest,
+  RecreateSecretResponse,
   CreateBackupResponse,
   RotationOperations,
   RegionsOperations,
@@ -385,6 +387,14 @@ export class HoldfastClient implements Disposable {
     const call = { service: "Backup", method: "Create", request } as const;
     // The shape of the answer makes it the reply of its operation.
     return this.#calls.stream({ ...call, reply: "CreateBackupResponse" }) as never;
+  }
+
+  /** Creates a secret without a value, under the ARN that it had before it was purged. */
+  recreateSecret(given: RecreateSecretRequest): Promise<RecreateSecretResponse> {
+    const clientRequestToken = given.clientRequestToken ?? this.#world.entropy.uuid();
+    const request = { ...given, clientRequestToken };
+    const call = { service: "Backup", method: "RecreateSecret", request } as const;
+    return this.#calls.call({ ...call, repeatability: "token" });
   }
 
   /**

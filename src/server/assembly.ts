@@ -10,7 +10,6 @@ import { RaftNode } from "../consensus/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
 import { diskSizeAt, type SpaceSettings } from "../storage/disk-space.ts";
-import { BackupService } from "../services/create-backup.ts";
 import { Dispatcher } from "../services/dispatcher.ts";
 import { startUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-proposal.ts";
@@ -18,6 +17,7 @@ import type { ServiceParts } from "../services/parts.ts";
 import { RateLimits } from "../services/rate-limits.ts";
 import { openNodeAudit } from "./audit/node-audit.ts";
 import { backupFigures } from "./backups/backup-status.ts";
+import { backupsOf } from "./backups/node-backups.ts";
 import { loadAdministrator, loadFirstStart, type Configuration } from "./config.ts";
 import { foundOrJoin } from "./found-or-join.ts";
 import { enrollNode, isEnrollment } from "./certificates/enrollment.ts";
@@ -97,7 +97,8 @@ export async function startNode(
       await Promise.all([wires.grpc.close(graceMs), wires.https.close(graceMs)]);
       // Without a quorum, as on the last node to stop, jobs would wait out deadlines of up to 30 s.
       const cutOff = setTimeout(parts.node.stopWaiting.bind(parts.node), backgroundGraceMs);
-      await Promise.all([parts.regions.close(), parts.upkeep.close(), parts.rotations.close()]);
+      const jobs = [parts.regions, parts.upkeep, parts.rotations, parts.schedule];
+      await Promise.all(jobs.map(async (job) => job?.close()));
       clearTimeout(cutOff);
       await parts.closeKeys();
       await parts.audit.close();
@@ -117,8 +118,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
     if (running === undefined) return;
     const { node, keys, upkeep, rotations, regions } = running;
     keys.poll().catch(onFatal);
-    upkeep.poll();
-    rotations.poll();
+    for (const job of [upkeep, rotations, running.schedule]) job?.poll();
     audit.poll(node, keys);
     regions.poll();
     tellServing(keys.status().kind === "open" && node.status().leader !== undefined);
@@ -151,7 +151,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
     services,
     rates,
     dispatcher,
-    backups: backupsOf(around, { node, services }),
+    ...backupsOf(around, { node, services }),
     regions,
     audit,
     upkeep: startUpkeep({
@@ -186,20 +186,6 @@ function answerForwarded(
   return isSealProposal(request)
     ? answerSealProposal(running.node, request)
     : running.dispatcher.serveForwarded(request);
-}
-
-function backupsOf(
-  { configuration: { clusterId, region, nodeId }, clock, onFatal }: Surroundings,
-  { node, services: { authorize } }: Pick<Parts, "node" | "services">,
-): BackupService {
-  return new BackupService({
-    group: node,
-    identity: { clusterId, region, nodeId },
-    openSnapshot: () => node.openSnapshot(),
-    authorize,
-    clock,
-    onCorruption: onFatal,
-  });
 }
 
 type RaftCallbacks = Pick<

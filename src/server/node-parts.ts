@@ -11,6 +11,7 @@ import type { ServiceParts } from "../services/parts.ts";
 import type { RotationUpkeep } from "../rotation/rotation-upkeep.ts";
 import { RateLimits } from "../services/rate-limits.ts";
 import type { NodeAudit } from "./audit/node-audit.ts";
+import type { ScheduledBackups } from "./backups/scheduled-backups.ts";
 import type { Configuration } from "./config.ts";
 import type { NodeCertificates } from "./certificates/node-certificates.ts";
 import type { NodeRegions } from "./regions/open-regions.ts";
@@ -34,6 +35,7 @@ export interface Parts {
   readonly rates: RateLimits;
   readonly dispatcher: Dispatcher;
   readonly backups: BackupService;
+  readonly schedule: ScheduledBackups | undefined;
   readonly upkeep: NodeUpkeep;
   readonly rotations: RotationUpkeep;
   readonly audit: NodeAudit;

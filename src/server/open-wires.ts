@@ -4,6 +4,7 @@ import { later } from "../base/later.ts";
 import type { WatchRequest } from "../generated/public-contract.ts";
 import {
   accessOperationNames,
+  backupOperationNames,
   keyOperationNames,
   regionOperationNames,
   rotationOperationNames,
@@ -151,12 +152,15 @@ async function openGrpc(
       unaryParts,
     ),
     regions: operationHandlers(regionOperationNames, call, unaryParts),
-    backup: backupHandlers(
-      rates.limited("CreateBackup", (caller) =>
-        calls.stream(caller, { eventName: "CreateBackup" }, parts.backups.create(caller)),
+    backup: {
+      ...backupHandlers(
+        rates.limited("CreateBackup", (caller) =>
+          calls.stream(caller, { eventName: "CreateBackup" }, parts.backups.create(caller)),
+        ),
+        unaryParts,
       ),
-      unaryParts,
-    ),
+      ...operationHandlers(backupOperationNames, call, unaryParts),
+    },
     watch: watchHandlers(
       rates.limited("Watch", (caller, request: WatchRequest) =>
         calls.stream(caller, { eventName: "Watch" }, watches.watch(caller, request)),

@@ -66,7 +66,8 @@ function preparePlace(path: string): void {
         'to the user of the node and have mode 700. "operatorSocket" names another place',
     );
   }
-  if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === false) {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  if (found !== undefined && !found.isSocket() && !(found.isFile() && found.size === 0)) {
     throw new ConfigurationError(
       `Cannot listen for the node's operator at ${path}: something that is not a socket is ` +
         'there. Move it, or set "operatorSocket" to another path',

@@ -167,6 +167,8 @@ export const wireStatus: Readonly<Record<RefusalCode, WireStatus>> = {
   orphan_without_value: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
 
   // Backups.
+  secret_arn_mismatch: badRequest(status.INVALID_ARGUMENT, "InvalidParameterException"),
+  secret_has_orphans: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
   cluster_on_hold: badRequest(status.FAILED_PRECONDITION, "InvalidRequestException"),
   backup_under_way: badRequest(status.RESOURCE_EXHAUSTED, "LimitExceededException"),
 

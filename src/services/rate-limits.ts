@@ -92,6 +92,7 @@ export const rateGroupOf: Readonly<Record<RatedCall, RateGroup>> = {
   RemoveMember: "cluster",
   TransferLeadership: "cluster",
   ListAuditHeads: "cluster",
+  RecreateSecret: "createSecret",
   ResumeCluster: "cluster",
   WhoAmI: "access",
   CreatePrincipal: "access",

@@ -108,6 +108,8 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   membership_change_impossible: "InvalidRequestException",
   join_token_refused: "AccessDeniedException",
   too_many_join_tokens: "LimitExceededException",
+  secret_arn_mismatch: "InvalidParameterException",
+  secret_has_orphans: "InvalidRequestException",
   cluster_on_hold: "InvalidRequestException",
   backup_under_way: "LimitExceededException",
   position_too_old: "PositionTooOld",

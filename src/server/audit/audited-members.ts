@@ -122,6 +122,7 @@ export const auditedMembers: {
   ExplainDecision: ["decisionId"],
   TestAccess: ["principal", "action", "resource"],
   ListAuditHeads: [],
+  RecreateSecret: ["name", "arn", "clientRequestToken", "kmsKeyId", "tags", "type"],
   ResumeCluster: ["dryRun"],
   ListRegions: [],
   InviteRegion: ["lifetimeSeconds"],

@@ -3,6 +3,7 @@
 import type { UntypedServiceImplementation } from "@grpc/grpc-js";
 import type {
   AccessOperations,
+  BackupOperations,
   ClusterOperations,
   RotationOperations,
   RegionsOperations,
@@ -23,6 +24,7 @@ export type CallOperation = <
     keyof (SecretsManagerOperations &
       KeysOperations &
       ClusterOperations &
+      BackupOperations &
       RegionsOperations &
       RotationOperations &
       AccessOperations),

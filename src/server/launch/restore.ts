@@ -44,6 +44,7 @@ export async function restoreInto(
         dataDir: directory.store,
         nodeId: "new",
         rootKeyFile,
+        keyProgram: order.keyProgram,
       },
       ({ clusterId, region }, backup) => {
         const identity = { clusterId, region, nodeId: numberedNodeId(region, 1) };

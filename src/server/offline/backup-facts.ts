@@ -1,106 +1,110 @@
 // A backup read from its first byte to its last, and what there is to tell of it.
 import { createReadStream } from "node:fs";
-import { createHash } from "node:crypto";
-import { pipeline } from "node:stream/promises";
+import { open } from "node:fs/promises";
 import { hex, textOf } from "../../base/bytes.ts";
-import { systemEntropy } from "../../base/entropy.ts";
-import { KeyringError } from "../../crypto/keyring-fields.ts";
-import { openKeyring } from "../../crypto/open-keyring.ts";
-import { loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import { authorityPlace } from "../../services/region-authority.ts";
-import { BackupFile } from "../../storage/backups/backup-file.ts";
-import type { BackupCounts, BackupHeader } from "../../storage/backups/backup-header.ts";
-import {
-  checkBackup,
-  readBackup,
-  type BackupReading,
-} from "../../storage/backups/backup-reader.ts";
+import { ChunkReader } from "../../storage/backups/backup-file.ts";
+import { readBackup, type BackupReading } from "../../storage/backups/backup-reader.ts";
 import { BackupError } from "../../storage/backups/backup-records.ts";
 import { recordRowKey, rowKindOf } from "../../storage/keys.ts";
 import { decodeLineage, type LineageStep } from "../../storage/codecs/lineage-row.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { decodeKeyring, decodeRecord, decodeSecret } from "../../storage/codecs/row-codec.ts";
+import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
 import { digestBytes } from "../../storage/state/state-digest.ts";
+import { StoreError } from "../backups/backup-store.ts";
+import { checkChunks, type CheckedBytes } from "../backups/open-store.ts";
+import { loadConfiguration } from "../config.ts";
+import { findBackup } from "./backup-source.ts";
 import { OfflineRefusal, time, type Fact } from "./report.ts";
 
-export interface CheckedBackup extends BackupCounts {
-  readonly header: BackupHeader;
+export interface CheckedBackup extends CheckedBytes {
+  /** The path or URL that was read. */
+  readonly location: string;
+  /** A regular file with the same bytes. Absent for a stream that was read without `copyTo`. */
+  readonly path: string | undefined;
   readonly keyring: KeyringRecord | undefined;
   readonly lineage: readonly LineageStep[];
   /** Unknown for a region that has no secret and is not its own CA. */
   readonly account: string | undefined;
 }
 
-/** Throws `OfflineRefusal` for a backup that is not what was written. */
-export function readWholeBackup(path: string): Promise<CheckedBackup> {
+interface ReadOptions {
+  /** A node's configuration, for the S3 settings of its `backup` section. */
+  readonly config?: string | undefined;
+  /** A pipe or a download is copied to this new file, so that it can be read again. */
+  readonly copyTo?: string;
+  readonly onRow?: (row: SnapshotRow) => void;
+}
+
+/** `file`: see backup-source.ts. Throws `OfflineRefusal` for a backup that is not intact. */
+export async function readWholeBackup(
+  file: string,
+  { config, copyTo, onRow }: ReadOptions = {},
+): Promise<CheckedBackup> {
+  const s3 = config === undefined ? undefined : loadConfiguration(config).backup;
+  const { location, isFile, chunks } = await naming(file, () => findBackup(file, s3));
+  const copy = isFile ? undefined : copyTo;
   let keyring: KeyringRecord | undefined;
   let lineage: readonly LineageStep[] = [];
   let account: string | undefined;
-  return withBackup(path, async (file) => {
-    const checked = await checkBackup(file, ({ key, payload }) => {
-      const kind = rowKindOf(key);
-      if (kind === "keyring") keyring = decodeKeyring(payload);
-      if (kind === "lineage") lineage = decodeLineage(payload);
-      account ??= accountIn(key, payload);
-    });
-    return { ...checked, keyring, lineage, account };
-  });
+  const checked = await naming(location, () =>
+    checkChunks(copy === undefined ? chunks() : copying(chunks(), copy), (row) => {
+      const kind = rowKindOf(row.key);
+      if (kind === "keyring") keyring = decodeKeyring(row.payload);
+      if (kind === "lineage") lineage = decodeLineage(row.payload);
+      account ??= accountIn(row);
+      onRow?.(row);
+    }),
+  );
+  return { ...checked, location, path: isFile ? location : copy, keyring, lineage, account };
 }
 
-function accountIn(key: Uint8Array, payload: Uint8Array): string | undefined {
+function accountIn({ key, payload }: SnapshotRow): string | undefined {
   if (rowKindOf(key) === "secret") return decodeSecret(payload).arn.split(":")[4];
   if (textOf(key) !== recordRowKey(authorityPlace)) return undefined;
   return recordTables.authority.decode(decodeRecord(payload).content).account;
 }
 
-/** Opens a backup for reading its rows, and says of whatever is wrong with it in which file. */
-async function withBackup<Result>(
+async function* copying(
+  chunks: AsyncIterable<Uint8Array>,
   path: string,
-  read: (file: BackupFile) => Promise<Result>,
-): Promise<Result> {
-  try {
-    await using file = await BackupFile.open(path);
-    return await read(file);
-  } catch (cause) {
-    if (!(cause instanceof BackupError)) throw cause;
-    throw new OfflineRefusal(`Cannot use the backup ${path}: ${cause.message}`, { cause });
+): AsyncGenerator<Uint8Array> {
+  await using file = await open(path, "wx", 0o600);
+  for await (const chunk of chunks) {
+    await file.writeFile(chunk);
+    yield chunk;
   }
 }
 
-/** As `withBackup`, for the rows. */
+/** Reads the rows of a checked backup again. */
 export function withRows<Result>(
-  path: string,
+  { location, path = location, header }: CheckedBackup,
   read: (reading: BackupReading) => Promise<Result>,
 ): Promise<Result> {
-  return withBackup(path, async (file) => read(await readBackup(file)));
+  return naming(location, async () => {
+    await using file = new ChunkReader(createReadStream(path));
+    const reading = await readBackup(file);
+    if (reading.header.digest !== header.digest) throw new BackupError("it changed while in use");
+    return await read(reading);
+  });
 }
 
-/** Throws `OfflineRefusal` unless this root key opens every key in the backup. */
-export function proveUnsealKey({ header, keyring }: CheckedBackup, rootKeyFile: string): void {
-  if (keyring === undefined) {
-    throw new OfflineRefusal("The backup holds no keys: its region had none yet, and no secrets");
-  }
-  using unsealKey = loadUnsealKeyFile(rootKeyFile);
+/** Says of whatever is wrong with a backup which one it is. */
+async function naming<Result>(location: string, read: () => Promise<Result>): Promise<Result> {
   try {
-    const home = { clusterId: keyring.sealedIn ?? header.clusterId, region: header.region };
-    openKeyring({ ...home, unsealKey, record: keyring, entropy: systemEntropy })[Symbol.dispose]();
+    return await read();
   } catch (cause) {
-    if (!(cause instanceof KeyringError)) throw cause;
-    const reason =
-      cause.failure === "wrong_unseal_key"
-        ? "it is not the root key that the backup's keys were sealed with"
-        : "it is the right one, but the sealed keys in the backup are damaged";
-    throw new OfflineRefusal(`Cannot open the backup's keys with ${rootKeyFile}: ${reason}`, {
-      cause,
-    });
+    if (!(cause instanceof BackupError || cause instanceof StoreError)) throw cause;
+    throw new OfflineRefusal(`Cannot use the backup ${location}: ${cause.message}`, { cause });
   }
 }
 
-export function factsOf(path: string, checked: CheckedBackup): readonly Fact[] {
+export function factsOf(checked: CheckedBackup): readonly Fact[] {
   const { header, secretCount, valueCount, rowCount, keyring } = checked;
   return [
-    ["file", "Backup", path],
+    ["file", "Backup", checked.location],
     ["clusterId", "Of cluster", header.clusterId],
     ["region", "Region", header.region],
     ["nodeId", "Made by node", header.nodeId],
@@ -113,12 +117,6 @@ export function factsOf(path: string, checked: CheckedBackup): readonly Fact[] {
     ["keys", "Keys", keyring === undefined ? "none" : keysIn(keyring)],
     ["stateDigest", "State digest", hex(digestBytes(header.digest))],
   ];
-}
-
-export async function sha256OfFile(path: string): Promise<string> {
-  const hash = createHash("sha256");
-  await pipeline(createReadStream(path), hash);
-  return hash.digest("hex");
 }
 
 /** Each key by its id, with how many versions it has. */

@@ -3,12 +3,22 @@ import { hex } from "../../base/bytes.ts";
 import type { InspectDataOrder } from "../../base/offline-order.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
 import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
+import { holdsData } from "../../storage/data-presence.ts";
 import { digestBytes } from "../../storage/state/state-digest.ts";
+import { nodeDirectory } from "../launch/node-directory.ts";
 import { time, type Fact, type Report } from "./report.ts";
+
+/** The `--data-dir` of `holdfast server init` stands for the store inside it. */
+export function storeIn(dataDir: string): string {
+  const { store } = nodeDirectory(dataDir);
+  return !holdsData(dataDir) && holdsData(store) ? store : dataDir;
+}
 
 export async function inspectData({ dataDirs }: InspectDataOrder): Promise<Report> {
   const found: { dataDir: string; summary: DataSummary }[] = [];
-  for (const dataDir of dataDirs) found.push({ dataDir, summary: await summarizeData(dataDir) });
+  for (const dataDir of dataDirs.map(storeIn)) {
+    found.push({ dataDir, summary: await summarizeData(dataDir) });
+  }
   const [only, ...others] = found;
   if (only !== undefined && others.length === 0) {
     const { dataDir, summary } = only;

@@ -1,12 +1,20 @@
 // The last resort: one survivor goes on alone. What that may cost is said first, and done only when
 // the old cluster's id is typed back.
+import { existsSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { systemClock } from "../../base/clock.ts";
 import type { ForceNewClusterOrder } from "../../base/offline-order.ts";
 import { printErr } from "../../base/terminal.ts";
 import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
 import { forceNewCluster } from "../../storage/force-new-cluster.ts";
-import { factsOfData, holdsMore } from "./data-report.ts";
+import type { NodeIdentity } from "../../storage/recovery.ts";
+import {
+  nodeDirectory,
+  storeConfiguration,
+  storedConfiguration,
+} from "../launch/node-directory.ts";
+import { factsOfData, holdsMore, storeIn } from "./data-report.ts";
 import { newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, reportText, type Report } from "./report.ts";
 
@@ -18,15 +26,17 @@ export async function forceCluster(
   order: ForceNewClusterOrder,
   warn: (text: string) => void = printErr,
 ): Promise<Report> {
-  const { dataDir, peerDataDirs } = order;
+  const [dataDir, peerDataDirs] = [storeIn(order.dataDir), order.peerDataDirs.map(storeIn)];
   const summary = await summarizeData(dataDir);
   const { identity, lineage } = summary;
   const cluster = newClusterId(order.clusterId, { clusterId: identity.clusterId, lineage });
+  const updateConfiguration = managedConfigurationOf(dataDir, identity);
   await compareWithPeers(summary, peerDataDirs);
   warn(`${reportText(warningOf(order, summary))}\n`);
   await confirm(order, identity.clusterId);
 
   const forced = await forceNewCluster(dataDir, { cluster, now: systemClock.now() });
+  updateConfiguration?.(cluster);
   return {
     facts: [
       ["formerClusterId", "Old cluster", identity.clusterId],
@@ -36,15 +46,43 @@ export async function forceCluster(
       ["lastIndex", "Holds up to entry", summary.lastPosition.index],
       ["newIndex", "Goes on after entry", forced.position.index],
     ],
-    text: `Next:
-  1. The node's configuration says "clusterId": "${forced.identity.clusterId}".
-  2. Its peer certificate has this one name, and is signed by an authority made for this cluster:
-       ${peerName(forced.identity)}
-  3. Start it. It is the only voter, so it leads and answers at once.
-  4. Never start a node of the old cluster again. Each machine may join the new one with an empty
-     data directory: holdfast cluster add NODE-ID
-  5. It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume`,
+    text: nextSteps(updateConfiguration === undefined ? manualSteps(forced.identity) : []),
   };
+}
+
+/** For a node that `holdfast server` set up: how to put the new id in its config.json. */
+function managedConfigurationOf(
+  dataDir: string,
+  identity: NodeIdentity,
+): ((clusterId: string) => void) | undefined {
+  const directory = nodeDirectory(dirname(resolve(dataDir)));
+  if (directory.store !== resolve(dataDir) || !existsSync(directory.peerCertificate)) {
+    return undefined;
+  }
+  const stored = storedConfiguration(directory);
+  if (stored?.tls.peer.managed !== true || stored.nodeId !== identity.nodeId) return undefined;
+  return (clusterId) => {
+    storeConfiguration(directory, { ...stored, clusterId, lastSeen: [] });
+  };
+}
+
+function manualSteps(identity: NodeIdentity): readonly string[] {
+  return [
+    `The node's configuration says "clusterId": "${identity.clusterId}".`,
+    `Its peer certificate has this one name, and is signed by an authority made for this cluster:
+       ${peerName(identity)}`,
+  ];
+}
+
+function nextSteps(first: readonly string[]): string {
+  const steps = [
+    ...first,
+    "Start it. It is the only voter, so it leads and answers at once.",
+    `Never start a node of the old cluster again. Each machine may join the new one with an empty
+     data directory: holdfast cluster add NODE-ID`,
+    "It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume",
+  ];
+  return ["Next:", ...steps.map((step, index) => `  ${index + 1}. ${step}`)].join("\n");
 }
 
 /** The best survivor is the one to take: throws when one that was shown holds more. */

@@ -4,12 +4,13 @@
 // arguments, an order as JSON and the form of the output.
 import { InvariantViolation } from "../../base/assert.ts";
 import { offlineExitCodes, type OfflineOrder } from "../../base/offline-order.ts";
-import { printErr, printOut } from "../../base/terminal.ts";
+import { printErr, printOut, printValue } from "../../base/terminal.ts";
 import { exitCodeFor } from "../exit.ts";
 import { inspectData } from "./data-report.ts";
 import { followAudit } from "./follow-audit.ts";
 import { forceCluster } from "./force-new-cluster.ts";
 import { makeAdministrator } from "./make-administrator.ts";
+import { extractSecret, listBackup } from "./read-secrets.ts";
 import { OfflineRefusal, reportJson, reportText, type Report } from "./report.ts";
 import { restoreBackup } from "./restore-backup.ts";
 import { searchAudit } from "./search-audit.ts";
@@ -17,12 +18,20 @@ import { verifyAudit } from "./verify-audit.ts";
 import { verifyBackup } from "./verify-backup.ts";
 import { DataAtRestError } from "../../storage/data-at-rest.ts";
 
+// eslint-disable-next-line complexity -- one case for each kind of order
 function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined> {
   switch (order.kind) {
     case "verify_backup":
       return verifyBackup(order);
     case "restore_backup":
       return restoreBackup(order);
+    case "list_backup":
+      return listBackup(order);
+    case "extract_secret":
+      return extractSecret(order).then(async (secret) => {
+        await printValue(JSON.stringify(secret));
+        return undefined;
+      });
     case "inspect_data":
       return inspectData(order);
     case "verify_audit":

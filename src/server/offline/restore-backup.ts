@@ -16,17 +16,12 @@ import {
   writeData,
 } from "../../storage/backups/restored-data.ts";
 import { loadConfiguration } from "../config.ts";
-import {
-  factsOf,
-  proveUnsealKey,
-  readWholeBackup,
-  withRows,
-  type CheckedBackup,
-} from "./backup-facts.ts";
+import { factsOf, readWholeBackup, withRows, type CheckedBackup } from "./backup-facts.ts";
+import { proveUnsealKey } from "./backup-keys.ts";
 import { checkContents } from "./check-contents.ts";
 import { isIdentifier, newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
-import { scratchBeside } from "./scratch-folder.ts";
+import { scratchInside } from "./scratch-folder.ts";
 
 /** Whose the restored data is to be, as far as it is known before the backup is read. */
 interface Place {
@@ -34,7 +29,6 @@ interface Place {
   readonly nodeId: NodeId;
   readonly clusterId: ClusterId | string | undefined;
   readonly region: string | undefined;
-  readonly rootKeyFile: string | undefined;
 }
 
 /**
@@ -49,40 +43,35 @@ export async function restoreBackup(
   const place = placeOf(order);
   const objection = objectionToDirectory(place.dataDir);
   if (objection !== undefined) throw new OfflineRefusal(`Cannot restore: ${objection}`);
-  const checked = await readWholeBackup(order.file);
+  using scratch = scratchInside(place.dataDir);
+  const copyTo = join(scratch.path, "backup");
+  const checked = await readWholeBackup(order.file, { config: order.config, copyTo });
   const planned = identityFor(place, checked);
-  if (place.rootKeyFile !== undefined) proveUnsealKey(checked, place.rootKeyFile);
+  const rootKey = await proveUnsealKey(checked, order);
   const identity = beforeWriting?.(planned, checked) ?? planned;
-  await restoreInto(place.dataDir, { file: order.file, identity, checked });
+  const directory = join(scratch.path, "data");
+  await restoreInto(directory, identity, checked);
+  moveIntoPlace(directory, place.dataDir);
 
   const position = positionInNewCluster(checked.header.position);
   return {
     facts: [
-      ...factsOf(order.file, checked),
+      ...factsOf(checked),
       ["newClusterId", "New cluster", identity.clusterId],
       ["newNodeId", "Its only node", identity.nodeId],
       ["dataDir", "Data", place.dataDir],
       ["newIndex", "Goes on after entry", position.index],
-      [
-        "rootKey",
-        "Root key",
-        place.rootKeyFile === undefined ? "not checked: no --root-key-file" : "opens every key",
-      ],
+      ["rootKey", "Root key", rootKey],
     ],
     text: nextSteps(place, identity, checked),
   };
 }
 
 function placeOf(order: RestoreBackupOrder): Place {
-  const { config, dataDir, nodeId: node, clusterId, rootKeyFile } = order;
+  const { config, dataDir, nodeId: node, clusterId } = order;
   if (config !== undefined) {
     const configuration = loadConfiguration(config);
-    const keyFile = configuration.unseal.find((source) => source.kind === "key_file");
-    return {
-      ...configuration,
-      dataDir: dataDir ?? configuration.dataDir,
-      rootKeyFile: keyFile?.file,
-    };
+    return { ...configuration, dataDir: dataDir ?? configuration.dataDir };
   }
   if (dataDir === undefined || node === undefined) {
     throw new OfflineRefusal(
@@ -96,7 +85,7 @@ function placeOf(order: RestoreBackupOrder): Place {
     );
   }
   const region = undefined;
-  return { dataDir: resolve(dataDir), nodeId: nodeId(node), clusterId, region, rootKeyFile };
+  return { dataDir: resolve(dataDir), nodeId: nodeId(node), clusterId, region };
 }
 
 function identityFor(place: Place, { header, lineage }: CheckedBackup): NodeIdentity {
@@ -112,21 +101,12 @@ function identityFor(place: Place, { header, lineage }: CheckedBackup): NodeIden
 }
 
 async function restoreInto(
-  dataDir: string,
-  {
-    file,
-    identity,
-    checked,
-  }: {
-    readonly file: string;
-    readonly identity: NodeIdentity;
-    readonly checked: CheckedBackup;
-  },
+  directory: string,
+  identity: NodeIdentity,
+  checked: CheckedBackup,
 ): Promise<void> {
-  using scratch = scratchBeside(dataDir);
-  const directory = join(scratch.path, "data");
   const now = systemClock.now();
-  await withRows(file, async ({ header, rows }) => {
+  await withRows(checked, async ({ header, rows }) => {
     const { clusterId, position, createdAt } = header;
     const step = { kind: "restored", clusterId, position, at: now, backupAt: createdAt } as const;
     const options = {
@@ -140,7 +120,6 @@ async function restoreInto(
     const written = await writeData(options);
     await proveData(options, written, (store) => checkContents(store, checked));
   });
-  moveIntoPlace(directory, dataDir);
 }
 
 function nextSteps(place: Place, identity: NodeIdentity, { header }: CheckedBackup): string {

@@ -1,6 +1,7 @@
 // A folder for data under construction: gone when it is not wanted any more, however that comes.
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { mkdirSync, mkdtempSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { restoringPrefix } from "../../storage/backups/restored-data.ts";
 
 export interface ScratchFolder extends Disposable {
   readonly path: string;
@@ -29,9 +30,25 @@ export function scratchFolder(parent: string, prefix: string): ScratchFolder {
   };
 }
 
-/** Beside a directory that is to be made: on the same disk, so that a rename is enough. */
-export function scratchBeside(directory: string): ScratchFolder {
-  const parent = dirname(resolve(directory));
-  mkdirSync(parent, { recursive: true, mode: 0o700 });
-  return scratchFolder(parent, `.${basename(directory)}-restoring-`);
+/**
+ * Inside a data directory, which may be a mount point: only there is a rename certain to work.
+ * Removes what a killed restore has left. Directories that it creates go again if they stay empty.
+ */
+export function scratchInside(directory: string): ScratchFolder {
+  const absolute = resolve(directory);
+  const firstCreated = mkdirSync(absolute, { recursive: true, mode: 0o700 });
+  for (const name of readdirSync(absolute).filter((each) => each.startsWith(restoringPrefix))) {
+    rmSync(join(absolute, name), { recursive: true, force: true });
+  }
+  const scratch = scratchFolder(absolute, restoringPrefix);
+  return {
+    path: scratch.path,
+    [Symbol.dispose]: () => {
+      scratch[Symbol.dispose]();
+      if (firstCreated === undefined) return;
+      for (let at = absolute; at.startsWith(firstCreated); at = dirname(at)) {
+        if (readdirSync(at).length === 0) rmdirSync(at);
+      }
+    },
+  };
 }

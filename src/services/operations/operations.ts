@@ -4,6 +4,7 @@
 // constraint and required list, and compare.
 import { catalogueOperations } from "./catalogue-operations.ts";
 import { accessOperations } from "./access-operations.ts";
+import { backupOperations } from "./backup-operations.ts";
 import { clusterOperations } from "./cluster-operations.ts";
 import { governanceOperations } from "./governance-operations.ts";
 import { keyOperations } from "./key-operations.ts";
@@ -24,6 +25,7 @@ export const operations = {
   ...secretOperations,
   ...keyOperations,
   ...clusterOperations,
+  ...backupOperations,
   ...rotationOperations,
   ...accessOperations,
   ...regionOperations,
@@ -37,6 +39,7 @@ export type PublicOperationName =
   | SecretOperationName
   | KeyOperationName
   | keyof typeof clusterOperations
+  | keyof typeof backupOperations
   | keyof typeof regionOperations
   | keyof typeof rotationOperations
   | AccessOperationName;
@@ -68,6 +71,9 @@ export const keyOperationNames = Object.keys(keyOperations) as readonly KeyOpera
 export const clusterOperationNames = Object.keys(
   clusterOperations,
 ) as readonly (keyof typeof clusterOperations)[];
+export const backupOperationNames = Object.keys(
+  backupOperations,
+) as readonly (keyof typeof backupOperations)[];
 export const regionOperationNames = Object.keys(
   regionOperations,
 ) as readonly (keyof typeof regionOperations)[];
@@ -82,6 +88,7 @@ export const publicOperationNames: readonly PublicOperationName[] = [
   ...secretOperationNames,
   ...keyOperationNames,
   ...clusterOperationNames,
+  ...backupOperationNames,
   ...regionOperationNames,
   ...rotationOperationNames,
   ...accessOperationNames,

@@ -7,6 +7,7 @@ import { listSecrets, listSecretVersionIds } from "./list-secrets.ts";
 import type { Handler } from "../operation-call.ts";
 import type { OperationName, SecretOperationName } from "../operations/operations.ts";
 import { describeSecret, getRandomPassword, getSecretValue } from "./read-secret.ts";
+import { recreateSecret } from "./recreate-secret.ts";
 import {
   removeRegionsFromReplication,
   replicateSecretToRegions,
@@ -37,6 +38,7 @@ export const secretHandlers: Handlers & Required<Pick<Handlers, SecretOperationN
   ListSecretVersionIds: listSecretVersionIds,
   PutResourcePolicy: putResourcePolicy,
   PutSecretValue: putSecretValue,
+  RecreateSecret: recreateSecret,
   RemoveRegionsFromReplication: removeRegionsFromReplication,
   ReplicateSecretToRegions: replicateSecretToRegions,
   RestoreSecret: restoreSecret,

@@ -3,7 +3,7 @@
 //
 // What is wrong with a request by itself comes after what is wrong with the secret: AWS looks for
 // the secret, and whether it is deleted, before it compares parameters or asks for a key.
-import { mintSecretArn, unmintedArn } from "../../base/arn.ts";
+import { mintSecretArn, unmintedArn, type SecretArn } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
@@ -22,6 +22,7 @@ import {
   type Handler,
   type OperationCall,
 } from "../operation-call.ts";
+import type { RequestOf, ResponseOf } from "../operations/operations.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { tellGivenUp } from "../rotation/tell-given-up.ts";
 import { completeTags, requireDistinctKeys } from "./request-tags.ts";
@@ -34,13 +35,23 @@ import { standInPlacement } from "../stand-in.ts";
  *
  * Replicas are asked for when the secret is there: a retry asks for those that are missing.
  */
-export const createSecret: Handler<"CreateSecret"> = async (call, request) => {
+export const createSecret: Handler<"CreateSecret"> = (call, request) => {
+  const { identity, entropy } = call.parts;
+  const arn = mintSecretArn(identity, request.name, (limit) => entropy.below(limit));
+  return createSecretWithArn(call, request, arn);
+};
+
+export async function createSecretWithArn(
+  call: OperationCall,
+  request: RequestOf<"CreateSecret">,
+  arn: SecretArn,
+): Promise<ResponseOf<"CreateSecret">> {
   const token = requireToken(request.clientRequestToken);
   const { name, description, type, addReplicaRegions } = request;
   requireAllowedName(name);
   const tags = request.tags === undefined ? undefined : completeTags(request.tags);
 
-  const { group, identity, entropy, limits } = call.parts;
+  const { group, identity, limits } = call.parts;
   await group.readBarrier(call.caller);
   const existing = group.view.secret(name);
   // As if there were none: what exists must not show in who may create it.
@@ -54,7 +65,6 @@ export const createSecret: Handler<"CreateSecret"> = async (call, request) => {
   requireDistinctKeys(tags ?? []);
   const copies = requireReplicaRegions(call, addReplicaRegions ?? []);
 
-  const arn = mintSecretArn(identity, name, (limit) => entropy.below(limit));
   const reply = await planUntilApplied(() => {
     const kmsKeyId = requireChoice(call, request.kmsKeyId ?? "", arn);
     return propose(call, {
@@ -78,7 +88,7 @@ export const createSecret: Handler<"CreateSecret"> = async (call, request) => {
   const isForced = request.forceOverwriteReplicaSecret === true;
   const replicationStatus = await addCopies(call, name, { wanted: copies, isForced });
   return { ...created, replicationStatus };
-};
+}
 
 /** AWS: PutSecretValue. */
 export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) => {

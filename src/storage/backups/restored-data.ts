@@ -1,6 +1,14 @@
 // A node's data made from the rows of a backup, in a directory that nobody else knows yet. It
-// becomes a node's own by a rename, and only when it opens as any node's data must.
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync } from "node:fs";
+// becomes a node's own by renaming, and only when it opens as any node's data must.
+import {
+  closeSync,
+  fsyncSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+} from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { EpochMs } from "../../base/ids.ts";
 import { votersOnly } from "../../raft/configuration.ts";
@@ -101,22 +109,33 @@ export async function proveData(
   await look(store);
 }
 
-/** Why data must not be put there; nothing when it may be: when nothing is there. */
+/** Names the scratch folder of a restore, inside the data directory. */
+export const restoringPrefix = ".holdfast-restoring-";
+
+/** Why data must not be put there. A new volume, with only `lost+found`, counts as empty. */
 export function objectionToDirectory(directory: string): string | undefined {
-  if (!existsSync(directory)) return undefined;
   try {
-    if (readdirSync(directory).length === 0) return undefined;
+    if (lstatSync(directory, { throwIfNoEntry: false }) === undefined) return undefined;
+    const isIgnored = (name: string): boolean =>
+      name === "lost+found" || name.startsWith(restoringPrefix);
+    if (readdirSync(directory).every(isIgnored)) return undefined;
   } catch {
     return `${directory} is not a folder that can be read`;
   }
   return `${directory} is not empty, and a backup is only ever restored into an empty folder`;
 }
 
-/** Makes finished data the content of `directory`: all of it, durably, or nothing. */
+/**
+ * Moves finished data into `directory`, which exists on the same file system. The database goes
+ * first: its rename fails if another is there, and a node does not start on it without the rest.
+ */
 export function moveIntoPlace(finished: string, directory: string): void {
-  for (const folder of [join(finished, "db"), finished]) syncFolder(folder);
-  renameSync(finished, directory);
-  syncFolder(dirname(resolve(directory)));
+  syncFolder(join(finished, "db"));
+  for (const name of new Set(["db", ...readdirSync(finished)])) {
+    renameSync(join(finished, name), join(directory, name));
+  }
+  rmdirSync(finished);
+  for (const folder of [directory, dirname(resolve(directory))]) syncFolder(folder);
 }
 
 function syncFolder(path: string): void {

@@ -10,6 +10,7 @@ import { publicPackage, publicService } from "../../../src/base/public-services.
 import {
   messageShapes,
   type AccessOperations,
+  type BackupOperations,
   type ClusterOperations,
   type RotationOperations,
   type RegionsOperations,
@@ -18,6 +19,7 @@ import {
 } from "../../../src/generated/public-contract.ts";
 import {
   accessOperationNames,
+  backupOperationNames,
   clusterOperationNames,
   keyOperationNames,
   operations,
@@ -32,6 +34,7 @@ import type { Member, Members, Shape } from "../../../src/services/operations/sh
 type Operations = SecretsManagerOperations &
   KeysOperations &
   ClusterOperations &
+  BackupOperations &
   RegionsOperations &
   RotationOperations &
   AccessOperations;
@@ -48,6 +51,7 @@ describe("public contract", () => {
     ...publicService("SecretsManager"),
     ...publicService("Keys"),
     ...publicService("Cluster"),
+    ...publicService("Backup"),
     ...publicService("Rotation"),
     ...publicService("Access"),
     ...publicService("Regions"),
@@ -79,6 +83,7 @@ describe("public contract", () => {
     ...secretOperationNames,
     ...keyOperationNames,
     ...clusterOperationNames,
+    ...backupOperationNames,
     ...rotationOperationNames,
     ...accessOperationNames,
   ]) {

@@ -60,6 +60,7 @@ export const askedActions: Readonly<Record<AskedName, Row>> = {
   UpdateAlias: ["kms:UpdateAlias", "nothing"],
   UpdateKeyDescription: ["kms:UpdateKeyDescription", "nothing"],
   InviteMember: ["holdfast:InviteMember", "nothing"],
+  RecreateSecret: ["holdfast:RecreateSecret", "nothing"],
   ResumeCluster: ["holdfast:ResumeCluster", "nothing"],
   ListAuditHeads: ["holdfast:ListAuditHeads", "nothing"],
   ListMembers: ["holdfast:ListMembers", "nothing"],

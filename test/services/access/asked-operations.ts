@@ -65,6 +65,11 @@ export const drafts: { readonly [Name in PublicOperationName]: DraftOf<Name> } =
   UpdateAlias: { ...alias, targetKeyId: "none" },
   UpdateKeyDescription: { ...key, description: "" },
   InviteMember: { nodeId: "n1" },
+  RecreateSecret: {
+    name: "purged",
+    arn: "arn:aws:secretsmanager:us-east-1:000000000000:secret:purged-AbCdEf",
+    clientRequestToken: "0".repeat(32),
+  },
   ResumeCluster: {},
   ListAuditHeads: {},
   ListMembers: {},

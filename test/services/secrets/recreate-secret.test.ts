@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { FleetInProcess, versionToken } from "../../replication/fleet-in-process.ts";
+import { assertRefused } from "../service-node.ts";
+
+describe("RecreateSecret", () => {
+  it("does not hand the orphans of a purged secret to whoever recreates it", async () => {
+    const fleet = await FleetInProcess.open("us-east-1", "eu-west-1");
+    const [america, europe] = [fleet.region("us-east-1"), fleet.region("eu-west-1")];
+    const value = (number: number) => ({
+      clientRequestToken: versionToken(number),
+      secretString: "x",
+    });
+    const addReplicaRegions = [{ region: europe.name }];
+    const { arn } = await america.call("CreateSecret", {
+      name: "db",
+      addReplicaRegions,
+      ...value(1),
+    });
+    await fleet.settle();
+    await america.call("PutSecretValue", { secretId: "db", ...value(2) });
+    await europe.call("FailOver", { from: america.name });
+    await fleet.settle();
+    const removeReplicaRegions = [america.name];
+    await europe.call("RemoveRegionsFromReplication", { secretId: "db", removeReplicaRegions });
+    await fleet.settle();
+    const request = { name: "db", arn, clientRequestToken: versionToken(3) };
+
+    await assertRefused(america.call("RecreateSecret", request), "secret_has_orphans");
+
+    for (const { id } of (await america.call("ListOrphans", {})).orphans ?? []) {
+      await america.call("DiscardOrphan", { id });
+    }
+    assert.equal((await america.call("RecreateSecret", request)).arn, arn);
+  });
+});
