@@ -3,7 +3,7 @@
 // broken.
 import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
-import { FleetPlay, stepMsMost } from "../replication/fleet-play.ts";
+import { FleetPlay } from "../replication/fleet-play.ts";
 import { drill } from "./drill.ts";
 import { measureCut, measureLag } from "./measure-link.ts";
 import { FarRegions } from "./far-regions.ts";
@@ -80,18 +80,20 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
     console.log(`${takeovers.length} drills; first write: ${spread(takeovers)}`);
   },
   plays: async () => {
-    const [first, plays, steps] = [Number(values.seed), Number(values.plays), 150];
+    const [first, plays] = [Number(values.seed), Number(values.plays)];
+    let [simulatedMs, failed] = [0, 0];
     const names = ["us-east-1", "eu-west-1", "ap-south-1"];
     for (let seed = first; seed < first + plays; seed += 1) {
       try {
-        await FleetPlay.run(seed, steps, names.slice(0, 2 + (seed % 2)));
+        simulatedMs += await FleetPlay.run(seed, names.slice(0, 2 + (seed % 2)));
       } catch (error) {
         console.log(`seed ${seed} fails:`, error);
+        failed += 1;
         process.exitCode = 1;
       }
     }
-    const hours = (plays * steps * stepMsMost) / 2 / 3_600_000;
-    console.log(`${plays} plays of ${steps} steps: ${Math.round(hours)} simulated fleet-hours`);
+    const days = Math.round(simulatedMs / 86_400_000);
+    console.log(`${plays} seeds from ${first}: ${failed} failed, ${days} simulated days passed`);
   },
 };
 

@@ -2,8 +2,10 @@
 // network that a test writes. Everything that travels is bytes, as between real regions.
 import assert from "node:assert/strict";
 import type { Principal } from "../../src/access/principal.ts";
+import type { Clock } from "../../src/base/clock.ts";
 import { RefusedError } from "../../src/base/errors.ts";
-import { clusterId, nodeId } from "../../src/base/ids.ts";
+import { clusterId, epochMs, nodeId } from "../../src/base/ids.ts";
+import { RegionClock } from "../../src/consensus/region-clock.ts";
 import type { KnownRegion } from "../../src/generated/record-types.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { MemoryState } from "../../src/machine/memory-state.ts";
@@ -47,9 +49,12 @@ import type {
   OperationName,
   ResponseOf,
 } from "../../src/services/operations/operations.ts";
+import { requireNotOnHold } from "../../src/services/recovery-hold.ts";
+import { resumeCluster } from "../../src/services/resume-cluster.ts";
 import { rotationHandlers } from "../../src/services/rotation/rotation-handlers.ts";
 import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
 import { recordTables } from "../../src/storage/codecs/record-table.ts";
+import { holdPlace, holdRecord } from "../../src/storage/new-cluster.ts";
 import { unsealKeyOf } from "../services/service-node.ts";
 import { keptState, stateFrom, type KeptState } from "../support/kept-state.ts";
 import { keyInHand } from "../support/key-in-hand.ts";
@@ -87,6 +92,31 @@ class QuietLinks extends RegionLinks {
   }
 }
 
+/** The clocks of a region's three voters, of which the test runs the leader. */
+class RegionTime {
+  /** How far all three are off. */
+  skewMs = 0;
+  /** How far the leader is off besides. */
+  leaderSkewMs = 0;
+  /** The time that the leader goes by. */
+  readonly clock: Clock;
+  readonly isConfirmed: () => boolean;
+
+  constructor(real: Clock) {
+    const [self, peers] = [nodeId("leader"), [nodeId("second"), nodeId("third")]];
+    const monotonicMs = (): number => real.monotonicMs();
+    const own = { now: () => epochMs(real.now() + this.skewMs + this.leaderSkewMs), monotonicMs };
+    const voters = new Set([self, ...peers]);
+    const region = new RegionClock({ self, clock: own, voters: () => voters });
+    const reported = (): RegionClock => {
+      for (const peer of peers) region.record(peer, real.now() + this.skewMs);
+      return region;
+    };
+    this.clock = { now: () => reported().now(), monotonicMs };
+    this.isConfirmed = () => reported().isConfirmed();
+  }
+}
+
 export class RegionInProcess {
   readonly name: string;
   readonly life: number;
@@ -94,6 +124,7 @@ export class RegionInProcess {
   readonly parts: ServedParts;
   readonly service: RegionServiceParts;
   readonly links: RegionLinks;
+  readonly time: RegionTime;
   readonly protection: RegionProtection;
   readonly #keys: KeyringService;
   readonly #dispatcher: Dispatcher;
@@ -105,7 +136,7 @@ export class RegionInProcess {
   constructor(fleet: FleetInProcess, name: string, life = 1, state = foundedState(name)) {
     this.name = name;
     this.life = life;
-    const { clock } = fleet;
+    const { clock } = (this.time = fleet.timeIn(name));
     this.group = new SoloRaftGroup(clock, state);
     const entropy = numberedEntropy(`${name} ${life}`);
     const home = { clusterId: clusterId(`cluster-${life}-of-${name}`), region: name };
@@ -154,6 +185,7 @@ export class RegionInProcess {
       ...identityHandlers,
       ...accessHandlers,
       ...listenerHandlers,
+      ResumeCluster: resumeCluster,
     });
   }
 
@@ -219,6 +251,19 @@ export class RegionInProcess {
   async value(secretId: string, versionId?: string): Promise<string | undefined> {
     return (await this.call("GetSecretValue", { secretId, versionId })).secretString;
   }
+
+  /** The id of an orphan of the secret that has this value. */
+  async orphanWith(name: string, value: string): Promise<string | undefined> {
+    let after: string | undefined;
+    do {
+      const { orphans = [], next } = await this.call("ListOrphans", { prefix: `${name} `, after });
+      for (const { id } of orphans.filter(({ versionId }) => versionId !== undefined)) {
+        if ((await this.call("GetOrphan", { id })).secretString === value) return id;
+      }
+      after = next;
+    } while (after !== undefined);
+    return undefined;
+  }
 }
 
 function foundersOf(region: string): Configuration {
@@ -231,6 +276,7 @@ function foundedState(region: string): MemoryState {
 
 export class FleetInProcess {
   readonly clock = new SetClock();
+  readonly #times = new Map<string, RegionTime>();
   #regions: readonly RegionInProcess[];
   /** As a calm network does. */
   network: Network = (sent, deliver) => deliver(sent.body);
@@ -257,18 +303,45 @@ export class FleetInProcess {
     return this.#regions;
   }
 
+  timeIn(region: string): RegionTime {
+    const time = this.#times.get(region) ?? new RegionTime(this.clock);
+    this.#times.set(region, time);
+    return time;
+  }
+
   /** Another node leads the region: with its state, and nothing that the one before remembered. */
   lead({ name, life, group }: RegionInProcess): Promise<RegionInProcess> {
     return this.#replace(new RegionInProcess(this, name, life, group.view));
   }
 
   /**
-   * Brings a region back from what was kept of it. It is a new cluster, which no other region knows
-   * until they are introduced again.
+   * Brings a region back from what was kept of it, and resumes it. It is a new cluster, which no
+   * other region knows until they are introduced again.
    */
-  restore({ name, life }: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
-    const state = stateFrom(kept, foundersOf(name), this.clock.now());
-    return this.#replace(new RegionInProcess(this, name, life + 1, state));
+  async restore(region: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
+    const restored = await this.restoreOnHold(region, kept);
+    await restored.call("ResumeCluster", {});
+    return restored;
+  }
+
+  restoreOnHold(region: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
+    return this.#replace(this.#restored(region, kept));
+  }
+
+  /** A cluster from a backup of the region, which itself goes on running. */
+  async restoreBeside(region: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
+    const scratch = this.#restored(region, kept);
+    await scratch.open();
+    return scratch;
+  }
+
+  #restored({ name, life, service, parts }: RegionInProcess, kept: KeptState): RegionInProcess {
+    const at = parts.clock.now();
+    const state = stateFrom(kept, foundersOf(name), at);
+    const step = { kind: "restored", clusterId: service.clusterId, at } as const;
+    const record = holdRecord({ ...step, backupAt: kept.keptAt });
+    state.absorb([{ row: "record", place: holdPlace, record }]);
+    return new RegionInProcess(this, name, life + 1, state);
   }
 
   async introduce(host: RegionInProcess, guest: RegionInProcess): Promise<void> {
@@ -310,6 +383,7 @@ export class FleetInProcess {
     to: string,
     { call, request }: { readonly call: Call; readonly request: LinkRequest<Call> },
   ): Promise<LinkAnswer<Call>> {
+    for (const end of [from, to]) requireNotOnHold(this.region(end).group.view);
     const body = encodeLinkRequest(call, request);
     this.#checkSecrecy(body);
     const answer = await this.network({ from, to, call, body }, (bytes) =>

@@ -1,10 +1,11 @@
 // A random play on a few regions, from a seed: callers write, people move homes about, the network
-// loses, repeats and splits. In the end everybody talks again, and then certain things must hold.
+// loses, repeats and splits; regions are restored, passwords rotated, users revoked, clocks set
+// wrong. In the end everybody talks again, and then certain things must hold.
 import assert from "node:assert/strict";
 import { arnSuffix } from "../../src/base/arn.ts";
 import { RefusedError } from "../../src/base/errors.ts";
-import { compareMarks, isReplica, markOf, type DocumentMark } from "../../src/secrets/placement.ts";
-import type { SecretRecord } from "../../src/secrets/secret.ts";
+import { dayMs } from "../../src/secrets/limits.ts";
+import { compareMarks, isReplica, type DocumentMark } from "../../src/secrets/placement.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { MalformedBytesError } from "../../src/storage/codecs/internal-codec.ts";
 import type { KeptState } from "../support/kept-state.ts";
@@ -16,11 +17,19 @@ import {
   type RegionInProcess,
   type Travelling,
 } from "./fleet-in-process.ts";
+import { PlayDeletions } from "./play-deletions.ts";
+import { documentsIn, PlayEnding } from "./play-ending.ts";
+import { PlayRevocations } from "./play-revocations.ts";
+import { PlayRotation, rotatedNames } from "./play-rotation.ts";
 
 /** Between two things that happen, at most; half of it on average. */
-export const stepMsMost = 60_000;
+const stepMsMost = 60_000;
+const steps = 240;
 
 const names = ["db", "web", "app/key"];
+const allNames = [...names, ...rotatedNames];
+
+type Act = (region: RegionInProcess, name: string, other: RegionInProcess) => unknown;
 
 interface Acknowledged {
   readonly name: string;
@@ -43,11 +52,21 @@ export class FleetPlay {
   /** Of each region, what was kept of it last, and the key that some of its secrets have. */
   readonly #backups = new Map<string, KeptState>();
   readonly #keys = new Map<string, string>();
+  readonly #rotation: PlayRotation;
+  readonly #revocations: PlayRevocations;
+  readonly #deletions: PlayDeletions;
+  /** Some plays lack these, so that more can be demanded of them. */
+  readonly #has: Readonly<Record<"failovers" | "forgetting", boolean>>;
+  #hasForgotten = false;
   #count = 0;
 
   private constructor(fleet: FleetInProcess, seed: number) {
     this.#fleet = fleet;
     this.#chance = new Chance(seed);
+    this.#rotation = new PlayRotation(fleet, this.#chance.split("rotation"));
+    this.#revocations = new PlayRevocations(fleet, this.#chance.split("revocations"));
+    this.#deletions = new PlayDeletions(fleet, this.#chance.split("deletions"));
+    this.#has = { failovers: this.#chance.happens(0.75), forgetting: this.#chance.happens(0.35) };
     const [loss, doubles] = [this.#chance.strength(0.3), this.#chance.strength(0.3)];
     fleet.network = async (sent, deliver) => {
       if (this.#split.has(sent.from) || this.#split.has(sent.to)) {
@@ -62,53 +81,155 @@ export class FleetPlay {
     };
   }
 
-  static async run(seed: number, steps: number, regions: readonly string[]): Promise<void> {
-    const play = new FleetPlay(await FleetInProcess.open(...regions), seed);
-    for (const region of play.#fleet.regions) {
-      const { keyMetadata } = await region.call("CreateKey", {});
-      play.#keys.set(region.name, keyMetadata?.keyId ?? "");
-    }
+  /** Resolves with the simulated milliseconds. */
+  static async run(seed: number, regions: readonly string[]): Promise<number> {
+    const fleet = await FleetInProcess.open(...regions);
+    const play = new FleetPlay(fleet, seed);
+    await play.#setUp();
     for (let step = 0; step < steps; step += 1) {
       await play.#step();
       play.#checkMarks();
       play.#checkContents();
-      play.#fleet.clock.advance(play.#chance.below(stepMsMost));
+      fleet.clock.advance(1 + play.#chance.below(stepMsMost));
     }
-    await play.#heal();
+    const ending = new PlayEnding(fleet, allNames);
+    await ending.reconnect();
+    await ending.checkReported();
+    for (const region of fleet.regions) await play.#enableKey(region);
+    await ending.heal();
+    await ending.checkAgreement();
     await play.#checkEnd();
+    return fleet.clock.monotonicMs();
+  }
+
+  async #setUp(): Promise<void> {
+    const fleet = this.#fleet;
+    const faulty = fleet.network;
+    fleet.network = (sent, deliver) => deliver(sent.body);
+    for (const region of fleet.regions) {
+      const { keyMetadata } = await region.call("CreateKey", {});
+      this.#keys.set(region.name, keyMetadata?.keyId ?? "");
+    }
+    await this.#deletions.setUp();
+    await this.#revocations.setUp(this.#origin());
+    await this.#rotation.setUp(this.#origin());
+    await fleet.settle();
+    for (const region of fleet.regions) this.#backups.set(region.name, region.keep());
+    fleet.clock.advance(1);
+    fleet.network = faulty;
+  }
+
+  /** Where the users and the rotated secret were created. */
+  #origin(): RegionInProcess {
+    const [first] = this.#fleet.regions;
+    assert.ok(first !== undefined);
+    return first;
   }
 
   async #step(): Promise<void> {
     const region = this.#chance.pick(this.#fleet.regions);
     const other = this.#chance.pick(this.#fleet.regions.filter((each) => each !== region));
     const name = this.#chance.pick(names);
-    const draw = this.#chance.below(100);
-    const [, act] = this.#acts.find(([below]) => draw < below) ?? [];
-    await act?.(region, name, other);
+    const act = this.#chance.pick(
+      this.#acts.flatMap(([weight, each]) => Array<Act>(weight).fill(each)),
+    );
+    await act(region, name, other);
   }
 
-  /** What may happen, by the part of a hundred below which it does. */
-  readonly #acts: readonly (readonly [
-    number,
-    (region: RegionInProcess, name: string, other: RegionInProcess) => Promise<unknown>,
-  ])[] = [
+  /** What may happen, and how often. */
+  readonly #acts: readonly (readonly [number, Act])[] = [
     [35, (region, name) => this.#write(region, name)],
-    [65, (region, _, other) => this.#push(region, other)],
-    [75, (region, name, other) => this.#replicate(region, name, other)],
-    [79, (region, name) => this.#describe(region, name)],
-    [82, (region, name, other) => this.#removeRegion(region, name, other)],
-    [84, (region, secretId) => orRefused(region.call("StopReplicationToReplica", { secretId }))],
-    [88, (region, _, other) => orRefused(region.call("SwitchOver", { to: other.name }))],
-    [90, (region, _, other) => orRefused(region.call("FailOver", { from: other.name }))],
-    [92, (region) => orRefused(region.call("FailBack", {}))],
-    [93, (region, name) => this.#delete(region, name)],
-    [95, () => this.#overhear()],
-    [96, (region) => this.#switchKey(region)],
-    [97, async (region) => this.#backups.set(region.name, region.keep())],
-    [98, (region) => this.#restore(region)],
-    [99, (region, _, other) => this.#forget(region, other)],
-    [100, (region) => this.#splitOrHeal(region)],
+    [40, (region, _, other) => this.#push(region, other)],
+    [10, (region, name, other) => this.#replicate(region, name, other)],
+    [4, (region, name) => this.#describe(region, name)],
+    [3, (region, name, other) => this.#removeRegion(region, name, other)],
+    [2, (region, secretId) => orRefused(region.call("StopReplicationToReplica", { secretId }))],
+    [4, (region, _, { name: to }) => this.#move(() => region.call("SwitchOver", { to }))],
+    [2, (region, _, other) => this.#failOver(region, other)],
+    [2, (region) => this.#move(() => region.call("FailBack", {}))],
+    [2, (region, _, other) => this.#drill(region, other)],
+    [2, (region, name) => this.#adopt(region, name)],
+    [1, (region, name) => this.#delete(region, name)],
+    [2, () => this.#overhear()],
+    [3, (region) => this.#switchKey(region)],
+    [2, (region) => this.#backups.set(region.name, region.keep())],
+    [2, (region) => this.#restore(region)],
+    [1, (region) => this.#restoreBeside(region)],
+    [10, (region) => this.#resume(region)],
+    [1, (region, _, other) => this.#forget(region, other)],
+    [1, (region) => this.#splitOrHeal(region)],
+    [6, (region) => this.#rotation.rotate(region)],
+    [6, (region) => this.#work(region)],
+    [10, (region) => this.#revocations.change(region)],
+    [2, (region) => this.#deletions.delete(region)],
+    [
+      2,
+      (region) => {
+        this.#deletions.skew(region);
+      },
+    ],
+    [
+      2,
+      () => {
+        this.#fleet.clock.advance(this.#chance.below(4 * dayMs));
+      },
+    ],
   ];
+
+  /** The background jobs of a leader. */
+  async #work(region: RegionInProcess): Promise<void> {
+    await this.#rotation.work(region);
+    await this.#deletions.work(region);
+  }
+
+  /** Operators repeat commands: the second moves nothing. */
+  async #move(command: () => Promise<{ readonly secrets?: number | undefined }>): Promise<void> {
+    if ((await orRefused(command())) === undefined || this.#chance.happens(0.5)) return;
+    assert.equal((await orRefused(command()))?.secrets ?? 0, 0, "a repeated command moved secrets");
+  }
+
+  async #failOver(region: RegionInProcess, { name: from }: RegionInProcess): Promise<void> {
+    if (!this.#has.failovers) return;
+    this.#rotation.noteFailover();
+    await this.#move(() => region.call("FailOver", { from }));
+  }
+
+  /** There and back, and then the failback once more, in the wrong region. */
+  async #drill(region: RegionInProcess, other: RegionInProcess): Promise<void> {
+    const primaryIn = (at: RegionInProcess) =>
+      allNames.filter((name) => {
+        const secret = at.group.view.secret(name);
+        return secret?.placement !== undefined && !isReplica(secret);
+      });
+    const epochOf = (name: string) => region.group.view.secret(name)?.placement?.epoch ?? 0;
+    const before = new Map(primaryIn(region).map((name) => [name, epochOf(name)]));
+    await orRefused(region.call("SwitchOver", { to: other.name }));
+    const given = [...before.keys()].filter((name) => !primaryIn(region).includes(name));
+    await this.#push(region, other);
+    await this.#push(other, region);
+    const taken = given.filter((name) => primaryIn(other).includes(name));
+    await orRefused(other.call("FailBack", {}));
+    await this.#push(other, region);
+    await this.#push(region, other);
+    const isBack = (name: string): boolean =>
+      primaryIn(region).includes(name) && epochOf(name) === (before.get(name) ?? 0) + 2;
+    for (const name of taken.filter(isBack)) {
+      await orRefused(region.call("FailBack", { name }));
+      assert.ok(isBack(name), `a failback in the wrong region moved ${name}`);
+    }
+  }
+
+  /** Works wherever the orphan is, as long as the primary region can be reached and can write. */
+  async #adopt(region: RegionInProcess, name: string): Promise<void> {
+    for (const [at, written] of this.#acknowledged.entries()) {
+      if (written.name !== name) continue;
+      const id = await orRefused(region.orphanWith(name, written.value));
+      if (id === undefined) continue;
+      const { versionId } = (await orRefused(region.call("AdoptOrphan", { id }))) ?? written;
+      this.#acknowledged[at] = { ...written, versionId: versionId ?? "" };
+      return;
+    }
+  }
 
   async #push(region: RegionInProcess, other: RegionInProcess): Promise<void> {
     if (region.known(other.name) !== undefined) await orRefused(region.push(other.name));
@@ -162,7 +283,10 @@ export class FleetPlay {
     const secret = region.group.view.secret(name);
     const request = { secretId: name, forceDeleteWithoutRecovery: true };
     const deleted = await orRefused(region.call("DeleteSecret", request));
-    if (deleted !== undefined && secret !== undefined) this.#deleted.add(arnSuffix(secret.arn));
+    if (deleted === undefined || secret === undefined) return;
+    this.#deleted.add(arnSuffix(secret.arn));
+    // A former replica that is deleted leaves its name to the secret that it came from.
+    this.#marks.delete(`${region.name} ${secret.arn}`);
   }
 
   async #switchKey(region: RegionInProcess): Promise<void> {
@@ -173,6 +297,9 @@ export class FleetPlay {
 
   /** Whoever was forgotten may be introduced again, or stay unknown until the end. */
   async #forget(region: RegionInProcess, other: RegionInProcess): Promise<void> {
+    if (!this.#has.forgetting) return;
+    this.#hasForgotten = true;
+    this.#rotation.noteFailover();
     if (region.known(other.name) === undefined) await this.#introduce(region, other);
     else await orRefused(region.call("ForgetRegion", { region: other.name }));
   }
@@ -186,8 +313,10 @@ export class FleetPlay {
     const backup = this.#backups.get(region.name);
     if (backup === undefined) return;
     for (const each of this.#fleet.regions) await this.#enableKey(each);
-    const restored = await this.#fleet.restore(region, backup);
+    if (!this.#hasForgotten) await this.#revocations.noteLoss(region);
+    const restored = await this.#fleet.restoreOnHold(region, backup);
     await this.#enableKey(restored);
+    await this.#rotation.noteRestore();
     const kept: Acknowledged[] = [];
     for (const written of this.#acknowledged) {
       if (await this.#isKept(written)) kept.push(written);
@@ -196,9 +325,22 @@ export class FleetPlay {
     for (const key of this.#marks.keys()) {
       if (key.startsWith(`${region.name} `)) this.#marks.delete(key);
     }
+    if (this.#chance.happens(0.5)) await this.#resume(restored);
+  }
+
+  /** The operator lifts the hold, and links the region to those that it cannot reach yet. */
+  async #resume(region: RegionInProcess): Promise<void> {
+    await region.call("ResumeCluster", {});
     for (const other of this.#fleet.regions) {
-      if (other !== restored) await this.#introduce(other, restored);
+      const linked = other.known(region.name)?.clusterId ?? region.service.clusterId;
+      if (linked !== region.service.clusterId) await this.#introduce(other, region);
     }
+  }
+
+  /** As to get one secret out of a backup: production must not notice. */
+  async #restoreBeside(region: RegionInProcess): Promise<void> {
+    const backup = this.#backups.get(region.name);
+    if (backup !== undefined) await this.#work(await this.#fleet.restoreBeside(region, backup));
   }
 
   async #enableKey(region: RegionInProcess): Promise<void> {
@@ -218,11 +360,11 @@ export class FleetPlay {
       { from, to, call, body: changed },
     ];
     const attempt = this.#chance.pick(attempts);
-    const before = JSON.stringify(this.#documents(this.#fleet.region(attempt.to)));
+    const before = JSON.stringify(documentsIn(this.#fleet.region(attempt.to), allNames));
     await assert.rejects(this.#fleet.deliver(attempt), (error) =>
       [RefusedError, MalformedBytesError, RegionUnreachable].some((kind) => error instanceof kind),
     );
-    assert.equal(JSON.stringify(this.#documents(this.#fleet.region(attempt.to))), before);
+    assert.equal(JSON.stringify(documentsIn(this.#fleet.region(attempt.to), allNames)), before);
   }
 
   /** In a region that only follows, documents never go back. */
@@ -254,62 +396,7 @@ export class FleetPlay {
     }
   }
 
-  async #heal(): Promise<void> {
-    this.#split.clear();
-    this.#fleet.network = (sent, deliver) => deliver(sent.body);
-    for (const region of this.#fleet.regions) await this.#enableKey(region);
-    for (const [host, guest] of this.#pairs()) await this.#fleet.introduce(host, guest);
-    let before = "";
-    for (let round = 0; round < 10; round += 1) {
-      await this.#fleet.settle();
-      const now = JSON.stringify(this.#fleet.regions.map((region) => this.#documents(region)));
-      const mended: boolean[] = [];
-      for (const [home, other] of this.#pairs()) mended.push(await this.#mend(home, other));
-      if (!mended.includes(true) && now === before) return;
-      before = now;
-    }
-    assert.fail("the regions differ after ten comparisons");
-  }
-
-  #pairs(): readonly (readonly [RegionInProcess, RegionInProcess])[] {
-    const { regions } = this.#fleet;
-    return regions.flatMap((one) =>
-      regions.filter((other) => other !== one).map((other) => [one, other] as const),
-    );
-  }
-
-  /** What people do who are told of copies that nobody keeps up to date, or decides about. */
-  async #mend(home: RegionInProcess, other: RegionInProcess): Promise<boolean> {
-    const request = { region: other.name };
-    const { stranded, undecided = [] } = await home.call("CompareRegion", request);
-    if (undecided.length > 0) await home.call("CompareRegion", { ...request, decide: true });
-    for (const secretId of stranded ?? []) {
-      const copy = other.group.view.secret(secretId);
-      const owner = this.#fleet.regions.find(({ group }) => {
-        const secret = group.view.secret(secretId);
-        return copy !== undefined && secret !== undefined && isHomeOf(secret, copy);
-      });
-      const addReplicaRegions = [{ region: other.name }];
-      await (owner === undefined
-        ? other.call("StopReplicationToReplica", { secretId })
-        : owner.call("ReplicateSecretToRegions", { secretId, addReplicaRegions }));
-    }
-    const rivals = names.filter((name) => this.#areRivals(name, home, other));
-    for (const secretId of rivals) await this.#replicate(home, secretId, other);
-    return [...(stranded ?? []), ...undecided, ...rivals].length > 0;
-  }
-
-  /** After the two had forgotten each other, each goes on with the secret. */
-  #areRivals(name: string, home: RegionInProcess, other: RegionInProcess): boolean {
-    const [one, two] = [home, other].map(({ group }) => group.view.secret(name));
-    return one !== undefined && two !== undefined && !isReplica(two) && isHomeOf(one, two);
-  }
-
   async #checkEnd(): Promise<void> {
-    for (const home of this.#fleet.regions) {
-      for (const name of names) await this.#checkCopies(home, name);
-    }
-    for (const name of names) this.#checkHomes(name);
     for (const written of this.#acknowledged) {
       if (this.#deleted.has(written.suffix)) continue;
       assert.ok(
@@ -317,52 +404,21 @@ export class FleetPlay {
         `${written.value}, version ${written.versionId} of ${written.name}, is nowhere`,
       );
     }
-  }
-
-  /** One secret, one region that decides: with another word it would be another secret. */
-  #checkHomes(name: string): void {
-    const homes = this.#fleet.regions.flatMap(({ group }) => {
-      const secret = group.view.secret(name);
-      if (secret?.placement === undefined || isReplica(secret)) return [];
-      return [`${arnSuffix(secret.arn)} ${secret.placement.family}`];
-    });
-    assert.equal(new Set(homes).size, homes.length, `${name} has one home`);
-  }
-
-  /** Whoever is a copy is one of a home that knows it, and holds the very same. */
-  async #checkCopies(region: RegionInProcess, name: string): Promise<void> {
-    const secret = region.group.view.secret(name);
-    if (secret?.placement === undefined || !isReplica(secret)) return;
-    const home = this.#fleet.region(secret.placement.home);
-    const original = home.group.view.secret(name);
-    assert.ok(original !== undefined && !isReplica(original), `${name} has a home`);
-    assert.equal(arnSuffix(original.arn), arnSuffix(secret.arn));
-    assert.deepEqual(shownDocument(secret), shownDocument(original));
-    if (secret.labels.size === 0) return;
-    assert.equal(await region.value(name), await home.value(name));
+    // Regions that have forgotten each other share no identities, and no rotation functions.
+    if (!this.#hasForgotten) {
+      await this.#revocations.checkEnd();
+      await this.#rotation.checkEnd(this.#origin());
+    }
+    await this.#deletions.checkEnd();
   }
 
   async #isKept(written: Acknowledged): Promise<boolean> {
     for (const region of this.#fleet.regions) {
       if (await isVersion(region, written)) return true;
-      if (await isOrphan(region, written)) return true;
+      if ((await region.orphanWith(written.name, written.value)) !== undefined) return true;
     }
     return false;
   }
-
-  #documents({ group }: RegionInProcess): readonly unknown[] {
-    return names.map((name) => {
-      const secret = group.view.secret(name);
-      return secret && shownDocument(secret);
-    });
-  }
-}
-
-/** A secret that has forgotten that it was ever copied is still the one that the copy is of. */
-function isHomeOf(secret: SecretRecord, copy: SecretRecord): boolean {
-  const { placement } = secret;
-  const isSame = placement === undefined || placement.family === copy.placement?.family;
-  return !isReplica(secret) && isSame && arnSuffix(secret.arn) === arnSuffix(copy.arn);
 }
 
 async function isVersion(region: RegionInProcess, written: Acknowledged): Promise<boolean> {
@@ -370,25 +426,4 @@ async function isVersion(region: RegionInProcess, written: Acknowledged): Promis
   const secret = region.group.view.secret(name);
   if (secret === undefined || arnSuffix(secret.arn) !== suffix) return false;
   return secret.versions.has(versionId) && (await region.value(name, versionId)) === value;
-}
-
-async function isOrphan(region: RegionInProcess, { name, value }: Acknowledged): Promise<boolean> {
-  const { orphans = [] } = await region.call("ListOrphans", { prefix: `${name} ` });
-  for (const { id, versionId } of orphans) {
-    if (versionId === undefined || id === undefined) continue;
-    const { secretString } = await region.call("GetOrphan", { id });
-    if (secretString === value) return true;
-  }
-  return false;
-}
-
-/** What every copy of a secret has alike. */
-function shownDocument({ description, tags, labels, versions, placement }: SecretRecord) {
-  return {
-    description,
-    tags,
-    labels: [...labels].sort(),
-    versions: [...versions].map(([id, { createdAt }]) => [id, createdAt]),
-    mark: placement && markOf(placement),
-  };
 }

@@ -2,13 +2,13 @@ import { describe, it } from "mocha";
 import { FleetPlay } from "./fleet-play.ts";
 
 /** `SEED=n` plays one alone, `SEEDS=n` so many. */
-const { SEED, SEEDS = "12" } = process.env;
+const { SEED, SEEDS = "8" } = process.env;
 const seeds =
   SEED === undefined
     ? Array.from({ length: Number(SEEDS) }, (_, seed) => seed + 1)
     : [Number(SEED)];
 
-describe("regions that write, split, take over and come back", function () {
+describe("regions that write, rotate, revoke, split, take over and are restored", function () {
   this.timeout(120_000);
 
   for (const regions of [
@@ -18,7 +18,7 @@ describe("regions that write, split, take over and come back", function () {
     it(`lose nothing and agree in the end: ${regions.join(", ")}`, async () => {
       for (const seed of seeds) {
         try {
-          await FleetPlay.run(seed, 150, regions);
+          await FleetPlay.run(seed, regions);
         } catch (error) {
           throw new Error(`seed ${seed} fails`, { cause: error });
         }

@@ -199,6 +199,61 @@ describe("a rotated secret whose primary region is restored from an older backup
   });
 });
 
+describe("a replica of a secret that its restored primary region has created anew", () => {
+  it("is named as not kept up to date", async () => {
+    const backup = america.keep();
+    const create = (number: number) =>
+      america.call("CreateSecret", {
+        name: "app",
+        clientRequestToken: versionToken(number),
+        secretString: "value",
+        addReplicaRegions: [{ region: "eu-west-1" }],
+      });
+    await create(1);
+    await fleet.settle();
+    america = await fleet.restore(america, backup);
+    await fleet.introduce(europe, america);
+    await create(2);
+    await fleet.settle();
+
+    const { stranded } = await america.call("CompareRegion", { region: "eu-west-1" });
+
+    assert.deepEqual(stranded, ["app"]);
+  });
+});
+
+describe("three regions that each wait for the next after a restore", () => {
+  it("name the secret where its last document is, and that region can decide", async () => {
+    fleet = await FleetInProcess.open("us-east-1", "eu-west-1", "ap-south-1");
+    const asia = fleet.region("ap-south-1");
+    america = fleet.region("us-east-1");
+    await america.call("CreateSecret", {
+      name: secretId,
+      clientRequestToken: versionToken(1),
+      secretString: "first",
+      addReplicaRegions: [{ region: "eu-west-1" }, { region: asia.name }],
+    });
+    await fleet.settle();
+    const backup = america.keep();
+    await america.call("SwitchOver", { to: "eu-west-1" });
+    await asia.call("FailOver", { from: "us-east-1" });
+    await asia.push("us-east-1");
+    america = await fleet.restore(america, backup);
+    for (const other of [asia, fleet.region("eu-west-1")]) await fleet.introduce(other, america);
+    await america.call("TagResource", { secretId, tags: [{ key: "team", value: "shop" }] });
+    await america.push(asia.name);
+    await fleet.settle();
+
+    const { undecided } = await asia.call("CompareRegion", { region: "us-east-1" });
+    assert.deepEqual(undecided, [secretId]);
+
+    await asia.call("CompareRegion", { region: "us-east-1", decide: true });
+    await write(asia, 2, "second");
+    await fleet.settle();
+    for (const region of fleet.regions) assert.equal(await region.value(secretId), "second");
+  });
+});
+
 describe("what a home has forgotten since its backup", () => {
   it("is kept aside where its copy is, also when only a label or a tag was changed", async () => {
     await write(america, 2, "second");

@@ -2,7 +2,7 @@
 // region whatever differs, and what it could not take before.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import { arnSuffix } from "../../base/arn.ts";
+import { arnSuffix, regionOf } from "../../base/arn.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import {
   compareMarks,
@@ -143,11 +143,21 @@ async function noteCopies(
     if (place % stride === 0) await nextTurn();
     const name = textOr(copy.name);
     const secret = view.secret(name, "once");
-    if (secret === undefined || !isHolder(secret, region)) stranded.push(name);
+    if (isStranded(region, secret, copy)) stranded.push(name);
     if (secret !== undefined && isSameDocument(secret, copy)) same.add(secret.order);
     if (secret === undefined || !isAwaitedBy(region, secret, copy)) continue;
     (isForgottenBy(region, secret, copy) ? homeless : undecided).push(name);
   }
+}
+
+/** Also a replica of an earlier secret of the name, which keeps the present one out. */
+function isStranded(
+  region: string,
+  secret: SecretRecord | undefined,
+  { suffix }: Fields<"OfferedSecret">,
+): boolean {
+  if (secret === undefined || !isHolder(secret, region)) return true;
+  return suffix !== arnSuffix(secret.arn) && (isReplica(secret) || hasFailed(secret, region));
 }
 
 function isSameDocument(
@@ -157,14 +167,24 @@ function isSameDocument(
   return suffix === arnSuffix(arn) && compareMarks(markFrom(mark), placement) === 0;
 }
 
-/** Whether the region, which waits for this one's word, is waited for here. It has none later. */
+/**
+ * The region whose document is awaited here, as far as `region` is concerned: itself, or a third
+ * one that this region yielded to and has never received the secret from.
+ */
+function awaitedRegion(secret: SecretRecord, region: string): string | undefined {
+  const home = homeRegionOf(secret);
+  const hasYielded = isReplica(secret) && secret.placement?.home === regionOf(secret.arn);
+  return home === region || hasYielded ? home : undefined;
+}
+
+/** Whether the region waits for this one's word, and this one waits too. It has none later. */
 function isAwaitedBy(
   region: string,
   secret: SecretRecord,
   { suffix, mark }: Fields<"OfferedSecret">,
 ): boolean {
   const { arn, placement } = secret;
-  if (placement === undefined || homeRegionOf(secret) !== region) return false;
+  if (placement === undefined || awaitedRegion(secret, region) === undefined) return false;
   // What is on its way there it will hear.
   const isTold = placement.copies.some((copy) => copy.region === region && copy.task === "lead");
   return !isTold && suffix === arnSuffix(arn) && compareMarks(markFrom(mark), placement) <= 0;
@@ -208,8 +228,9 @@ async function takeBack(
   let taken = 0;
   for (let at = 0; at < names.length; at += atOnce) {
     const placed = await placeSecrets(call, names.slice(at, at + atOnce), (secret) => {
-      if (secret.placement === undefined || homeRegionOf(secret) !== to.region) return undefined;
-      const heir = { from: to.region, region: identity.region, at: clock.now() };
+      const from = awaitedRegion(secret, to.region);
+      if (secret.placement === undefined || from === undefined) return undefined;
+      const heir = { from, region: identity.region, at: clock.now() };
       return { kind: "placed", placement: takenOver(secret.placement, heir) };
     });
     taken += placed.length;
