@@ -6,8 +6,9 @@ import type { Entropy } from "../base/entropy.ts";
 import { refuseCall } from "../base/errors.ts";
 import type { EpochMs, LogIndex, NodeId } from "../base/ids.ts";
 import { later } from "../base/later.ts";
-import type { Command, ReplyTo } from "../machine/command.ts";
+import type { Command, CommandOutcome, ReplyTo } from "../machine/command.ts";
 import { ownFeatureLevel } from "../machine/feature-level.ts";
+import type { Entry } from "../raft/input.ts";
 import type { MemberAddresses } from "../machine/member-record.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { knownLeader } from "../raft/state.ts";
@@ -59,8 +60,8 @@ export interface RaftNodeParts extends Omit<WatchedNode, "storage" | "clock"> {
   readonly listenAddress: string;
   /** Where this node is reached, for all to know. */
   readonly addresses?: MemberAddresses | undefined;
-  /** What this node says it knows, in place of what its release does: for tests of upgrades. */
-  readonly featureLevel?: number;
+  /** What this node says it knows, in place of what its release does. */
+  readonly featureLevel?: number | undefined;
   /** When a learner becomes a voter by itself. */
   readonly promotion?: PromotionSettings | undefined;
   readonly certificates: PeerCertificates;
@@ -173,10 +174,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       atEndOfTurn: setImmediate,
       monotonicMs: () => parts.clock.monotonicMs(),
       later,
-      onApplied: (entry, outcome) => {
-        this.#watch.onApplied(entry.index);
-        this.#proposals.settle(entry.index, entry.term, outcome);
-      },
+      onApplied: this.#onEntryApplied.bind(this),
       onAppliedUpTo: this.#onAppliedUpTo.bind(this),
       onRead: (answer) => {
         if (answer.kind === "read_failed") this.#reads.failed(answer.readId);
@@ -406,6 +404,13 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     });
   }
 
+  #onEntryApplied(entry: Entry, outcome: CommandOutcome | undefined): void {
+    // Per entry: the one after a rise of the feature level may already use that level.
+    this.#engine.onApplied();
+    this.#watch.onApplied(entry.index);
+    this.#proposals.settle(entry.index, entry.term, outcome);
+  }
+
   #onAppliedUpTo(index: LogIndex): void {
     this.#engine.onApplied();
     this.#reads.applied(index);
@@ -415,8 +420,8 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   #membershipEngine(onFatal: (error: unknown) => void): MembershipEngine {
     const { storage, timing, peers, addresses, promotion, ...parts } = this.#parts;
     return new MembershipEngine({
-      featureLevel: ownFeatureLevel,
       ...parts,
+      featureLevel: parts.featureLevel ?? ownFeatureLevel,
       identity: storage.identity,
       incarnation: this.#incarnation,
       ownAddresses: addresses,

@@ -85,3 +85,41 @@ export function isKnownToAll(
 ): boolean {
   return neededLevels[kind] <= firstFeatureLevel || neededLevels[kind] <= featureLevel(view);
 }
+
+/**
+ * The level that the stored data may use, given each member's announced level. Unlike
+ * `featureLevel`, it never decreases: a new member counts only once it is announced, and a leader
+ * announces no member below this level.
+ */
+export function dataLevelOf(announced: readonly (number | undefined)[]): number {
+  const levels = announced.filter((level) => level !== undefined);
+  return levels.length === 0 ? firstFeatureLevel : Math.min(...levels);
+}
+
+export function dataFeatureLevel(view: Pick<StateView, "configuration" | "member">): number {
+  return dataLevelOf(
+    [...members(view.configuration())].map((node) => view.member(node)?.featureLevel),
+  );
+}
+
+/** The first level whose nodes stop on data of a higher level. */
+export const selfCheckingFeatureLevel = 13;
+
+/** The data is intact, but it may use features that this node would misread. */
+export class NewerDataError extends Error {
+  override readonly name = "NewerDataError";
+}
+
+/** Throws `NewerDataError`. `supported` is below the release's own level if it was limited. */
+export function requireSupportedData(
+  view: Pick<StateView, "configuration" | "member">,
+  supported: number = ownFeatureLevel,
+): void {
+  const level = dataFeatureLevel(view);
+  if (level <= supported) return;
+  throw new NewerDataError(
+    level <= ownFeatureLevel
+      ? `The region's data is at feature level ${level}, but maxFeatureLevel is ${supported}. The level cannot be lowered: remove that key from the configuration`
+      : `The region's data is at feature level ${level}, but this release of Holdfast supports only up to level ${ownFeatureLevel}. Run the newer release on this node; to go back, restore a backup from before the upgrade`,
+  );
+}

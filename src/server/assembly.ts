@@ -7,6 +7,7 @@ import { refuseCall } from "../base/errors.ts";
 import { compactionLimits } from "../consensus/compaction.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../consensus/raft-group.ts";
 import { RaftNode } from "../consensus/raft-node.ts";
+import { ownFeatureLevel } from "../machine/feature-level.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
 import { diskSizeAt, type SpaceSettings } from "../storage/disk-space.ts";
@@ -212,6 +213,7 @@ async function startRaft(
     listenAddress: listen.peer,
     addresses: advertise ?? listen,
     promotion: configuration.promotion,
+    featureLevel: Math.min(configuration.maxFeatureLevel ?? Infinity, ownFeatureLevel),
     certificates,
     timing: configuration.raft,
     compaction: compactionLimits,

@@ -155,6 +155,11 @@ export const configurationSchema = z.strictObject({
     })
     .prefault({})
     .describe("Raft timing."),
+  maxFeatureLevel: wholeNumber({ from: 12, to: 1_000 })
+    .optional()
+    .describe(
+      "Holds the region at this feature level during an upgrade, so that a rollback stays possible.",
+    ),
   promotion: z
     .strictObject({
       lagEntries: wholeNumber({ from: 1, to: 1_000_000 })

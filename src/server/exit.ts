@@ -2,6 +2,7 @@
 // supervisor whether starting it again can help (sysexits.h).
 import { NodeRemovedError } from "../consensus/membership/node-removed.ts";
 import { UnsealKeyFileError } from "../crypto/unseal-key-file.ts";
+import { NewerDataError } from "../machine/feature-level.ts";
 import { CorruptionError } from "../storage/corruption.ts";
 import { DiskError } from "../storage/leveldb/database.ts";
 import { StorageWriteError } from "../storage/node-store.ts";
@@ -39,6 +40,7 @@ export function exitCodeFor(error: unknown): number {
   const isConfiguration =
     error instanceof ConfigurationError ||
     error instanceof IdentityMismatchError ||
+    error instanceof NewerDataError ||
     error instanceof UnsealKeyFileError;
   return isConfiguration ? exitCodes.configuration : exitCodes.software;
 }

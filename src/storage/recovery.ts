@@ -19,6 +19,7 @@ import {
   type LogIndex,
   type NodeId,
 } from "../base/ids.ts";
+import { requireSupportedData } from "../machine/feature-level.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import { beforeLog, emptyLog, type LogTerms, type TermRun } from "../raft/log-terms.ts";
 import { decodeApplied, encodeApplied, type Applied } from "./codecs/applied-row.ts";
@@ -49,6 +50,7 @@ import { addressBookKey, appliedKey, firstGeneration, headKey, identityKey } fro
 import { decodeAddressBook, type AddressBook } from "./state/member-rows.ts";
 import { checkRemains } from "./remains.ts";
 import { emptyDigest } from "./state/state-digest.ts";
+import { StateStore } from "./state/state-store.ts";
 
 /** Whose data it is. */
 export interface NodeIdentity {
@@ -90,7 +92,10 @@ export class IdentityMismatchError extends Error {
   override readonly name = "IdentityMismatchError";
 }
 
-/** Throws `CorruptionError` or `IdentityMismatchError`; makes the data when there is none. */
+/**
+ * Throws `CorruptionError`, `IdentityMismatchError` or `NewerDataError`; makes the data when there
+ * is none.
+ */
 export async function recoverData(options: OpenOptions): Promise<RecoveredData> {
   mkdirSync(options.directory, { recursive: true, mode: 0o700 });
   requireTrusted(options.directory);
@@ -163,6 +168,9 @@ async function readAll(
   }
   const generation = readGeneration(database);
   const applied = decodeApplied(needRow(database, appliedKey(generation), "the applied index"));
+  // Before the log and the rows are read: what a newer release wrote must not pass for damage.
+  const onCorruption = (): void => undefined;
+  requireSupportedData(new StateStore(database, { generation, applied, onCorruption }));
   const { log, entrySizes, memberships } = await readLog(database, head);
   if (applied.position.index < log.start.index || applied.position.index > log.lastIndex) {
     throw new CorruptionError("the applied index", "the state is not within the log");

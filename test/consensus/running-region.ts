@@ -114,7 +114,11 @@ export class RunningRegion implements AsyncDisposable {
   }
 
   /** A region of one, as the product founds it; the others have yet to join. */
-  static async found(founder: string, others: readonly string[] = []): Promise<RunningRegion> {
+  static async found(
+    founder: string,
+    others: readonly string[] = [],
+    arrange: (region: RunningRegion) => void = () => undefined,
+  ): Promise<RunningRegion> {
     const names = [founder, ...others];
     const ports = await freePorts(names.length);
     const addresses = new Map(
@@ -124,6 +128,7 @@ export class RunningRegion implements AsyncDisposable {
       addresses,
       founders: new Set([nodeId(founder)]),
     });
+    arrange(found);
     await found.startNode(nodeId(founder));
     return found;
   }

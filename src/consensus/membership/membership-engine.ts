@@ -4,6 +4,11 @@ import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { logIndex, type LogIndex, type NodeId } from "../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
+import {
+  dataFeatureLevel,
+  requireSupportedData,
+  selfCheckingFeatureLevel,
+} from "../../machine/feature-level.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { ChangeMembership } from "../../machine/membership.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
@@ -122,10 +127,11 @@ export class MembershipEngine {
     this.onApplied();
   }
 
-  /** Something was applied, or a snapshot has become the state. */
+  /** An entry was applied, or a snapshot has become the state. Throws `NewerDataError`. */
   onApplied(): void {
     const { membersVersion, appliedIndex } = this.#parts.store.state;
     if (membersVersion === this.#membersVersion) return;
+    requireSupportedData(this.#view, this.#parts.featureLevel);
     this.#membersVersion = membersVersion;
     this.#membersIndex = appliedIndex;
     this.links.refresh();
@@ -137,8 +143,17 @@ export class MembershipEngine {
     this.#upkeep.onTick();
   }
 
-  onGreeting(node: NodeId, greeting: PeerGreeting | undefined): void {
-    if (greeting !== undefined) this.links.onGreeting(node, greeting);
+  /** Returns the reason if the node is rejected. */
+  onGreeting(node: NodeId, greeting: PeerGreeting | undefined): string | undefined {
+    if (greeting === undefined) return undefined;
+    const level = dataFeatureLevel(this.#view);
+    // A release that does not stop on newer data must not vote, lead or serve reads from it.
+    if (greeting.featureLevel < Math.min(level, selfCheckingFeatureLevel)) {
+      this.links.suspend(node);
+      return `node "${node}" supports feature level ${greeting.featureLevel}, but the region's data is at level ${level}: upgrade that node`;
+    }
+    this.links.onGreeting(node, greeting);
+    return undefined;
   }
 
   standingOf(node: NodeId): CallerStanding {

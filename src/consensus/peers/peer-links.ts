@@ -46,6 +46,7 @@ export class PeerLinks {
   readonly #ways = new Map<NodeId, Way>();
   /** What nodes said of themselves since this process began: the newest there is. */
   readonly #greeted = new Map<NodeId, PeerGreeting>();
+  readonly #suspended = new Set<NodeId>();
   #book: AddressBook;
   #isClosed = false;
 
@@ -84,9 +85,21 @@ export class PeerLinks {
       return;
     }
     this.#greeted.set(node, greeting);
-    if (before === undefined || !hasSameAddresses(before.addresses, greeting.addresses)) {
+    const wasSuspended = this.#suspended.delete(node);
+    if (
+      wasSuspended ||
+      before === undefined ||
+      !hasSameAddresses(before.addresses, greeting.addresses)
+    ) {
       this.refresh();
     }
+  }
+
+  /** Sends nothing to a node until its next accepted greeting, so that it reports no leader. */
+  suspend(node: NodeId): void {
+    if (!this.#ways.has(node)) return;
+    this.#suspended.add(node);
+    this.refresh();
   }
 
   /** Called whenever the members or their addresses may have changed. */
@@ -126,6 +139,7 @@ export class PeerLinks {
     const wanted = new Map<NodeId, string>();
     for (const node of nodes) {
       if (node === identity.nodeId || view.removedNode(node) !== undefined) continue;
+      if (this.#suspended.has(node)) continue;
       const address = this.addressesOf(node)?.peer ?? given.get(node);
       if (address !== undefined) wanted.set(node, address);
     }

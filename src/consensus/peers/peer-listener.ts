@@ -45,8 +45,8 @@ export interface PeerListenerParts extends PeerPortParts {
   readonly standingOf: (node: NodeId) => CallerStanding;
   /** What a removed node is told. Nothing: it is only turned away, and will call again. */
   readonly votersOnDisk: () => ReadonlySet<NodeId> | undefined;
-  /** A node that may speak has greeted, and said where it is reached. */
-  readonly onGreeting: (node: NodeId, greeting: PeerGreeting | undefined) => void;
+  /** A node that may speak has greeted, and said where it is reached. A string rejects it. */
+  readonly onGreeting: (node: NodeId, greeting: PeerGreeting | undefined) => string | undefined;
   readonly incarnation: string;
   readonly monotonicMs: () => number;
   readonly onMessage: (from: NodeId, message: Message) => void;
@@ -200,8 +200,9 @@ function takeGreeting(
     tellRemoved(caller);
     return false;
   }
-  parts.onGreeting(caller, hello ? greetingFrom(hello) : undefined);
-  return true;
+  const rejection = parts.onGreeting(caller, hello ? greetingFrom(hello) : undefined);
+  if (rejection !== undefined) refuse(rejection);
+  return rejection === undefined;
 }
 
 function takeMessage(

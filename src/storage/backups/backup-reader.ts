@@ -2,6 +2,7 @@
 // is wrong and where. What was read is not to be believed before the last row has been.
 import { createHash, type Hash } from "node:crypto";
 import { hasSameBytes } from "../../base/bytes.ts";
+import { dataLevelOf, ownFeatureLevel } from "../../machine/feature-level.ts";
 import {
   decodeHeader,
   decodeTrailer,
@@ -12,6 +13,8 @@ import {
 } from "./backup-header.ts";
 import { BackupError, RecordReader, type ByteSource, type ReadRecord } from "./backup-records.ts";
 import { unpackRows, type SnapshotRow } from "../snapshots/snapshot-rows.ts";
+import { rowKindOf } from "../keys.ts";
+import { decodeMember } from "../state/member-rows.ts";
 import { StateTally } from "../state/state-tally.ts";
 
 /** Throws `BackupError` from both of its parts, and whatever the source throws. */
@@ -52,6 +55,7 @@ async function* readRows(
   whole: Hash,
 ): AsyncGenerator<SnapshotRow> {
   const tally = new StateTally();
+  const memberLevels: (number | undefined)[] = [];
   let lastKey: Uint8Array | undefined;
   for (;;) {
     const sizeBytes = reader.offset;
@@ -62,6 +66,7 @@ async function* readRows(
       const trailer = decodeTrailer(record.payload);
       checkSums({ header, trailer, tally, sizeBytes, chunkCount, sha256: whole.digest() });
       await reader.end();
+      requireSupportedLevel(dataLevelOf(memberLevels));
       return;
     }
     whole.update(record.bytes);
@@ -71,9 +76,19 @@ async function* readRows(
       }
       lastKey = row.key;
       tally.add(row);
+      if (rowKindOf(row.key) === "member") {
+        memberLevels.push(inBackup(placeOf(record), () => decodeMember(row.payload)).featureLevel);
+      }
       yield row;
     }
   }
+}
+
+function requireSupportedLevel(level: number): void {
+  if (level <= ownFeatureLevel) return;
+  throw new BackupError(
+    `it is at feature level ${level}, but this release of Holdfast supports only up to level ${ownFeatureLevel}. Use the newer release that wrote it`,
+  );
 }
 
 function rowsOf(record: ReadRecord): readonly SnapshotRow[] {
