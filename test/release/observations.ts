@@ -1,0 +1,121 @@
+// What the fixture of a release holds, as its API and its offline commands report it. The release
+// that wrote the fixture recorded these observations; later releases must make the same ones.
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
+import type { HoldfastClient } from "../../src/client/client.ts";
+
+export const primaryRegion = "us-east-1";
+export const replicaRegion = "eu-west-1";
+
+/** It rotates on a schedule, so its versions change once the fixture is old enough. */
+export const scheduledSecret = "app/scheduled";
+
+/** Fields that change with time, or by the observation itself. */
+const volatileField = /^(lastAccessedDate|lastUsed.*|nextRotationDate|rewrapping)$/;
+
+/** Runs a `holdfast` executable and returns its JSON output. */
+export async function runCli(
+  cli: string,
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+): Promise<Record<string, unknown>> {
+  const all = [cli, "--output", "json", ...args];
+  const { stdout } = await promisify(execFile)(process.execPath, all, { env });
+  return JSON.parse(stdout || "{}") as Record<string, unknown>;
+}
+
+export async function observeRegion(client: HoldfastClient): Promise<unknown> {
+  const { secretList } = await client.listSecrets({ includePlannedDeletion: true });
+  const secrets: Record<string, unknown> = {};
+  for (const { name = "" } of secretList) secrets[name] = await observeSecret(client, name);
+  const { keys } = await client.keys.listKeys();
+  const { principals } = await client.access("ListPrincipals", {});
+  const { policies } = await client.access("ListPolicies", {});
+  const { regions } = await client.regions("ListRegions", {});
+  return asJson({
+    secrets,
+    // The default key gets a new version every year.
+    keys: keys.map((key) => (key.keyManager === "AWS" ? { ...key, versions: undefined } : key)),
+    keyPolicies: await Promise.all(
+      keys.map(({ keyId = "" }) => client.keys.getKeyPolicy({ keyId })),
+    ),
+    principals: await Promise.all(
+      principals.map(async ({ principal = "" }) => [
+        await client.access("DescribePrincipal", { principal }),
+        await client.access("ListCredentials", { principal }),
+      ]),
+    ),
+    policies: await Promise.all(
+      policies.map(({ policyName = "" }) => client.access("DescribePolicy", { policyName })),
+    ),
+    groups: await client.access("ListGroups", {}),
+    providers: await client.access("ListIdentityProviders", {}),
+    functions: await client.listRotationFunctions(),
+    regions: regions.map(({ region, clusterId }) => ({ region, clusterId })),
+  });
+}
+
+async function observeSecret(client: HoldfastClient, secretId: string): Promise<unknown> {
+  const description = await client.describeSecret({ secretId });
+  if (secretId === scheduledSecret) {
+    const { rotationEnabled, rotationRules, rotationLambdaArn } = description;
+    return { rotationEnabled, rotationRules, rotationLambdaArn };
+  }
+  const { versions } = await client.listSecretVersionIds({ secretId, includeDeprecated: true });
+  const values = await Promise.all(
+    versions.map(({ versionId = "" }) => client.getSecretValue({ secretId, versionId })),
+  );
+  const policy = await client.getResourcePolicy({ secretId });
+  return { description, versions, values, policy };
+}
+
+/** The stopped nodes' data directories and audit files, and the backup. */
+export async function observeFiles(cli: string, home: string): Promise<unknown> {
+  const observed: Record<string, unknown> = {};
+  for (const region of [primaryRegion, replicaRegion]) {
+    const { dataDir } = nodePlaces(home, region, `${region}-n1`);
+    observed[region] = {
+      inspection: await runCli(cli, ["cluster", "inspect", "--data-dir", dataDir]),
+      audit: await runCli(cli, ["audit", "verify", `${dataDir}-audit`]),
+    };
+  }
+  const audit = `${nodePlaces(home, primaryRegion, `${primaryRegion}-n1`).dataDir}-audit`;
+  observed["search"] = await runCli(cli, ["audit", "search", audit, "--action", "CreateSecret"]);
+  const key = ["--root-key-file", regionPlaces(home, primaryRegion).rootKey];
+  observed["backup"] = await runCli(cli, ["backup", "verify", join(home, "backup.hfb"), ...key]);
+  return observed;
+}
+
+function asJson(value: unknown): unknown {
+  const text = JSON.stringify(
+    value,
+    function (this: Record<string, unknown>, name, field: unknown) {
+      const original = this[name];
+      if (original instanceof Uint8Array) return Buffer.from(original).toString("base64");
+      return volatileField.test(name) ? undefined : field;
+    },
+  );
+  return JSON.parse(text);
+}
+
+/** Deep equality, except that objects in `actual` may have further fields. */
+export function assertIncludes(actual: unknown, expected: unknown): void {
+  assert.deepEqual(restrictedTo(expected, actual), expected);
+}
+
+function restrictedTo(shape: unknown, value: unknown): unknown {
+  if (Array.isArray(shape) && Array.isArray(value)) {
+    return value.map((each: unknown, index) => restrictedTo(shape[index], each));
+  }
+  if (!isObject(shape) || !isObject(value)) return value;
+  return Object.fromEntries(
+    Object.keys(shape).map((key) => [key, restrictedTo(shape[key], value[key])]),
+  );
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null;
+}

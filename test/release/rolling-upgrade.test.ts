@@ -1,0 +1,248 @@
+// Two linked regions, set up and run by release 0.1.0, are upgraded to the installed package as
+// docs/upgrades.md says, while clients of both releases write and read.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { readFileSync, rmSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { after, before, describe, it } from "mocha";
+import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
+import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
+import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
+import { nodePlaces } from "../../cluster/local/places.ts";
+import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../system/test-region.ts";
+import { assertIncludes, primaryRegion, replicaRegion, runCli } from "./observations.ts";
+import {
+  hasReleasedCommit,
+  releasedBuild,
+  releasedCommit,
+  type ReleasedBuild,
+} from "./released-build.ts";
+
+describe("a rolling upgrade from release 0.1.0", function () {
+  this.timeout(360_000);
+
+  const cleanUp: (() => unknown)[] = [];
+  let released: ReleasedBuild;
+  let current: { readonly server: string; readonly cli: string };
+  let home: TemporaryFolder;
+  let fleet: LocalFleet;
+
+  before(async function () {
+    if (!hasReleasedCommit()) {
+      console.warn(`      not run: commit ${releasedCommit} is missing: git fetch --unshallow`);
+      this.skip();
+    }
+    this.timeout(installTimeoutMs);
+    released = await releasedBuild();
+    const { folder, command } = await installedFromTarball();
+    current = { server: join(folder, "dist/src/server/main.js"), cli: command };
+    home = await temporaryFolder();
+    cleanUp.push(() => home[Symbol.asyncDispose]());
+    giveAmpleLimits(home.path);
+    const shape = { regions: [primaryRegion, replicaRegion], nodesPerRegion: 3 };
+    fleet = await released.LocalFleet.launch({
+      home: home.path,
+      shape,
+      program: install(released.server),
+    });
+    cleanUp.push(() => fleet[Symbol.asyncDispose]());
+    await fleet.waitReady();
+    await fleet.introduce();
+  });
+
+  after(async () => {
+    for (const step of cleanUp.toReversed()) await step();
+  });
+
+  /** The nodes start through this link, so it selects the build of the next one that starts. */
+  function install(server: string): string {
+    const link = join(home.path, "server.js");
+    rmSync(link, { force: true });
+    symlinkSync(server, link);
+    return link;
+  }
+
+  /** Followers first, and the next node only when the previous one is ready. */
+  async function roll(
+    region: string,
+    load: Load,
+    server: string,
+    maxFeatureLevel?: number,
+  ): Promise<void> {
+    install(server);
+    const leader = await fleet.waitLeader(region);
+    const followers = (await fleet.nodes({ kind: "region", region })).filter(
+      ({ id }) => id !== leader.id,
+    );
+    for (const { id: nodeId } of [...followers, leader]) {
+      const part = { kind: "node", nodeId } as const;
+      await fleet.stop(part);
+      const { config } = nodePlaces(home.path, region, nodeId);
+      writeNodeConfig(config, { ...readNodeConfig(config), maxFeatureLevel });
+      await fleet.start(part);
+      await fleet.waitReady({ part });
+      await load.untilProgress();
+    }
+  }
+
+  async function clientOf(region: string, Client = HoldfastClient): Promise<HoldfastClient> {
+    const environment = { ...fleet.environment(region), HOLDFAST_OTHER_REGIONS: undefined };
+    const endpoints = (await fleet.nodes({ kind: "region", region })).map(({ grpc }) => grpc);
+    // Only the deadline differs from the defaults, for a test machine that is busy.
+    const client = new Client({
+      ...optionsFromEnvironment(environment),
+      endpoints,
+      deadlineMs: 30_000,
+    });
+    cleanUp.push(() => {
+      client.close();
+    });
+    return client;
+  }
+
+  /** Runs `change` under load on `region`; every write must arrive in `other` too. */
+  async function underLoad(
+    region: string,
+    other: string,
+    change: (load: Load) => Promise<void>,
+  ): Promise<void> {
+    const [own, replica] = [await clientOf(region), await clientOf(other)];
+    const load = new Load([await clientOf(region, released.HoldfastClient), own], other);
+    try {
+      await load.untilProgress();
+      await change(load);
+    } finally {
+      await load.stop();
+    }
+    assert.deepEqual(load.failures, []);
+    for (const [secretId, value] of load.written) {
+      assert.equal((await own.getSecretValue({ secretId })).secretString, value);
+      await until(
+        `${other} has ${secretId}`,
+        async () => {
+          const copy = await replica.getSecretValue({ secretId }).catch(() => undefined);
+          return copy?.secretString === value;
+        },
+        60_000,
+      );
+    }
+    for (const { id, lastExit } of await fleet.nodes()) {
+      assert.equal(lastExit, null, `${id} crashed`);
+    }
+    console.log(`      ${load.written.size * 3} requests, none failed`);
+  }
+
+  it("loses no request, and replicates to a region that is not upgraded", async () => {
+    await underLoad(primaryRegion, replicaRegion, (load) =>
+      roll(primaryRegion, load, current.server),
+    );
+  });
+
+  it("leaves the command of 0.1.0 working, and today's prints the same JSON", async () => {
+    const environment = fleet.environment(primaryRegion);
+    const old = (words: string): Promise<Record<string, unknown>> =>
+      runCli(released.cli, words.split(" "), environment);
+    await old(`secret create by-cli --value-file ${released.folder}/.npmrc --tag a=b`);
+    await old("key create --alias alias/by-cli");
+    await old("access user create by-cli");
+    await old(`backup create ${home.path}/backup`);
+    await Promise.all(
+      ["cluster status", "cluster members", "region status", "audit heads"].map(old),
+    );
+    assert.match(JSON.stringify(await old("secret get by-cli")), /engine-strict/);
+
+    for (const words of [
+      "secret get by-cli",
+      "key list",
+      "access user show by-cli",
+      "access whoami",
+    ]) {
+      const [expected, actual] = await Promise.all([
+        old(words),
+        runCli(current.cli, words.split(" "), environment),
+      ]);
+      assertIncludes(actual, expected);
+    }
+  });
+
+  it("can be rolled back while maxFeatureLevel holds the region at level 12", async () => {
+    await underLoad(replicaRegion, primaryRegion, async (load) => {
+      await roll(replicaRegion, load, current.server, 12);
+      await roll(replicaRegion, load, released.server);
+    });
+  });
+
+  it("keeps 0.1.0 out of the region once the feature level has risen", async () => {
+    const leader = await fleet.waitLeader(primaryRegion);
+    const nodes = await fleet.nodes({ kind: "region", region: primaryRegion });
+    const nodeId = nodes.find(({ id }) => id !== leader.id)?.id ?? "";
+    const part = { kind: "node", nodeId } as const;
+    install(released.server);
+    await fleet.stop(part);
+    await fleet.start(part);
+
+    const { log } = nodePlaces(home.path, primaryRegion, leader.id);
+    await until(
+      "the leader rejects it",
+      () => readFileSync(log, "utf8").includes("upgrade that node"),
+      60_000,
+    );
+    await assert.rejects(fleet.waitReady({ part, withinMs: 1_000 }), { name: "FleetNotReady" });
+
+    install(current.server);
+    await fleet.stop(part);
+    await fleet.start(part);
+    await fleet.waitReady({ part });
+  });
+});
+
+/** Each client creates replicated secrets, changes them and reads them back, without retrying. */
+class Load {
+  readonly written = new Map<string, string>();
+  readonly failures: unknown[] = [];
+  readonly #workers: readonly Promise<void>[];
+  #isStopping = false;
+
+  constructor(clients: readonly HoldfastClient[], replica: string) {
+    this.#workers = [...clients, ...clients].map((client) => this.#work(client, replica));
+  }
+
+  async untilProgress(): Promise<void> {
+    const goal = this.written.size + 8;
+    await until(
+      "the load progresses",
+      () => this.written.size >= goal || this.failures.length > 0,
+      60_000,
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    await Promise.all(this.#workers);
+  }
+
+  async #work(client: HoldfastClient, region: string): Promise<void> {
+    while (!this.#isStopping) {
+      const [secretId, secretString] = [`load/${randomUUID()}`, randomUUID()];
+      try {
+        await client.createSecret({
+          name: secretId,
+          secretString: "first",
+          tags: [],
+          addReplicaRegions: [{ region }],
+        });
+        await client.putSecretValue({ secretId, secretString, versionStages: [] });
+        assert.equal((await client.getSecretValue({ secretId })).secretString, secretString);
+        this.written.set(secretId, secretString);
+      } catch (error) {
+        this.failures.push(error);
+      }
+      // Paces the load, which leaves CPU time for the node that starts.
+      await pause(50);
+    }
+  }
+}

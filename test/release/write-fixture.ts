@@ -1,0 +1,251 @@
+// Has the released build write test/release/fixtures/<version>: two linked regions of one node with
+// their configuration, data and audit files, a backup, and what that build observed in them.
+//
+//   node dist/test/release/write-fixture.js test/release/fixtures/0.1.0
+import { generateKeyPairSync } from "node:crypto";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { pathToFileURL } from "node:url";
+import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
+import { nodePlaces } from "../../cluster/local/places.ts";
+import { optionsFromEnvironment } from "../../src/client/client.ts";
+import type { loadConfiguration } from "../../src/server/config.ts";
+import { temporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../system/test-region.ts";
+import {
+  observeFiles,
+  observeRegion,
+  primaryRegion,
+  replicaRegion,
+  runCli,
+  scheduledSecret,
+} from "./observations.ts";
+import { releasedBuild } from "./released-build.ts";
+
+const [target = ""] = process.argv.slice(2);
+const released = await releasedBuild();
+await using folder = await temporaryFolder();
+const home = folder.path;
+const regions = [primaryRegion, replicaRegion];
+const configOf = (region: string): string => nodePlaces(home, region, `${region}-n1`).config;
+
+await using fleet = await released.LocalFleet.launch({
+  home,
+  shape: { regions, nodesPerRegion: 1 },
+});
+await fleet.waitReady();
+// The data remembers the other region's address, so it gets one that no other test listens on.
+for (const [index, region] of regions.entries()) {
+  const { listen, ...configuration } = readNodeConfig(configOf(region));
+  const moved = {
+    ...listen,
+    region: listen.region?.replace("127.0.0.1", `127.0.210.${index + 1}`),
+  };
+  writeNodeConfig(configOf(region), { ...configuration, listen: moved });
+}
+await restart();
+await fleet.introduce();
+using primary = new released.HoldfastClient(
+  optionsFromEnvironment(fleet.environment(primaryRegion)),
+);
+using replica = new released.HoldfastClient(
+  optionsFromEnvironment(fleet.environment(replicaRegion)),
+);
+
+await writeIdentities();
+// LevelDB turns its write-ahead log into a table when it opens: the fixture has both.
+await restart();
+await writeSecrets();
+await cli("backup create", join(home, "backup.hfb"));
+const observed = {
+  [primaryRegion]: await observeRegion(primary),
+  [replicaRegion]: await observeRegion(replica),
+};
+await fleet.stop();
+await fleet.ended();
+const configuration = await writeFullConfiguration();
+copyToTarget();
+keep(
+  "observed.json",
+  JSON.stringify({ ...observed, configuration, files: await observeFiles(released.cli, home) }),
+);
+
+async function restart(): Promise<void> {
+  for (const region of regions) {
+    await fleet.stop({ kind: "region", region });
+    await fleet.start({ kind: "region", region });
+  }
+  await fleet.waitReady();
+}
+
+function cli(words: string, ...more: readonly string[]): Promise<unknown> {
+  // The command takes values only from files.
+  const args = [...words.split(" "), ...more].map((word) =>
+    word.replace(/^--value=(.*)/, (_, value: string) => `--value-file=${inputFile(value)}`),
+  );
+  return runCli(released.cli, args, fleet.environment(primaryRegion));
+}
+
+function inputFile(contents: object | string): string {
+  const path = join(home, "input");
+  writeFileSync(path, typeof contents === "string" ? contents : JSON.stringify(contents), {
+    mode: 0o600,
+  });
+  return path;
+}
+
+function policy(statement: object): string {
+  return inputFile({ Version: "2012-10-17", Statement: [{ Effect: "Allow", ...statement }] });
+}
+
+async function writeIdentities(): Promise<void> {
+  const read = {
+    Action: "secretsmanager:GetSecretValue",
+    Resource: "arn:aws:secretsmanager:*:*:secret:app/*",
+  };
+  await cli("access policy put read-app --file", policy(read));
+  await cli("access group create readers");
+  await cli("access policy attach read-app group/readers");
+  await cli("access group add readers user/guest");
+  await cli("access user create retired --tag team=payments");
+  await cli("access key create user/retired");
+  await cli("access user disable retired");
+  await cli("access role create deployer --boundary read-app");
+  await cli(
+    "access role trust deployer --file",
+    policy({ Action: "sts:AssumeRole", Principal: { AWS: guestArn() } }),
+  );
+  await cli("access policy attach read-app role/deployer");
+  const key = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({
+    format: "jwk",
+  });
+  const keys = inputFile({ keys: [{ ...key, kid: "one", alg: "ES256" }] });
+  await cli(
+    "access provider put ci --issuer https://ci.example.com --audience holdfast --keys",
+    keys,
+  );
+  await cli("access provider bind ci role/deployer --claim sub=main");
+  await cli("key create --alias alias/payments --description payments --tag team=payments");
+}
+
+async function writeSecrets(): Promise<void> {
+  await primary.createSecret({
+    name: "app/text",
+    secretString: "one",
+    description: "Größe ✓",
+    tags: [{ key: "team", value: "payments" }],
+    addReplicaRegions: [],
+  });
+  for (const secretString of ["two", "three ✓"]) {
+    await primary.putSecretValue({ secretId: "app/text", secretString, versionStages: [] });
+  }
+  await primary.putSecretValue({
+    secretId: "app/text",
+    secretString: "next",
+    versionStages: ["STAGING"],
+  });
+  await primary.createSecret({
+    name: "app/binary",
+    secretBinary: Uint8Array.of(0, 255, 1, 254),
+    tags: [],
+    addReplicaRegions: [],
+  });
+  await cli("secret create app/empty");
+  await cli("secret create app/keyed --kms-key alias/payments --value=before");
+  await cli("key rotate alias/payments");
+  await cli("secret put app/keyed --value=after");
+  await cli("secret create shared/by-policy --value=shared");
+  const shared = {
+    Action: "secretsmanager:GetSecretValue",
+    Resource: "*",
+    Principal: { AWS: guestArn() },
+  };
+  await cli("secret policy put shared/by-policy --policy-file", policy(shared));
+  await cli("secret create private/denied --value=private");
+
+  await cli("rotation function register random --builtin random-value");
+  const [{ arn = "" } = {}] = (await primary.listRotationFunctions()).functions.filter(
+    ({ name }) => name === "random",
+  );
+  for (const secretId of ["app/rotated", scheduledSecret]) {
+    await cli(`secret create ${secretId} --value=first`);
+    await cli(`secret rotate ${secretId} --every 1000 --function`, arn);
+    await until(
+      "it has rotated",
+      async () => (await primary.describeSecret({ secretId })).lastRotatedDate !== undefined,
+    );
+  }
+  await cli("secret cancel-rotation app/rotated");
+
+  await cli(`secret create app/replicated --value=old --replica ${replicaRegion}`);
+  await cli("secret put app/replicated --value=new");
+  await until("it has replicated", async () => {
+    const { replicationStatus } = await primary.describeSecret({ secretId: "app/replicated" });
+    const copy = await replica
+      .getSecretValue({ secretId: "app/replicated" })
+      .catch(() => undefined);
+    return copy?.secretString === "new" && /in.?sync/i.test(replicationStatus[0]?.status ?? "");
+  });
+}
+
+function guestArn(): string {
+  return `arn:aws:iam::${readNodeConfig(configOf(primaryRegion)).account}:user/guest`;
+}
+
+/** A configuration with the optional keys too. Returns it as the released build loads it. */
+async function writeFullConfiguration(): Promise<unknown> {
+  const { rootKeyFile = "", tls, listen, ...base } = readNodeConfig(configOf(primaryRegion));
+  const path = join(home, "full-config.json");
+  writeNodeConfig(path, {
+    ...base,
+    listen,
+    advertise: {
+      grpc: "a.example.com:1",
+      https: "a.example.com:2",
+      peer: "a.example.com:3",
+      region: "a.example.com:4",
+    },
+    start: { kind: "join", token: "token", through: ["b.example.com:3"] },
+    lastSeen: [{ id: "n2", peer: "b.example.com:3" }],
+    tls: { ...tls, server: { ...tls.server, oldest: "TLSv1.2" }, extraAuthorities: "trusted" },
+    unseal: [
+      { kind: "key_file", file: rootKeyFile },
+      { kind: "command", program: ["/bin/false", "x"], timeoutMs: 500 },
+      { kind: "by_hand" },
+    ],
+    operatorSocket: "operator.sock",
+    audit: {
+      directory: "audit",
+      stdout: true,
+      https: { url: "https://audit.example.com/", caFile: tls.peer.ca, tokenFile: rootKeyFile },
+    },
+    rotation: { functionHosts: ["*.example.com"] },
+  });
+  const module = pathToFileURL(join(released.folder, "dist/src/server/config.js")).href;
+  const config = (await import(module)) as { readonly loadConfiguration: typeof loadConfiguration };
+  const loaded = config.loadConfiguration(path);
+  // With the defaults spelled out, the file has every key.
+  writeFileSync(path, JSON.stringify(loaded));
+  return loaded;
+}
+
+/** Without certificates, which expire, and without logs, locks and reserved space. */
+function copyToTarget(): void {
+  const left =
+    /(^|\/)(input|LOCK|LOG(\.old)?|reserve|(node|supervisor)\.log|(?!root)[\w-]+\.(pem|key))$/;
+  for (const entry of readdirSync(home, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    if (!entry.isFile() || left.test(path)) continue;
+    // The repository ignores files that end with .log.
+    const name = relative(home, path).replace(/\.log$/, ".wal");
+    keep(name, /\.(json|env)$/.test(name) ? readFileSync(path, "utf8") : readFileSync(path));
+  }
+}
+
+function keep(name: string, contents: string | Buffer): void {
+  mkdirSync(dirname(join(target, name)), { recursive: true });
+  writeFileSync(
+    join(target, name),
+    typeof contents === "string" ? contents.replaceAll(home, "@HOME@") : contents,
+  );
+}
