@@ -18,6 +18,9 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 # gRPC clients of other makes.
 /usr/bin/python3 -c "import grpc" 2>/dev/null || missing+=(python3-grpcio)
 [ -x /usr/bin/h2load ] || missing+=(nghttp2-client)
+# AWS clients of other makes.
+/usr/bin/python3 -c "import boto3" 2>/dev/null || missing+=(python3-boto3)
+[ -x /usr/bin/curl ] || missing+=(curl)
 # A reverse proxy in front of both client ports.
 [ -x /usr/sbin/nginx ] || missing+=(nginx-light)
 if [ "${#missing[@]}" -gt 0 ]; then

@@ -70,7 +70,7 @@ export interface RefusalFacts extends RegionRefusalFacts {
   rotation_idle: None;
   not_a_replica: None;
   replica_read_only: None;
-  secret_has_replicas: { name: string; regions: readonly string[] };
+  secret_has_replicas: { name: string; arn?: string; regions: readonly string[] };
   replica_release_under_way: { region: string };
 
   // KMS keys.
@@ -120,6 +120,7 @@ export interface RefusalFacts extends RegionRefusalFacts {
   missing_authentication: { decision?: string };
   incomplete_signature: { reason: string; decision?: string };
   invalid_signature: { reason: string; decision?: string };
+  signature_replayed: None;
   unrecognized_client: { decision?: string };
   credentials_expired: { decision?: string };
 
@@ -298,8 +299,8 @@ const sentences: { [Code in RefusalCode]: (facts: RefusalFacts[Code]) => string 
     "Operation not permitted on a primary secret. Call must be made in replica secret's region.",
   replica_read_only: () =>
     "Operation not permitted on a replica secret. Call must be made in primary secret's region.",
-  secret_has_replicas: ({ name, regions }) =>
-    `You can't delete secret ${name} that still has replica regions [${regions.join(",")}]`,
+  secret_has_replicas: ({ name, arn = name, regions }) =>
+    `You can't delete secret ${arn} that still has replica regions [${regions.join(", ")}].`,
   replica_release_under_way: ({ region }) =>
     `${region} has yet to hear that the secret is not a replica of its own any more. Nothing was ` +
     "changed; try again when it has.",
@@ -352,6 +353,8 @@ const sentences: { [Code in RefusalCode]: (facts: RefusalFacts[Code]) => string 
   missing_authentication: () => "Request is missing Authentication Token",
   incomplete_signature: ({ reason }) => reason,
   invalid_signature: ({ reason }) => reason,
+  signature_replayed: () =>
+    "The request with this signature was received before. Sign it again to repeat it.",
   unrecognized_client: () => "The security token included in the request is invalid.",
   credentials_expired: () => "The security token included in the request is expired",
 

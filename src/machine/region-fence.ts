@@ -21,5 +21,5 @@ export function refusalByPlace(
   if (isReplica(secret)) return refuse("replica_read_only", {});
   const regions = explicitCopies(secret).map(({ region }) => region);
   if (command.kind !== "delete_secret" || regions.length === 0) return undefined;
-  return refuse("secret_has_replicas", { name: secret.name, regions });
+  return refuse("secret_has_replicas", { name: secret.name, arn: secret.arn, regions });
 }

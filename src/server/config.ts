@@ -139,7 +139,7 @@ export const configurationSchema = z.strictObject({
     ),
   hostNames: z
     .array(
-      z.string().regex(/^[A-Za-z0-9.:[\]-]+$/, { error: "must be a host name without a port" }),
+      z.string().regex(/^[\w.:[\]-]+$/, { error: "must be a host name without a port" }),
     )
     .min(1, { error: "must name at least one host" })
     .describe("Host names, without a port, accepted in a request's Host header."),

@@ -8,6 +8,6 @@ export function originOf(address: string | undefined, userAgent: string | undefi
   return {
     // A socket that takes both kinds of addresses writes those of IPv4 as one of IPv6.
     sourceIp: address?.replace(/^::ffff:(?=\d+\.)/i, ""),
-    userAgent: userAgent?.slice(0, userAgentLength),
+    userAgent: userAgent?.slice(0, userAgentLength).replace(/[^ -~]/g, "?"),
   };
 }

@@ -1,15 +1,24 @@
-// The signatures a node has taken for changes that nothing else guards from being made twice, for
-// as long as each could be shown again. Every node has a memory of its own: a copy of a request
-// that goes to another node is not known there.
+// The signatures that a node has accepted for writes without a client request token, for as long as
+// each is valid. Every node remembers its own: a copy sent to another node is not recognized there.
 import type { EpochMs } from "../base/ids.ts";
 
-/** About 13 MB with what a map needs: a hundred a second for as long as they are valid. */
+/** About 16 MB: a hundred a second for as long as they are valid. */
 const standardMost = 65_536;
+
+/** A signature is exact only to the second, so two honest calls can have the same one. */
+const repeatableMs = 5_000;
+
+interface Use {
+  readonly firstAt: EpochMs;
+  readonly validUntil: EpochMs;
+  /** Accepted requests that changed something, or may have. */
+  count: number;
+}
 
 export class UsedSignatures {
   readonly #most: number;
   /** In the order they came. */
-  readonly #validUntil = new Map<string, EpochMs>();
+  readonly #uses = new Map<string, Use>();
 
   /** When there are `most`, the oldest is forgotten for each new one. */
   constructor(most: number = standardMost) {
@@ -17,26 +26,29 @@ export class UsedSignatures {
   }
 
   get size(): number {
-    return this.#validUntil.size;
+    return this.#uses.size;
   }
 
-  /** Whether the signature is new here; from now on it is not, until it is no longer valid. */
+  /** Whether the signature is new here, or first arrived within the last five seconds. */
   use(signature: string, validUntil: EpochMs, now: EpochMs): boolean {
     this.#forgetOld(now);
-    if (this.#validUntil.has(signature)) return false;
-    this.#validUntil.set(signature, validUntil);
+    const use = this.#uses.get(signature) ?? { firstAt: now, validUntil, count: 0 };
+    if (now - use.firstAt > repeatableMs) return false;
+    use.count += 1;
+    this.#uses.set(signature, use);
     return true;
   }
 
-  /** It is new again. */
+  /** One of its requests changed nothing. If none did, the signature is new again. */
   forget(signature: string): void {
-    this.#validUntil.delete(signature);
+    const use = this.#uses.get(signature);
+    if (use !== undefined && --use.count === 0) this.#uses.delete(signature);
   }
 
   #forgetOld(now: EpochMs): void {
-    for (const [signature, validUntil] of this.#validUntil) {
-      if (validUntil >= now && this.#validUntil.size < this.#most) return;
-      this.#validUntil.delete(signature);
+    for (const [signature, { validUntil }] of this.#uses) {
+      if (validUntil >= now && this.#uses.size < this.#most) return;
+      this.#uses.delete(signature);
     }
   }
 }

@@ -118,6 +118,8 @@ export const wireStatus: Readonly<Record<RefusalCode, WireStatus>> = {
   missing_authentication: badRequest(status.UNAUTHENTICATED, "MissingAuthenticationTokenException"),
   incomplete_signature: badRequest(status.UNAUTHENTICATED, "IncompleteSignatureException"),
   invalid_signature: badRequest(status.UNAUTHENTICATED, "InvalidSignatureException"),
+  // Every SDK retries this exception, and signs again; the holder of a copy cannot.
+  signature_replayed: badRequest(status.ABORTED, "ThrottlingException"),
   unrecognized_client: badRequest(status.UNAUTHENTICATED, "UnrecognizedClientException"),
   credentials_expired: badRequest(status.UNAUTHENTICATED, "ExpiredTokenException"),
 

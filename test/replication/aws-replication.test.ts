@@ -132,7 +132,8 @@ describe("a secret with replicas", () => {
     await home.call("ReplicateSecretToRegions", toEurope);
     await fleet.settle();
     const force = { secretId, forceDeleteWithoutRecovery: true };
-    const facts = { name: secretId, regions: ["eu-west-1"] };
+    const { arn = "" } = await home.call("DescribeSecret", { secretId });
+    const facts = { name: secretId, arn, regions: ["eu-west-1"] };
     await assertRefused(home.call("DeleteSecret", force), "secret_has_replicas", facts);
 
     const removeReplicaRegions = ["eu-west-1"];

@@ -231,7 +231,7 @@ describe("callers of a real node", function () {
       () => ({ authorization: `Bearer ${node.credentials.token}` }),
     ],
     "who signs with a key of nobody": [
-      "InvalidSignatureException",
+      "UnrecognizedClientException",
       () => mintAccessKey(systemEntropy),
     ],
     "who signs with another secret": [
@@ -243,7 +243,7 @@ describe("callers of a real node", function () {
       () => ({ ...keyOf(node.credentials), at: Date.now() - 360_000 }),
     ],
     "a user who was disabled": [
-      "InvalidSignatureException",
+      "UnrecognizedClientException",
       async () => {
         const { principal, key } = await callers.user(everything);
         await client.access("UpdatePrincipal", { principal, disabled: true });
@@ -251,7 +251,7 @@ describe("callers of a real node", function () {
       },
     ],
     "a user whose key is off": [
-      "InvalidSignatureException",
+      "UnrecognizedClientException",
       async () => {
         const { principal, key } = await callers.user(everything);
         const { accessKeyId } = key;
@@ -260,11 +260,11 @@ describe("callers of a real node", function () {
       },
     ],
     "whoever is in a session, without its token": [
-      "InvalidSignatureException",
+      "UnrecognizedClientException",
       async () => keyOf((await callers.session([everything])).key),
     ],
     "whoever was in a session that was ended": [
-      "InvalidSignatureException",
+      "UnrecognizedClientException",
       async () => {
         const { principal, key } = await callers.session([everything]);
         await client.access("EndSessions", { principal });

@@ -83,12 +83,12 @@ describe("whoever is in a session", () => {
     const other = credentialsFor(node, { ...session, name: "other" });
     const { sessionToken, secretAccessKey } = other;
 
-    for (const mixed of [
-      { ...given, sessionToken },
-      { ...given, secretAccessKey },
-      { ...given, accessKeyId: other.accessKeyId },
-    ]) {
-      await assert.rejects(signIn(mixed), refusalOf("invalid_signature"));
+    for (const [mixed, code] of [
+      [{ ...given, sessionToken }, "unrecognized_client"],
+      [{ ...given, secretAccessKey }, "invalid_signature"],
+      [{ ...given, accessKeyId: other.accessKeyId }, "unrecognized_client"],
+    ] as const) {
+      await assert.rejects(signIn(mixed), refusalOf(code));
     }
     await assert.rejects(
       signIn(given, { unsigned: ["x-amz-security-token"] }),
@@ -111,7 +111,7 @@ describe("whoever is in a session", () => {
   it("is nobody as soon as the role's sessions are ended", async () => {
     await node.call("EndSessions", { principal: "role/reader" });
 
-    await assert.rejects(signIn(given), refusalOf("invalid_signature"));
+    await assert.rejects(signIn(given), refusalOf("unrecognized_client"));
     assert.equal(store.bearerToken(given.token), undefined);
   });
 

@@ -81,6 +81,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   access_limit: "LimitExceededException",
   missing_authentication: "MissingAuthenticationTokenException",
   incomplete_signature: "IncompleteSignatureException",
+  signature_replayed: "ThrottlingException",
   invalid_signature: "InvalidSignatureException",
   unrecognized_client: "UnrecognizedClientException",
   credentials_expired: "ExpiredTokenException",

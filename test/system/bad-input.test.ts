@@ -97,7 +97,7 @@ describe("a region that is sent what it cannot take", function () {
       "a key that nobody has",
       { ...good, accessKeyId: "HFKAAAAAAAAAAAAAAAAA" },
       400,
-      "InvalidSignatureException",
+      "UnrecognizedClientException",
     ],
     [
       "another body than was signed",

@@ -143,7 +143,7 @@ export class CallGuard {
 function proofOf(metadata: Metadata, { prove }: UnaryParts): Promise<void> | undefined {
   if (prove === undefined) return undefined;
   const [shown, ...more] = metadata.get("authorization");
-  const isProvable = typeof shown === "string" && shown.startsWith("Bearer eyJ");
+  const isProvable = typeof shown === "string" && /^(?:[Bb]earer|BEARER) eyJ/.test(shown);
   if (!isProvable || more.length > 0) return undefined;
   return prove(shown.slice("Bearer ".length));
 }

@@ -36,6 +36,7 @@ import {
 } from "./sigv4.ts";
 import { claimsOf, type RequestClaims } from "./request-claims.ts";
 import { isForSts, stsFace } from "./sts-face.ts";
+import { expectsContinue } from "./unrouted.ts";
 import { malformedHead, readHeaders } from "./wire-headers.ts";
 
 /**
@@ -116,6 +117,7 @@ export function awsGateway(parts: AwsGatewayParts): GatewayHandler {
     try {
       if (parts.isLocked?.() === true) throw refuseCall("node_locked", {});
       const { read, claim } = readHead(request, parts, { hosts, face });
+      if (expectsContinue(request)) response.writeContinue();
       const leftMs = endMs - parts.clock.monotonicMs();
       const body = await readBody(request, { limitBytes: bodyLimitBytes, budget, leftMs, address });
       const onDenied = denialsTold(response);
@@ -168,7 +170,7 @@ function readHead(
   checkBodyLength(request, bodyLimitBytes);
   const headers = readHeaders(request.rawHeaders);
   if (!hosts.has(bareHost(headers.values.get("host")?.toLowerCase() ?? ""))) {
-    throw malformedHead("The Host header does not name this endpoint.");
+    throw malformedHead("The Host header does not name this endpoint: add the name to hostNames.");
   }
   const read = face.open(headers);
   const claim = signingIn(undefined, () =>
@@ -219,10 +221,10 @@ async function timely(
   return shown;
 }
 
-/** The name without its port and brackets: `[::1]:8443` is `::1`. */
+/** The name without its port, brackets and final dot: `[::1]:8443` is `::1`. */
 function bareHost(text: string): string {
   const inside = /^\[(.*)\](?::\d{1,5})?$/.exec(text)?.[1] ?? text;
-  return /^([^:]*):\d{1,5}$/.exec(inside)?.[1] ?? inside;
+  return /^([^:]*?)\.?(?::\d{1,5})?$/.exec(inside)?.[1] ?? inside;
 }
 
 interface Received extends Head {

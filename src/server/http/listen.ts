@@ -26,7 +26,7 @@ export interface HttpsSettings {
   readonly tls: ServerIdentity;
   /** By method and path, such as `GET /healthz`: exactly, without a query. */
   readonly routes: ReadonlyMap<string, RouteHandler>;
-  /** For what no route takes, and what waits for a go-ahead. */
+  /** For what no route takes, and for an expectation other than `100-continue`. */
   readonly otherwise: RouteHandler;
   readonly limits?: Partial<HttpsLimits>;
 }
@@ -73,12 +73,13 @@ export async function listenHttps(settings: HttpsSettings): Promise<HttpsListene
   server.on("request", (request: IncomingMessage, response: ServerResponse) => {
     void runRoute(settings, request, response);
   });
-  const refuseExpectation = (request: IncomingMessage, response: ServerResponse): void => {
+  // Without a listener Node sends 100 itself. A route sends it once the head has passed its checks.
+  server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
+    server.emit("request", request, response);
+  });
+  server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) => {
     void settings.otherwise(request, response);
-  };
-  // Nobody is given a go-ahead here: a request that waits for one is refused before its body.
-  server.on("checkContinue", refuseExpectation);
-  server.on("checkExpectation", refuseExpectation);
+  });
 
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);

@@ -1,11 +1,10 @@
 // Who signed a request (AWS Signature Version 4, header form), in two steps: what the headers claim
 // is read before the body is, and proved once it is there.
 //
-// Every `x-amz-*` header must be signed: the operation itself is one. A copy of a request within
-// five minutes is caught by its client request token; where no token guards the change, a node
-// makes it once for the same signature. Some SDKs (JavaScript v2, .NET, PHP) give a retry within
-// the same second the signature of the call before: after a refusal, when nothing was changed, it
-// is taken again.
+// The `x-amz-*` headers must be signed: the operation itself is one. A copy of a request within
+// five minutes is caught by its client request token. Where no token guards the change, a node
+// accepts the same signature for five seconds only, or again after a request that changed nothing:
+// some SDKs (JavaScript v2, .NET, PHP) give a retry the signature of the call before.
 import type { Principal } from "../../access/principal.ts";
 import { RefusedError, refuseCall } from "../../base/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
@@ -79,8 +78,8 @@ export function verifySignature(
 /**
  * Finds whose key signed the request with this body, whenever that was.
  *
- * An access key id that nobody has costs the same work and meets the same refusal as a wrong
- * signature; only the cause tells them apart. Refuses with invalid_signature, and with
+ * An access key id that nobody has costs the same work as a wrong signature. Throws
+ * unrecognized_client for it and for a disabled key, as AWS does; invalid_signature; and
  * credentials_expired when the session is over that the key belongs to.
  */
 export function proveSigner(
@@ -104,7 +103,7 @@ export function proveSigner(
   const expected = sign(signingKey, stringToSign(scope, request));
   const isSigned = isSameSecret(expected, Buffer.from(authorization.signature, "hex"));
 
-  if (principal === undefined) throw mismatch("no such access key");
+  if (principal === undefined) throw refuseCall("unrecognized_client", {});
   if (!isSigned) throw mismatch("the signature is another");
   const claimedSha256 = headers.get("x-amz-content-sha256") ?? bodySha256;
   if (claimedSha256 !== bodySha256) throw mismatch("the body is another");
@@ -115,8 +114,8 @@ export function proveSigner(
  * Takes a request whose signer is proved, if it comes in time: the server's time is told to a true
  * signer only.
  *
- * A signature for a change that no token guards is taken once on each node, unless it is forgotten:
- * a copy of the request is refused. Refuses with invalid_signature or unrecognized_client.
+ * Throws invalid_signature, unrecognized_client, or signature_replayed for a late copy of a change
+ * that no token guards.
  */
 export function admitSigned(
   claim: SignatureClaim,
@@ -155,7 +154,7 @@ function isUnguarded(headers: ReadonlyMap<string, string>, body: Uint8Array): bo
 function requireUnused(claim: SignatureClaim, { credentials, now }: Verification): void {
   const { usedSignatures } = credentials;
   if (usedSignatures.use(signatureName(claim), validUntil(claim.signedAt), now)) return;
-  throw invalid("The request with this signature was received before. Sign it again to repeat it.");
+  throw refuseCall("signature_replayed", {});
 }
 
 /** To be called when an admitted request has changed nothing: the same may come again. */
@@ -194,9 +193,12 @@ function checkSignedHeaders(
   }
 }
 
+/** Nothing reads these. Some signers leave out the first, and CloudFront adds the second. */
+const informational = ["x-amz-user-agent", "x-amz-cf-id"];
+
 /** As AWS has it. Several SDKs leave out the content type, of which each service takes only one. */
 function mustBeSigned(name: string): boolean {
-  return name === "host" || name.startsWith("x-amz-");
+  return name === "host" || (name.startsWith("x-amz-") && !informational.includes(name));
 }
 
 /** `UNSIGNED-PAYLOAD` and the streaming forms are for S3; here every byte is signed. */

@@ -87,6 +87,10 @@ function assumeRoleDraft(parameters: Map<string, string>): DraftOf<"AssumeRole">
     externalId: take("ExternalId"),
     tags: takeTags(take),
   };
+  // The Query protocol writes an empty list as its name with an empty value.
+  for (const list of ["Tags", "PolicyArns", "TransitiveTagKeys", "ProvidedContexts"]) {
+    if (parameters.get(list) === "") take(list);
+  }
   requireNoneLeft(parameters);
   return draft;
 }

@@ -1,4 +1,4 @@
-// What no route takes: other methods and paths, a signature in the query, a wait for a go-ahead.
+// What no route takes: other methods and paths, a signature in the query, an unknown expectation.
 // The answers look as those of the AWS endpoint, so that a client of AWS can tell what they say.
 import type { IncomingMessage } from "node:http";
 import type { Entropy } from "../../base/entropy.ts";
@@ -16,8 +16,8 @@ function answerTo(request: IncomingMessage): AwsAnswer {
     const reason = "Only HTTP/1.1 and HTTP/1.0 are spoken here.";
     return refusalAnswer({ code: "malformed_request", facts: { reason } });
   }
-  if (request.headers.expect !== undefined) {
-    return unroutedAnswer(417, "The Expect header is not accepted.");
+  if (request.headers.expect !== undefined && !expectsContinue(request)) {
+    return unroutedAnswer(417, "The only expectation that is supported is 100-continue.");
   }
   const { pathname, query } = partsOf(request.url ?? "");
   // Presigned, as for S3: whoever has the address would be its signer. It is no way to sign here.
@@ -26,6 +26,11 @@ function answerTo(request: IncomingMessage): AwsAnswer {
     return refusalAnswer({ code: "incomplete_signature", facts: { reason } });
   }
   return unroutedAnswer(404, "There is nothing at this path.");
+}
+
+/** A client of HTTP/1.0 must not be sent a 100 response (RFC 9110, 10.1.1). */
+export function expectsContinue({ headers, httpVersion }: IncomingMessage): boolean {
+  return httpVersion === "1.1" && /\b100-continue\b/i.test(headers.expect ?? "");
 }
 
 /** Without decoding anything. */

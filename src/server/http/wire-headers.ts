@@ -16,13 +16,13 @@ export const tooManyFields = "There are too many header fields.";
 const never = { repeated: /^(?:host|authorization|content-|transfer-encoding$|x-amz-)/ };
 
 /** What no AWS client sends here, and what would let two readers see two requests. */
-const unwelcome = ["expect", "upgrade", "trailer", "content-encoding"];
+const unwelcome = ["upgrade", "trailer", "content-encoding"];
 
 /**
  * Reads `IncomingMessage.rawHeaders`: name and value in turn.
  *
- * Refuses with malformed_request more than 64 fields, a value that is not printable ASCII, a
- * repeated field that frames or signs the request, and fields that change how the body is read.
+ * Refuses with malformed_request more than 64 fields, control characters, a field that frames or
+ * signs the request and is repeated or not ASCII, and fields that change how the body is read.
  */
 export function readHeaders(rawHeaders: readonly string[]): WireHeaders {
   if (rawHeaders.length > 2 * fieldLimit) throw malformedHead(tooManyFields);
@@ -31,8 +31,7 @@ export function readHeaders(rawHeaders: readonly string[]): WireHeaders {
   for (let at = 0; at + 1 < rawHeaders.length; at += 2) {
     const name = (rawHeaders[at] ?? "").toLowerCase();
     const value = rawHeaders[at + 1] ?? "";
-    // Also folded lines, tabs and NUL, which not every reader takes the same way.
-    if (!/^[\x20-\x7e]*$/.test(value)) throw malformedHead("A header value is not plain ASCII.");
+    if (!isAcceptable(name, value)) throw malformedHead("A header value is not plain ASCII.");
     if (values.has(name)) repeated.add(name);
     else values.set(name, value);
   }
@@ -40,12 +39,21 @@ export function readHeaders(rawHeaders: readonly string[]): WireHeaders {
   return { values, repeated };
 }
 
+/**
+ * Not every reader takes folded lines, tabs and NUL the same way. Bytes beyond ASCII are harmless
+ * in other fields: a user agent may name its system in the local language.
+ */
+function isAcceptable(name: string, value: string): boolean {
+  if (/^[\x20-\x7e]*$/.test(value)) return true;
+  return !never.repeated.test(name) && /^[\x20-\x7e\x80-\xff]*$/.test(value);
+}
+
 function checkFraming(values: ReadonlyMap<string, string>, repeated: ReadonlySet<string>): void {
   for (const name of repeated) {
     if (never.repeated.test(name)) throw malformedHead("A header field is there more than once.");
   }
   if (unwelcome.some((name) => values.has(name))) {
-    throw malformedHead("Expect, Upgrade, Trailer and Content-Encoding are not accepted.");
+    throw malformedHead("Upgrade, Trailer and Content-Encoding are not accepted.");
   }
   const transferEncoding = values.get("transfer-encoding");
   if (transferEncoding === undefined) return;

@@ -1,8 +1,10 @@
 // The keys that each provider signs with: those it was described with, or those it tells, kept for
 // a while. Tokens that name a key nobody knows cannot make a node ask again and again.
+import type { JsonWebKey } from "node:crypto";
 import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/lru-cache.ts";
+import { signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 
 export interface ProviderKeysParts {
@@ -58,7 +60,8 @@ export class ProviderKeys {
     try {
       const ca = authorities === "" ? undefined : authorities;
       const text = keysUrl === undefined ? (keys ?? "") : await fetchKeys(keysUrl, ca);
-      return createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
+      const published = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
+      return createLocalJWKSet({ keys: signingKeysOf(published.keys) } as JSONWebKeySet);
     } catch (error) {
       onTrouble(name, error);
       return before?.changedAt === changedAt ? before.keys : undefined;

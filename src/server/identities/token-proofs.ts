@@ -2,10 +2,11 @@
 // for as long as they are good. What a token says of how to check it counts for nothing: neither
 // its algorithm beyond those of the key's own type, nor keys or addresses that it brings along.
 import { createHash } from "node:crypto";
-import { decodeJwt, errors, jwtVerify, type JWTPayload, type JWTVerifyResult } from "jose";
+import { decodeJwt, errors, jwtVerify, type JWTPayload, type JWTVerifyGetKey, type JWTVerifyOptions, type JWTVerifyResult } from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
 import { LruCache } from "../../base/lru-cache.ts";
+import { jwtAlgorithms } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 import type { OutsideIdentity } from "../../services/access/outside-identity.ts";
 import type { ProviderKeys } from "./provider-keys.ts";
@@ -17,8 +18,6 @@ export interface TokenProofParts {
   readonly clock: Clock;
 }
 
-/** Signatures of a public key alone; each type of key has one of them. */
-const algorithms = ["RS256", "ES256", "EdDSA", "Ed25519"];
 /** Clocks differ. */
 const leewaySeconds = 60;
 /** However long a token says that it is good: whoever finds an old one finds nothing. */
@@ -29,6 +28,10 @@ const rememberedTokens = 10_000;
 const rememberedFaults = 1_000;
 /** Of what a stranger wrote, so much is repeated to who asks why it was refused. */
 const issuerLength = 200;
+const maxCandidateKeys = 8;
+/** No binding can name a longer one. */
+const maxClaimNameLength = 128;
+const scalarTypes = ["string", "number", "boolean"];
 
 interface Proof {
   readonly identity: OutsideIdentity;
@@ -87,7 +90,8 @@ export class TokenProofs {
 
   /** Or what is wrong with it. Throws a `JOSEError` too. */
   async #identityIn(token: string): Promise<OutsideIdentity | string> {
-    const { iss = "" } = decodeJwt(token);
+    const { iss } = decodeJwt(token);
+    if (typeof iss !== "string") return "its iss claim is missing or not a string";
     const provider = this.#parts.providerOf(iss);
     if (provider?.kind !== "oidc") {
       return `no identity provider has the issuer ${JSON.stringify(iss.slice(0, issuerLength))}`;
@@ -95,8 +99,7 @@ export class TokenProofs {
     const { payload, protectedHeader } = await this.#verify(token, provider);
     const { typ = "JWT" } = protectedHeader;
     // Such as a token for signing out: it is signed with the same keys, and proves nothing here.
-    if (!/^(?:application\/)?(?:at\+)?jwt$/i.test(typ)) return "it is a token for something else";
-    if (!isForUsAlone(payload)) return "it is for others too";
+    if (!/^(?:application\/)?(?:(?:at\+)?jwt|jose)$/i.test(typ)) return "it is a token for something else";
     const expiresAt = epochMs(((payload.exp ?? 0) + leewaySeconds) * 1_000);
     return { provider, claims: claimsIn(payload), expiresAt };
   }
@@ -119,10 +122,10 @@ export class TokenProofs {
   ): Promise<JWTVerifyResult> {
     const keys = await this.#parts.keys.of(provider, wanted);
     if (keys === undefined) throw new errors.JWKSNoMatchingKey();
-    return jwtVerify(token, keys, {
+    return verifyWithAny(token, keys, {
       issuer: provider.issuer,
       audience: provider.audience,
-      algorithms,
+      algorithms: [...jwtAlgorithms],
       clockTolerance: leewaySeconds,
       maxTokenAge: longestSeconds,
       requiredClaims: ["exp", "iat", "sub"],
@@ -131,18 +134,51 @@ export class TokenProofs {
   }
 }
 
-/** Whoever else a token is for could come here with it. */
-function isForUsAlone({ aud }: JWTPayload): boolean {
-  return typeof aud === "string" || aud?.length === 1;
+/** A token without `kid`, or a key set in which two keys have the same one, is tried with each. */
+async function verifyWithAny(
+  token: string,
+  keys: JWTVerifyGetKey,
+  options: JWTVerifyOptions,
+): Promise<JWTVerifyResult> {
+  try {
+    return await jwtVerify(token, keys, options);
+  } catch (error) {
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+    let tried = 0;
+    for await (const key of error) {
+      try {
+        return await jwtVerify(token, key, options);
+      } catch (failure) {
+        const isOtherKey = failure instanceof errors.JWSSignatureVerificationFailed;
+        if (!isOtherKey || ++tried === maxCandidateKeys) throw failure;
+      }
+    }
+    throw new errors.JWSSignatureVerificationFailed();
+  }
 }
 
-/** Those that are plain texts, numbers or truths. */
+/**
+ * Strings, numbers and booleans, and those in a list. A nested claim is named by its JSON Pointer
+ * (RFC 6901), such as `/realm_access/roles`: names with dots are common at the top level.
+ */
 function claimsIn(payload: JWTPayload): OutsideIdentity["claims"] {
-  return new Map(
-    Object.entries(payload).flatMap(([name, value]) =>
-      ["string", "number", "boolean"].includes(typeof value) ? [[name, [String(value)]]] : [],
-    ),
-  );
+  const claims = new Map<string, readonly string[]>();
+  const add = (name: string, value: unknown): void => {
+    const values = [value].flat().filter((each) => scalarTypes.includes(typeof each));
+    if (values.length > 0) claims.set(name, values.map(String));
+  };
+  const addNested = (parent: string, value: unknown): void => {
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return;
+    for (const [name, inner] of Object.entries(value)) {
+      const pointer = `${parent}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
+      if (pointer.length > maxClaimNameLength) continue;
+      if (parent !== "") add(pointer, inner);
+      addNested(pointer, inner);
+    }
+  };
+  for (const [name, value] of Object.entries(payload)) add(name, value);
+  addNested("", payload);
+  return claims;
 }
 
 function digestOf(token: string): string {

@@ -19,7 +19,7 @@ export interface MetricsRouteParts {
 }
 
 const loopback = /^(?:127\.|::1$|::ffff:127\.)/;
-const bearer = /^Bearer (hft_[A-Za-z0-9_-]{1,250})$/;
+const bearer = /^(?:[Bb]earer|BEARER) (hft_[A-Za-z0-9_-]{1,250})$/;
 
 export function metricsRoute(parts: MetricsRouteParts): RouteHandler {
   return async (request, response) => {

@@ -1,7 +1,8 @@
 // Whether an identity provider can be trusted the way it is described.
-import { createPublicKey, type JsonWebKey } from "node:crypto";
+import type { JsonWebKey } from "node:crypto";
 import { refuseCall } from "../../base/errors.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
+import { hasSecretKey, signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 import { isLoopback, type FunctionRules } from "../rotation/function-address.ts";
 import type { RequestOf } from "../operations/operations.ts";
@@ -32,7 +33,7 @@ function ofTokens(
     throw invalid("keysUrl", "be a URL that begins with https://");
   }
   if (keys !== undefined && !isKeySet(keys)) {
-    throw invalid("keys", "be a JSON Web Key Set of public keys: RSA, P-256 or Ed25519");
+    throw invalid("keys", "be a JSON Web Key Set of public keys, with a signing key: RSA of 2,048 bits or more, P-256, P-384, P-521 or Ed25519");
   }
   if (authorities !== "") requireAuthorities(authorities);
   return { kind: "oidc", issuer, audience, keys, keysUrl, authorities };
@@ -76,22 +77,11 @@ export function mayBeAsked(text: string, { plainOnLoopback }: FunctionRules): bo
 function isKeySet(text: string): boolean {
   try {
     const { keys } = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
-    return keys.length > 0 && keys.every(isPublicKey);
+    return signingKeysOf(keys).length > 0 && !keys.some(hasSecretKey);
   } catch {
     // Not JSON, or not keys: the answer is the same.
     return false;
   }
-}
-
-/** A secret key that both sides know proves nothing of who signed. */
-function isPublicKey(key: JsonWebKey): boolean {
-  if (key.d !== undefined || key.k !== undefined) return false;
-  const { asymmetricKeyType: type, asymmetricKeyDetails: details } = createPublicKey({
-    key,
-    format: "jwk",
-  });
-  if (type === "rsa") return (details?.modulusLength ?? 0) >= 2_048;
-  return type === "ed25519" || (type === "ec" && details?.namedCurve === "prime256v1");
 }
 
 function invalid(member: string, what: string): Error {

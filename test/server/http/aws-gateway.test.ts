@@ -336,7 +336,7 @@ describe("awsGateway, on the wire", () => {
       undefined,
       "InvalidSignatureException",
       undefined,
-      "InvalidSignatureException",
+      undefined,
       "UnrecognizedClientException",
       "ResourceNotFoundException",
       "SerializationException",
@@ -347,7 +347,7 @@ describe("awsGateway, on the wire", () => {
       ["127.0.0.1", undefined, "incomplete_signature"],
       ["127.0.0.1", undefined, "invalid_signature"],
       ["127.0.0.1", "HFKAAAAAAAAAAAAAAAAA", "invalid_signature"],
-      ["127.0.0.1", "HFKABBBBBBBBBBBBBBBB", "invalid_signature"],
+      ["127.0.0.1", "HFKABBBBBBBBBBBBBBBB", "unrecognized_client"],
       ["127.0.0.1", "HFKAAAAAAAAAAAAAAAAA", "invalid_signature"],
     ]);
   });

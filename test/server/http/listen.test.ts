@@ -73,17 +73,17 @@ describe("listenHttps", () => {
     }
   });
 
-  it("refuses to say go ahead", async () => {
+  it("says 100 neither to a head that it rejects nor to another expectation", async () => {
     await using endpoint = await openEndpoint();
 
-    for (const expectation of ["100-continue", "anything"]) {
+    for (const [expectation, status] of Object.entries({ "100-continue": 400, anything: 417 })) {
       const answer = await endpoint.send(
         Buffer.from(
           `POST / HTTP/1.1\r\nhost: a\r\nexpect: ${expectation}\r\ncontent-length: 5\r\n\r\n`,
         ),
       );
 
-      assert.match(answer, /^HTTP\/1\.1 417 /);
+      assert.ok(answer.startsWith(`HTTP/1.1 ${status} `), answer);
       assert.doesNotMatch(answer, /100 Continue/);
     }
   });

@@ -62,8 +62,8 @@ const strangeBytes: readonly (readonly [what: string, text: string, ...answer: A
   [
     "a wait for a go-ahead",
     head("POST / HTTP/1.1", "expect: 100-continue", "content-length: 5"),
-    417,
-    "UnknownOperationException",
+    400,
+    "SerializationException",
   ],
   [
     "another expectation",

@@ -1,4 +1,4 @@
-// The same signed request, shown to a node twice: security says it must not be done twice.
+// The same signed request, shown to a node twice: honest within seconds, and a replay after that.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { EventEmitter, once } from "node:events";
@@ -28,7 +28,7 @@ import {
   wireBytes,
   type RawRequest,
 } from "./signed-request.ts";
-import { openEndpoint } from "./test-endpoint.ts";
+import { openEndpoint, stoppedClock } from "./test-endpoint.ts";
 
 let credentials: CredentialStore;
 beforeEach(() => {
@@ -74,12 +74,13 @@ const takenAgain: readonly (readonly [operation: string, body: object])[] = [
 
 describe("the same signature, twice on one node", () => {
   for (const [operation, body] of takenOnce) {
-    it(`is refused for ${operation} until it has expired`, async () => {
+    it(`is taken for ${operation} for five seconds, then refused until it has expired`, async () => {
       const request = await signedRequest({ operation, body: JSON.stringify(body) });
       verify(request, now);
 
-      for (const later of [0, 1, 5 * 60_000]) {
-        assert.throws(() => verify(request, now + later), refusedFor(/received before/));
+      assert.deepEqual(verify(request, now + 5_000), administrator);
+      for (const later of [5_001, 5 * 60_000]) {
+        assert.throws(() => verify(request, now + later), /received before/);
       }
       assert.throws(() => verify(request, now + 5 * 60_000 + 1_000), refusedFor(/expired/));
     });
@@ -89,7 +90,7 @@ describe("the same signature, twice on one node", () => {
     it(`is taken for ${operation} with ${Object.keys(body).join(", ")}`, async () => {
       const request = await signedRequest({ operation, body: JSON.stringify(body) });
 
-      assert.deepEqual([verify(request, now), verify(request, now)], Array(2).fill(administrator));
+      assert.deepEqual([verify(request, now), verify(request, now + 60_000)], Array(2).fill(administrator));
     });
   }
 
@@ -116,7 +117,13 @@ describe("the same signature, twice on one node", () => {
   });
 });
 
-describe("the same signature, after a call for a change that", () => {
+describe("the same signature, six seconds after a call for a change that", () => {
+  let laterMs: number;
+  const clock = { ...stoppedClock, now: () => epochMs(now + laterMs) };
+  beforeEach(() => {
+    laterMs = 0;
+  });
+
   const endings: readonly (readonly [
     what: string,
     end: () => Promise<object>,
@@ -131,10 +138,11 @@ describe("the same signature, after a call for a change that", () => {
   ];
   for (const [what, end, second] of endings) {
     it(`${what} is ${second}`, async () => {
-      await using endpoint = await openEndpoint({ call: end });
+      await using endpoint = await openEndpoint({ call: end, clock });
       const bytes = wireBytes(await signedRequest({ operation: "DeleteSecret" }));
 
       await endpoint.send(bytes);
+      laterMs = 6_000;
       const answer = await endpoint.send(bytes);
 
       assert.equal(endpoint.calls.length, second === "taken" ? 2 : 1);
@@ -145,6 +153,7 @@ describe("the same signature, after a call for a change that", () => {
   it("is under way is refused, and does not make it new again", async () => {
     const whenCalled = new EventEmitter();
     await using endpoint = await openEndpoint({
+      clock,
       call: async () => {
         whenCalled.emit("call");
         await once(whenCalled, "end");
@@ -155,11 +164,12 @@ describe("the same signature, after a call for a change that", () => {
     const called = once(whenCalled, "call");
     const first = endpoint.send(bytes);
     await called;
+    laterMs = 6_000;
 
     const copies = [await endpoint.send(bytes), await endpoint.send(bytes)];
     whenCalled.emit("end");
 
-    for (const copy of copies) assert.match(copy, /received before/);
+    for (const copy of copies) assert.match(copy, /ThrottlingException.*received before/);
     assert.match(await first, /^HTTP\/1\.1 200 /);
   });
 });

@@ -44,6 +44,10 @@ describe("verifySignature", () => {
     "within five minutes before": { at: now - 5 * minute },
     "within five minutes after": { at: now + 5 * minute },
     "with a header of the SDK that is not signed": { unsigned: ["amz-sdk-request"] },
+    "with informational x-amz headers that are not signed": {
+      headers: { "x-amz-user-agent": "sdk", "x-amz-cf-id": "1" },
+      unsigned: ["x-amz-user-agent", "x-amz-cf-id"],
+    },
     "with the length not signed": { unsigned: ["content-length"] },
     "as the SDK for JavaScript v2 signs it": {
       unsigned: ["amz-sdk-request", "content-length", "content-type", "user-agent"],
@@ -62,8 +66,8 @@ describe("verifySignature", () => {
     [
       "an unknown access key id",
       { accessKeyId: "HFKABBBBBBBBBBBBBBBB" },
-      "invalid_signature",
-      mismatch,
+      "unrecognized_client",
+      "The security token included in the request is invalid.",
     ],
     [
       "an unknown access key id and the decoy of the verifier",

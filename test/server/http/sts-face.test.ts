@@ -82,6 +82,14 @@ describe("the face of AWS STS", () => {
     );
   });
 
+  it("takes an empty list as none", async () => {
+    const lists = "Tags=&PolicyArns=&TransitiveTagKeys=&ProvidedContexts=";
+
+    const { http } = await ask(`Action=AssumeRole&RoleArn=role/reader&RoleSessionName=run&${lists}`);
+
+    assert.equal(http, "200");
+  });
+
   it("says who somebody is, whatever is in the name", async () => {
     const { body } = await ask("Action=GetCallerIdentity&Version=2011-06-15");
 
@@ -94,6 +102,7 @@ describe("the face of AWS STS", () => {
     const before = endpoint.calls.length;
     for (const [body, expected] of [
       [`${role}&PolicyArns.member.1.arn=x`, "ValidationError"],
+      [`${role}&PolicyArns=x`, "ValidationError"],
       [`${role}&RoleArn=role/other`, "ValidationError"],
       [`${role}&DurationSeconds=1e3`, "ValidationError"],
       [`${role}&Tags.member.2.Key=a`, "ValidationError"],

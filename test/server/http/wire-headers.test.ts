@@ -34,7 +34,7 @@ describe("readHeaders", () => {
     });
   }
 
-  for (const value of ["\u0000", "a\tb", "a\r\n b", "caf\u00e9", "\u007f"]) {
+  for (const value of ["\u0000", "a\tb", "a\r\n b", "\u007f"]) {
     it(`refuses the value ${JSON.stringify(value)}`, () => {
       assert.throws(() => readHeaders(["user-agent", value]), {
         message: "A header value is not plain ASCII.",
@@ -42,13 +42,20 @@ describe("readHeaders", () => {
     });
   }
 
-  for (const name of ["Expect", "Upgrade", "Trailer", "Content-Encoding"]) {
+  for (const name of ["Upgrade", "Trailer", "Content-Encoding"]) {
     it(`refuses ${name}`, () => {
       assert.throws(() => readHeaders([name, "x"]), {
-        message: "Expect, Upgrade, Trailer and Content-Encoding are not accepted.",
+        message: "Upgrade, Trailer and Content-Encoding are not accepted.",
       });
     });
   }
+
+  it("takes bytes beyond ASCII, but not in a field that frames or signs the request", () => {
+    assert.ok(readHeaders(["user-agent", "caf\u00e9"]));
+    for (const name of ["Host", "Authorization", "Content-Type", "X-Amz-Target"]) {
+      assert.throws(() => readHeaders([name, "caf\u00e9"]), /not plain ASCII/);
+    }
+  });
 
   it("takes a body in chunks, and no other coding of it", () => {
     assert.ok(readHeaders(["Transfer-Encoding", "chunked"]));

@@ -1,5 +1,6 @@
 // Tokens of other platforms, good and bad, signed by real keys; and where the keys come from.
 import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type Server } from "node:https";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -27,7 +28,7 @@ import { loopbackCertificate, type TestCertificate } from "../../support/test-ce
 type Claims = Readonly<Record<string, unknown>>;
 type Keys = Awaited<ReturnType<typeof generateKeyPair>>;
 const issuer = "https://tokens.example.com";
-const kinds = ["RS256", "ES256", "EdDSA"] as const;
+const kinds = ["RS256", "ES256", "EdDSA", "ES384", "ES512", "PS256"] as const;
 type Kind = (typeof kinds)[number];
 
 describe("TokenProofs", () => {
@@ -43,7 +44,7 @@ describe("TokenProofs", () => {
     for (const alg of kinds) {
       const pair = await generateKeyPair(alg, { extractable: true });
       pairs.set(alg, pair);
-      keys.push({ ...(await exportJWK(pair.publicKey)), kid: alg });
+      keys.push({ ...(await exportJWK(pair.publicKey)), kid: alg, ...(alg === "PS256" && { alg }) });
     }
     jwks = { keys };
   });
@@ -118,7 +119,9 @@ describe("TokenProofs", () => {
     const bad: readonly (readonly [why: string, claims: Claims])[] = [
       ["another issuer", { iss: "https://tokens.example.com/" }],
       ["another audience", { aud: "vault" }],
-      ["others besides us", { aud: ["holdfast", "vault"] }],
+      ["only others", { aud: ["account", "vault"] }],
+      ["a numeric issuer", { iss: 7 }],
+      ["a list as its issuer", { iss: [issuer] }],
       ["no audience", { aud: undefined }],
       ["over", { exp: now - 61 }],
       ["not yet good", { nbf: now + 61 }],
@@ -134,6 +137,39 @@ describe("TokenProofs", () => {
     // Clocks may differ by a minute.
     assert.equal(await provedBy(await signed({ exp: now - 50 })), "job");
     assert.equal(await provedBy(await signed({ aud: ["holdfast"] })), "job");
+    assert.equal(await provedBy(await signed({ aud: ["account", "holdfast"] })), "job");
+  });
+
+  it("has each element of a list as a value, and nested claims by their JSON Pointer", async () => {
+    const token = await signed({
+      roles: ["deployer", 7, { no: "value" }],
+      realm_access: { roles: ["a", "b"] },
+      "kubernetes.io": { "pod/x": { name: "web" } },
+    });
+    await proofs.prove(token);
+
+    const claims = proofs.identityOf(token)?.claims;
+
+    assert.deepEqual(claims?.get("roles"), ["deployer", "7"]);
+    assert.deepEqual(claims.get("/realm_access/roles"), ["a", "b"]);
+    assert.deepEqual(claims.get("/kubernetes.io/pod~1x/name"), ["web"]);
+  });
+
+  it("skips keys that it cannot use, and tries each for a token without kid", async () => {
+    const { publicKey: short } = generateKeyPairSync("rsa", { modulusLength: 1_024 });
+    const others = [
+      { ...short.export({ format: "jwk" }), kid: "short" },
+      { ...(await exportJWK((await generateKeyPair("ES256")).publicKey)), kid: "next" },
+      { kty: "AKP", alg: "ML-DSA-44", pub: "AA" },
+      { kty: "EC", crv: "P-256", x: "AA", y: "AA", kid: "broken" },
+      null,
+    ];
+    provider = { ...provider, keys: JSON.stringify({ keys: [...others, ...jwks.keys] }) };
+    const withoutKid = { kid: undefined } as unknown as { kid: string };
+
+    assert.equal(await provedBy(await signed({}, withoutKid)), "job");
+    assert.equal(await provedBy(await signed({}, { alg: "RS256", kid: "short" })), undefined);
+    assert.equal(await provedBy(await signed({}, { kid: "broken" })), undefined);
   });
 
   it("takes no signature but one of the provider's keys, whatever the token says", async () => {
