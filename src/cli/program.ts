@@ -7,6 +7,7 @@ import { addAccessCommands } from "./commands/access.ts";
 import { addBackupCommands } from "./commands/backup.ts";
 import { addAtRestCommands } from "./commands/cluster-at-rest.ts";
 import { addClusterCommands } from "./commands/cluster.ts";
+import { addDoctor } from "./commands/doctor.ts";
 import { addKeyCommands } from "./commands/key.ts";
 import { addRandomPassword } from "./commands/random-password.ts";
 import { addBatchGet } from "./commands/secret-batch.ts";
@@ -89,6 +90,7 @@ export function buildProgram(onAction: (command: Command) => void): Command {
   addAccessCommands(program.command("access").description("see and change who may do what"));
   addRandomPassword(program);
   addStatus(program);
+  addDoctor(program);
   addServerCommands(program.command("server").description("run a node"));
   addSealCommands(program);
   withOurErrors(program);

@@ -138,9 +138,7 @@ export const configurationSchema = z.strictObject({
       "The bootstrap file (mode 0600): the policies, principals and keys of a new region. Applied once.",
     ),
   hostNames: z
-    .array(
-      z.string().regex(/^[\w.:[\]-]+$/, { error: "must be a host name without a port" }),
-    )
+    .array(z.string().regex(/^[\w.:[\]-]+$/, { error: "must be a host name without a port" }))
     .min(1, { error: "must name at least one host" })
     .describe("Host names, without a port, accepted in a request's Host header."),
   trustedProxies: trustedProxiesSection,

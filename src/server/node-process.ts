@@ -15,6 +15,8 @@ import { prepareDirectory } from "./launch/prepare.ts";
 import { requireKnownAuthorities, requireSafeSettings } from "./process-settings.ts";
 
 const graceMs = 5_000;
+/** Whatever hangs, a stop takes less than ten seconds. Exiting at any moment loses nothing. */
+const stopWithinMs = 9_000;
 
 const usage = `Usage: node dist/src/server/main.js --config FILE
 
@@ -68,6 +70,10 @@ async function run(configuration: Configuration, log: Log): Promise<RunningNode>
     if (isStopping) return;
     isStopping = true;
     log.notice("The node stops");
+    setTimeout(() => {
+      log.warn("The node exits without waiting for its remaining work");
+      process.exit(0);
+    }, stopWithinMs);
     node.close(graceMs).then(() => process.exit(0), endWith);
   };
   process.on("SIGTERM", stop);

@@ -70,7 +70,7 @@ describe("a sign-in that is refused", function () {
     return reasons.join(" ");
   }
 
-  it("is one like another to the caller, and explained by its id", async () => {
+  it("tells the caller only whether the key or its secret is wrong, and is explained by its id", async () => {
     const principal = "user/alice";
     const made = await client.access("CreateAccessKey", { principal });
     const { accessKeyId = "", secretAccessKey = "" } = made;
@@ -94,8 +94,11 @@ describe("a sign-in that is refused", function () {
     await client.access("UpdatePrincipal", { principal, disabled: true });
     refusals.push([await refusedTo({ accessKeyId, secretAccessKey }), "user/alice is disabled"]);
 
-    const [[one] = []] = refusals;
-    for (const [refused, why] of refusals) {
+    const [[ofNoKey] = [], , [ofWrongSecret] = []] = refusals;
+    assert.match(ofNoKey?.body ?? "", /UnrecognizedClientException/);
+    assert.match(ofWrongSecret?.body ?? "", /InvalidSignatureException/);
+    for (const [at, [refused, why]] of refusals.entries()) {
+      const one = [2, 3].includes(at) ? ofWrongSecret : ofNoKey;
       assert.deepEqual({ ...refused, decision: "" }, { ...one, decision: "" });
       assert.match(refused.decision, /^n1\/[0-9a-f]{16}$/);
       assert.ok((await whyOf(refused.decision)).includes(why), await whyOf(refused.decision));

@@ -1,10 +1,11 @@
 // What an operator sees of a real region as its members are sealed and stopped.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
+import { nodePlaces } from "../../cluster/local/places.ts";
 import { packageVersion } from "../../src/base/package-folder.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
-import { TestRegion, until } from "./test-region.ts";
+import { regionName, TestRegion, until } from "./test-region.ts";
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -47,12 +48,32 @@ describe("the operator's view of a region", function () {
     );
   });
 
+  /** The exit code, and each finding that is not ok as a line. */
+  async function doctor(...words: readonly string[]): Promise<[number | null, string]> {
+    const { exitCode, stdout } = await holdfast("doctor", "--output", "json", ...words);
+    const { Findings } = JSON.parse(stdout) as { Findings: Record<string, string>[] };
+    const problems = Findings.filter((row) => row["Status"] !== "ok");
+    return [exitCode, problems.map((row) => Object.values(row).join(" ")).join("\n")];
+  }
+
+  const configOf = (nodeId: string): string => nodePlaces(region.home, regionName, nodeId).config;
+
+  it("passes the doctor but for its backups, which fail --strict", async () => {
+    const [exitCode, problems] = await doctor("--config", configOf(second));
+
+    assert.equal(exitCode, 0, problems);
+    assert.match(problems, /backups warning No backups are scheduled/);
+    assert.doesNotMatch(problems, /skipped|ports|quorum/);
+    assert.equal((await doctor("--strict"))[0], 1);
+  });
+
   it("shows a sealed member, and waits until it is unsealed", async () => {
     await holdfast("seal", "--node", second);
 
     const early = await holdfast("cluster", "wait", "--timeout", "1", "--output", "json");
     await untilShown(second, "sealed", true);
     const { stdout } = await holdfast("cluster", "status");
+    const [exitCode, problems] = await doctor("--config", configOf(second));
     const waiting = holdfast("cluster", "wait");
     await holdfast("unseal", "--node", second);
 
@@ -61,6 +82,8 @@ describe("the operator's view of a region", function () {
       (JSON.parse(early.stdout) as { Waiting: string[] }).Waiting.includes(`${second} is sealed`),
     );
     assert.match(stdout, /Reachable │ Sealed[^]*us-east-1-n2 │ voter +│ true +│ true/);
+    assert.equal(exitCode, 1);
+    assert.match(problems, /node error The node is sealed[^]*seal error us-east-1-n2 is sealed/);
     assert.equal((await waiting).exitCode, 0);
   });
 
@@ -73,5 +96,16 @@ describe("the operator's view of a region", function () {
     assert.match(stderr, /us-east-1-n3 does not respond at 127\.0\.0\.1:\d+\.\n[^]*Not ready/);
     await untilShown(third, "reachable", false);
     await untilShown(third, "sealed", undefined);
+  });
+
+  it("has the doctor name the lost quorum, and exit with 3 when no node responds", async () => {
+    await region.fleet.stop({ kind: "node", nodeId: second });
+    await untilShown(second, "reachable", false);
+
+    const [exitCode, problems] = await doctor();
+
+    assert.equal(exitCode, 1);
+    assert.match(problems, /quorum error There is no quorum: 1 of 3[^]*us-east-1-n3 does not/);
+    assert.equal((await doctor("--endpoint", region.node(third).grpc))[0], 3);
   });
 });

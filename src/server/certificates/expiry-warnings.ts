@@ -13,6 +13,10 @@ export interface ExpiryWarningParts {
   readonly log: Pick<Log, "warn" | "error">;
 }
 
+export function expiresSoon({ from, until }: Validity, now: EpochMs): boolean {
+  return until - now <= Math.min((until - from) / shareOfLife, longestMs);
+}
+
 export class ExpiryWarnings {
   readonly #parts: ExpiryWarningParts;
   #toldAt: EpochMs | undefined;
@@ -22,9 +26,10 @@ export class ExpiryWarnings {
   }
 
   /** Called now and then with the certificate that is in use. */
-  look({ from, until }: Validity, now: EpochMs): void {
+  look(validity: Validity, now: EpochMs): void {
+    const { until } = validity;
     const leftMs = until - now;
-    if (leftMs > Math.min((until - from) / shareOfLife, longestMs)) {
+    if (!expiresSoon(validity, now)) {
       this.#toldAt = undefined;
       return;
     }

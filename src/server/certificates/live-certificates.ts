@@ -112,7 +112,7 @@ export class LiveCertificates {
 }
 
 /** The texts, or why there are none. */
-function readTexts({ cert, key, ca }: CertificateTexts): CertificateTexts | string {
+export function readTexts({ cert, key, ca }: CertificateTexts): CertificateTexts | string {
   try {
     return {
       cert: readFileSync(cert, "utf8"),

@@ -4,7 +4,8 @@ import type { Metadata } from "@grpc/grpc-js";
 import { refuseCall } from "../../base/errors.ts";
 
 // Long enough for any token of ours; what is longer is not looked at.
-const bearer = /^(?:[Bb]earer|BEARER) (hft_[A-Za-z0-9_-]{1,250}|hfs_[A-Za-z0-9_-]{1,6000}|eyJ[\w.-]{1,8000})$/;
+const bearer =
+  /^(?:[Bb]earer|BEARER) (hft_[A-Za-z0-9_-]{1,250}|hfs_[A-Za-z0-9_-]{1,6000}|eyJ[\w.-]{1,8000})$/;
 
 /** What was found before: the lean server gives many calls the same metadata. */
 const found = new WeakMap<Metadata, string>();

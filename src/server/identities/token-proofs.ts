@@ -2,7 +2,15 @@
 // for as long as they are good. What a token says of how to check it counts for nothing: neither
 // its algorithm beyond those of the key's own type, nor keys or addresses that it brings along.
 import { createHash } from "node:crypto";
-import { decodeJwt, errors, jwtVerify, type JWTPayload, type JWTVerifyGetKey, type JWTVerifyOptions, type JWTVerifyResult } from "jose";
+import {
+  decodeJwt,
+  errors,
+  jwtVerify,
+  type JWTPayload,
+  type JWTVerifyGetKey,
+  type JWTVerifyOptions,
+  type JWTVerifyResult,
+} from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
 import { LruCache } from "../../base/lru-cache.ts";
@@ -99,7 +107,8 @@ export class TokenProofs {
     const { payload, protectedHeader } = await this.#verify(token, provider);
     const { typ = "JWT" } = protectedHeader;
     // Such as a token for signing out: it is signed with the same keys, and proves nothing here.
-    if (!/^(?:application\/)?(?:(?:at\+)?jwt|jose)$/i.test(typ)) return "it is a token for something else";
+    if (!/^(?:application\/)?(?:(?:at\+)?jwt|jose)$/i.test(typ))
+      return "it is a token for something else";
     const expiresAt = epochMs(((payload.exp ?? 0) + leewaySeconds) * 1_000);
     return { provider, claims: claimsIn(payload), expiresAt };
   }

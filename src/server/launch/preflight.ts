@@ -27,16 +27,20 @@ export function requireWritable({ root }: NodeDirectory): void {
   }
 }
 
-export async function requireStopped({ root, store }: NodeDirectory): Promise<void> {
-  const socket = connect(nodeSocketOf(store));
+export async function isListening(socketPath: string): Promise<boolean> {
+  const socket = connect(socketPath);
   try {
     await once(socket, "connect");
+    return true;
   } catch {
-    // No process listens there.
-    return;
+    return false;
   } finally {
     socket.destroy();
   }
+}
+
+export async function requireStopped({ root, store }: NodeDirectory): Promise<void> {
+  if (!(await isListening(nodeSocketOf(store)))) return;
   throw new TemporaryFailure(
     `A node is already running in ${root}: stop it first, or choose another --data-dir`,
   );
@@ -44,7 +48,7 @@ export async function requireStopped({ root, store }: NodeDirectory): Promise<vo
 
 /** Returns a warning if a host name resolves to loopback, as a machine's own does on Debian. */
 export async function requireFreePorts(
-  listen: ConfigurationFile["listen"],
+  listen: Partial<ConfigurationFile["listen"]>,
   setting: string,
 ): Promise<string | undefined> {
   let warning: string | undefined;

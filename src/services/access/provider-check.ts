@@ -33,7 +33,10 @@ function ofTokens(
     throw invalid("keysUrl", "be a URL that begins with https://");
   }
   if (keys !== undefined && !isKeySet(keys)) {
-    throw invalid("keys", "be a JSON Web Key Set of public keys, with a signing key: RSA of 2,048 bits or more, P-256, P-384, P-521 or Ed25519");
+    throw invalid(
+      "keys",
+      "be a JSON Web Key Set of public keys, with a signing key: RSA of 2,048 bits or more, P-256, P-384, P-521 or Ed25519",
+    );
   }
   if (authorities !== "") requireAuthorities(authorities);
   return { kind: "oidc", issuer, audience, keys, keysUrl, authorities };

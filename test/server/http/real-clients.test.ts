@@ -32,7 +32,8 @@ def outcome(call, **request):
         return "ok"
     except botocore.exceptions.ClientError as error:
         return error.response["Error"]["Code"]
-secrets, sts = client("secretsmanager"), client("sts")
+secrets = client("secretsmanager")
+sts = client("sts", aws_access_key_id=sys.argv[2], aws_secret_access_key=sys.argv[3])
 stranger = client("secretsmanager", aws_access_key_id="HFKA" + "B" * 16, aws_secret_access_key="x")
 create = lambda: outcome(secrets.create_secret, Name="db", SecretString="a")
 tag = lambda: outcome(secrets.tag_resource, SecretId="db", Tags=[{"Key": "a", "Value": "b"}])
@@ -70,9 +71,11 @@ describe("clients that work against AWS", function () {
       places: ["/usr/bin/python3"],
       install: "apt-get install python3-boto3",
     });
-    const Principal = { AWS: "arn:aws:iam::000000000000:user/administrator" };
+    const Principal = { AWS: "arn:aws:iam::000000000000:user/ci" };
     const Statement = { Effect: "Allow", Principal, Action: "sts:AssumeRole" };
     const trustPolicy = JSON.stringify({ Version: "2012-10-17", Statement });
+    await client.access("CreatePrincipal", { principal: "user/ci" });
+    const key = await client.access("CreateAccessKey", { principal: "user/ci" });
     await client.access("CreatePrincipal", { principal: "role/reader", trustPolicy });
     const env = {
       AWS_ACCESS_KEY_ID: whole.credentials.accessKeyId,
@@ -84,7 +87,8 @@ describe("clients that work against AWS", function () {
     };
 
     const endpoint = `https://localhost:${whole.httpsPort}`;
-    const { stdout } = await run(python, ["-c", boto3Calls, endpoint], { env });
+    const words = [endpoint, key.accessKeyId ?? "", key.secretAccessKey ?? ""];
+    const { stdout } = await run(python, ["-c", boto3Calls, ...words], { env });
 
     assert.deepEqual(JSON.parse(stdout), {
       repeated: Array(6).fill("ok"),
@@ -133,7 +137,7 @@ describe("clients that work against AWS", function () {
     );
     const put = (keys: readonly unknown[]): Promise<unknown> =>
       client.access("PutIdentityProvider", {
-        provider: "ci",
+        provider: "provider/ci",
         issuer: "https://tokens.example.com",
         audience: "holdfast",
         keys: JSON.stringify({ keys }),

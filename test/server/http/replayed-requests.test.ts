@@ -90,7 +90,10 @@ describe("the same signature, twice on one node", () => {
     it(`is taken for ${operation} with ${Object.keys(body).join(", ")}`, async () => {
       const request = await signedRequest({ operation, body: JSON.stringify(body) });
 
-      assert.deepEqual([verify(request, now), verify(request, now + 60_000)], Array(2).fill(administrator));
+      assert.deepEqual(
+        [verify(request, now), verify(request, now + 60_000)],
+        Array(2).fill(administrator),
+      );
     });
   }
 

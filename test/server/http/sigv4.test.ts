@@ -72,8 +72,8 @@ describe("verifySignature", () => {
     [
       "an unknown access key id and the decoy of the verifier",
       { accessKeyId: "HFKABBBBBBBBBBBBBBBB", secretAccessKey: decoySecretAccessKey },
-      "invalid_signature",
-      mismatch,
+      "unrecognized_client",
+      "The security token included in the request is invalid.",
     ],
     [
       "another region",
@@ -215,12 +215,12 @@ describe("verifySignature", () => {
     assert.equal(refusal.cause, "the body is another");
   });
 
-  it("tells an unknown key from a wrong signature in the cause only", async () => {
+  it("tells an unknown key from a wrong signature, as AWS does", async () => {
     const unknown = refusalOf(await signedRequest({ accessKeyId: "HFKABBBBBBBBBBBBBBBB" }));
     const wrong = refusalOf(await signedRequest({ secretAccessKey: "another" }));
 
-    assert.deepEqual(unknown.refusal, wrong.refusal);
-    assert.equal(unknown.cause, "no such access key");
+    assert.equal(unknown.refusal.code, "unrecognized_client");
+    assert.equal(wrong.refusal.code, "invalid_signature");
     assert.equal(wrong.cause, "the signature is another");
   });
 

@@ -85,7 +85,9 @@ describe("the face of AWS STS", () => {
   it("takes an empty list as none", async () => {
     const lists = "Tags=&PolicyArns=&TransitiveTagKeys=&ProvidedContexts=";
 
-    const { http } = await ask(`Action=AssumeRole&RoleArn=role/reader&RoleSessionName=run&${lists}`);
+    const { http } = await ask(
+      `Action=AssumeRole&RoleArn=role/reader&RoleSessionName=run&${lists}`,
+    );
 
     assert.equal(http, "200");
   });

@@ -44,7 +44,11 @@ describe("TokenProofs", () => {
     for (const alg of kinds) {
       const pair = await generateKeyPair(alg, { extractable: true });
       pairs.set(alg, pair);
-      keys.push({ ...(await exportJWK(pair.publicKey)), kid: alg, ...(alg === "PS256" && { alg }) });
+      keys.push({
+        ...(await exportJWK(pair.publicKey)),
+        kid: alg,
+        ...(alg === "PS256" && { alg }),
+      });
     }
     jwks = { keys };
   });
