@@ -95,8 +95,8 @@ describe("a sign-in that is refused", function () {
     refusals.push([await refusedTo({ accessKeyId, secretAccessKey }), "user/alice is disabled"]);
 
     const [[ofNoKey] = [], , [ofWrongSecret] = []] = refusals;
-    assert.match(ofNoKey?.body ?? "", /UnrecognizedClientException/);
-    assert.match(ofWrongSecret?.body ?? "", /InvalidSignatureException/);
+    assert.match(String(ofNoKey?.body), /UnrecognizedClientException/);
+    assert.match(String(ofWrongSecret?.body), /InvalidSignatureException/);
     for (const [at, [refused, why]] of refusals.entries()) {
       const one = [2, 3].includes(at) ? ofWrongSecret : ofNoKey;
       assert.deepEqual({ ...refused, decision: "" }, { ...one, decision: "" });

@@ -1,7 +1,7 @@
 // The keys that each provider signs with: those it was described with, or those it tells, kept for
 // a while. Tokens that name a key nobody knows cannot make a node ask again and again.
 import type { JsonWebKey } from "node:crypto";
-import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
+import { createLocalJWKSet, type JWTVerifyGetKey } from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/lru-cache.ts";
 import { signingKeysOf } from "../../crypto/signing-jwk.ts";
@@ -61,7 +61,7 @@ export class ProviderKeys {
       const ca = authorities === "" ? undefined : authorities;
       const text = keysUrl === undefined ? (keys ?? "") : await fetchKeys(keysUrl, ca);
       const published = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
-      return createLocalJWKSet({ keys: signingKeysOf(published.keys) } as JSONWebKeySet);
+      return createLocalJWKSet({ keys: signingKeysOf(published.keys) });
     } catch (error) {
       onTrouble(name, error);
       return before?.changedAt === changedAt ? before.keys : undefined;

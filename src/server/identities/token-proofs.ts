@@ -36,6 +36,7 @@ const rememberedTokens = 10_000;
 const rememberedFaults = 1_000;
 /** Of what a stranger wrote, so much is repeated to who asks why it was refused. */
 const issuerLength = 200;
+const tokenTypes = /^(?:application\/)?(?:(?:at\+)?jwt|jose)$/i;
 const maxCandidateKeys = 8;
 /** No binding can name a longer one. */
 const maxClaimNameLength = 128;
@@ -107,8 +108,7 @@ export class TokenProofs {
     const { payload, protectedHeader } = await this.#verify(token, provider);
     const { typ = "JWT" } = protectedHeader;
     // Such as a token for signing out: it is signed with the same keys, and proves nothing here.
-    if (!/^(?:application\/)?(?:(?:at\+)?jwt|jose)$/i.test(typ))
-      return "it is a token for something else";
+    if (!tokenTypes.test(typ)) return "it is a token for something else";
     const expiresAt = epochMs(((payload.exp ?? 0) + leewaySeconds) * 1_000);
     return { provider, claims: claimsIn(payload), expiresAt };
   }
@@ -153,17 +153,25 @@ async function verifyWithAny(
     return await jwtVerify(token, keys, options);
   } catch (error) {
     if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
-    let tried = 0;
-    for await (const key of error) {
-      try {
-        return await jwtVerify(token, key, options);
-      } catch (failure) {
-        const isOtherKey = failure instanceof errors.JWSSignatureVerificationFailed;
-        if (!isOtherKey || ++tried === maxCandidateKeys) throw failure;
-      }
-    }
-    throw new errors.JWSSignatureVerificationFailed();
+    return verifyWithEach(token, error, options);
   }
+}
+
+async function verifyWithEach(
+  token: string,
+  candidates: errors.JWKSMultipleMatchingKeys,
+  options: JWTVerifyOptions,
+): Promise<JWTVerifyResult> {
+  let tried = 0;
+  for await (const key of candidates) {
+    try {
+      return await jwtVerify(token, key, options);
+    } catch (error) {
+      const isOtherKey = error instanceof errors.JWSSignatureVerificationFailed;
+      if (!isOtherKey || ++tried === maxCandidateKeys) throw error;
+    }
+  }
+  throw new errors.JWSSignatureVerificationFailed();
 }
 
 /**

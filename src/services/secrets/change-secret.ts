@@ -142,8 +142,8 @@ function requireUndeleted(secret: SecretRecord | undefined): void {
 function requireDeletable(secret: SecretRecord): void {
   if (isReplica(secret)) throw refuseCall("replica_read_only", {});
   const regions = explicitCopies(secret).map(({ region }) => region);
-  if (regions.length > 0)
-    throw refuseCall("secret_has_replicas", { name: secret.name, arn: secret.arn, regions });
+  const { name, arn } = secret;
+  if (regions.length > 0) throw refuseCall("secret_has_replicas", { name, arn, regions });
 }
 
 /** In days; 0 for none. Throws `recovery_window_with_force` and `recovery_window_out_of_range`. */
