@@ -40,8 +40,8 @@ export async function memberIds(home: string, region: CalledRegion): Promise<Rea
 }
 
 /**
- * Makes two regions known to each other, unless they are. Throws a `HoldfastError`, also while one
- * of them is not ready.
+ * Makes two regions known to each other, unless they are, or one is on hold after a restore. Throws
+ * a `HoldfastError`, also while one of them is not ready.
  */
 export async function introduceRegions(
   home: string,
@@ -56,6 +56,8 @@ export async function introduceRegions(
   const isKnown = (known: typeof here, wanted: typeof there): boolean =>
     known?.regions.some(({ clusterId }) => clusterId === wanted?.clusterId) === true;
   if (isKnown(here, there) && isKnown(there, here)) return;
+  const statuses = await Promise.all([host, guest].map((each) => each.clusterStatus()));
+  if (statuses.some(({ hold }) => hold !== undefined)) return;
   const { ticket = "" } = await host.regions("InviteRegion", {});
   await guest.regions("JoinRegion", { ticket });
 }
