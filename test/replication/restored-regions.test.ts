@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, describe, it } from "mocha";
+import { RegionLinks } from "../../src/replication/sending/region-links.ts";
 import { randomValueArn } from "../rotation/scripted-rotation.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
@@ -251,6 +253,32 @@ describe("three regions that each wait for the next after a restore", () => {
     await write(asia, 2, "second");
     await fleet.settle();
     for (const region of fleet.regions) assert.equal(await region.value(secretId), "second");
+  });
+});
+
+describe("the status of a region after a restore", () => {
+  /** After a round of the leader's own link. */
+  async function statusIn(region: RegionInProcess) {
+    RegionLinks.prototype.poll.call(region.links);
+    await nextTurn();
+    await region.links.close();
+    return (await region.call("ListRegions", {})).regions?.[0];
+  }
+
+  it("says that nothing is replicated during the hold", async () => {
+    america = await fleet.restoreOnHold(america, america.keep());
+
+    assert.match((await statusIn(america))?.trouble ?? "", /holdfast cluster resume/);
+  });
+
+  it("says that the restored region no longer shares its identities", async () => {
+    const backup = america.keep();
+    await america.call("ShareIdentities", { region: "eu-west-1" });
+    await europe.call("FollowIdentities", { region: "us-east-1" });
+    await fleet.settle();
+    await fleet.introduce(europe, await fleet.restore(america, backup));
+
+    assert.match((await statusIn(europe))?.trouble ?? "", /region identities share" there/);
   });
 });
 

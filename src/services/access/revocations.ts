@@ -50,7 +50,7 @@ function isInForce(count: number): boolean {
   return count % 2 === 1;
 }
 
-export function revocationId({ kind, subject }: Pick<Revocation, "kind" | "subject">): string {
+function revocationId({ kind, subject }: Pick<Revocation, "kind" | "subject">): string {
   return `${kind} ${subject}`;
 }
 
