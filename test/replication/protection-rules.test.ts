@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../src/access/principal.ts";
+import { dayMs } from "../../src/secrets/limits.ts";
+import { DeletionUpkeep } from "../../src/services/upkeep/deletion-upkeep.ts";
 import { assertRefused } from "../services/service-node.ts";
+import { SetTimers } from "../support/set-timers.ts";
 import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 import {
   allow,
@@ -143,6 +146,47 @@ describe("a secret that has a replica only by a rule", () => {
     assert.equal(await europe.value(secretId), secretId);
     assert.equal((await europe.call("DescribeSecret", { secretId })).replicationStatus, undefined);
     assert.equal(await outcomeOf(europe.call("DeleteSecret", { secretId })), "ok");
+  });
+
+  it("is purged from both regions when its recovery window ends", async () => {
+    await america.call("DeleteSecret", { secretId, recoveryWindowInDays: 7 });
+    await regions.settle();
+    const timers = new SetTimers();
+    new DeletionUpkeep({
+      isTimeConfirmed: () => true,
+      onTimeGap: () => undefined,
+      services: america.parts,
+      caller: america.service.caller,
+      later: timers.later,
+      onFatal: assert.ifError,
+    }).poll();
+
+    regions.fleet.clock.advance(7 * dayMs);
+    await timers.run();
+
+    await assertRefused(america.call("DescribeSecret", { secretId }), "secret_not_found");
+    await regions.settle();
+    const left = [america, europe].map(({ group }) => group.view.secret(secretId));
+    assert.deepEqual(left, [undefined, undefined]);
+  });
+
+  it("keeps its successor as an orphan if a restore brings the deleted one back", async () => {
+    const backup = america.keep();
+    await america.call("DeleteSecret", force);
+    await regions.create(secretId, { secretString: "second", clientRequestToken: versionToken(2) });
+    await regions.settle();
+
+    const restored = await regions.fleet.restore(america, backup);
+    await regions.fleet.introduce(restored, europe);
+    // Enough changes to pass the marks that the restore has forgotten.
+    for (const number of [3, 4, 5, 6]) {
+      const write = { secretId, clientRequestToken: versionToken(number), secretString: "x" };
+      await restored.call("PutSecretValue", write);
+    }
+    await regions.settle();
+
+    const { orphans = [] } = await europe.call("ListOrphans", {});
+    assert.ok(orphans.some(({ versionId }) => versionId === versionToken(2)));
   });
 
   it("is gone immediately when it is deleted by force, and later from the other region", async () => {

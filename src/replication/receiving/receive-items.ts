@@ -127,9 +127,9 @@ function replacedBy(
   { placement, secret }: HeardDocument,
 ): readonly RecordWrite[] {
   if (local === undefined) return [];
-  // Of the same family under another ARN: the one here was deleted, and its name used again.
+  // A younger secret of the same family: the one here was deleted, and its name used again.
   const isDeleted =
-    local.placement?.family === placement.family && arnSuffix(local.arn) !== arnSuffix(secret.arn);
+    local.placement?.family === placement.family && secret.createdAt > local.createdAt;
   const versions = isDeleted ? undefined : secret.versions;
   return orphansLeftBehind(hearing, local, { placement, versions });
 }
@@ -148,7 +148,11 @@ function receiveRemoval(
   const lineage = (item.lineage ?? []).map(markFrom);
   const placement = { ...markFrom(item.mark), family: textOr(item.family), lineage, copies: [] };
   const versions = offeredVersions(item);
-  const isDeleted = versions.size === 0 || arnSuffix(local.arn) !== item.suffix;
+  // Its name may be in use again. An older secret of the name comes from a restored region.
+  const isSucceeded =
+    arnSuffix(local.arn) !== item.suffix &&
+    [...versions.values()].every(({ createdAt }) => createdAt > local.createdAt);
+  const isDeleted = versions.size === 0 || isSucceeded;
   const successor = { placement, versions: isDeleted ? undefined : versions };
   return {
     name,

@@ -83,6 +83,11 @@ export class RegionLinks {
     return { heardAt, trouble: trouble ?? comparison.trouble, remote };
   }
 
+  /** Why the last round failed. Unlike `stateOf`, without what a comparison has found. */
+  errorOf(region: string): string | undefined {
+    return this.#linkTo(region).trouble;
+  }
+
   onHeard(region: string): void {
     this.#linkTo(region).heardAt = this.#parts.service.services.clock.now();
   }

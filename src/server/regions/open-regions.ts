@@ -66,7 +66,7 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
   const wire = unlessOnHold(regionCaller, services);
   const service = regionService(parts);
   const linkDeps = { service, wire, later, onFatal };
-  const troubleWith = (region: string): string | undefined => links.stateOf(region).trouble;
+  const troubleWith = (region: string): string | undefined => links.errorOf(region);
   const protection = new RegionProtection({ ...linkDeps, troubleWith });
   const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
   const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
