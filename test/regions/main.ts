@@ -1,7 +1,6 @@
 // `npm run test:regions -- lag | drills | cut | protect | plays`: what several regions promise,
 // measured for as long as you like. Times are printed; it ends with 1 when another promise was
 // broken.
-import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
 import { FleetPlay } from "../replication/fleet-play.ts";
 import { drill } from "./drill.ts";
@@ -57,16 +56,7 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
   },
   protect: async () => {
     await using far = await FarRegions.open(shape);
-    const { protectMs, readinessMs, failoverMs } = await measureProtect(
-      far,
-      Number(values.secrets),
-    );
-    const [protect, readiness, failover] = [protectMs, readinessMs, failoverMs].map((ms) =>
-      (ms / 1_000).toFixed(1),
-    );
-    console.log(`${values.secrets} secrets, load average ${loadavg()[0]?.toFixed(1)}:`);
-    console.log(`protect ${protect} s, with its leader killed; readiness ${readiness} s`);
-    console.log(`failover ${failover} s`);
+    await measureProtect(far, Number(values.secrets));
   },
   drills: async () => {
     await using far = await FarRegions.open(shape);

@@ -9,12 +9,11 @@ async function untilHeard(far: FarRegions): Promise<void> {
   while (!(await isHeard(far.client(home)))) await pause(1_000);
 }
 
-/** So many calls at a time, to lay out what is measured. */
-const lanes = 16;
-
+/** `lanes` calls at a time, to lay out what is measured. */
 export async function inLanes(
   count: number,
   act: (number: number) => Promise<unknown>,
+  lanes = 16,
 ): Promise<void> {
   let next = 0;
   const lane = async (): Promise<void> => {
