@@ -101,6 +101,19 @@ const keysByService: ReadonlyMap<string, ActionKeys> = new Map([
   ["sts", keysOfSts],
 ]);
 
+/** Every condition key that some request has; those of tags without the tag's name. */
+export const knownConditionKeys: readonly string[] = [
+  ...[globalKeyReaders, secretKeyReaders, kmsReaders, roleKeyReaders].flatMap(Object.keys),
+  ...["aws:PrincipalTag", ...Object.keys(secretTagReaders)].map((key) => `${key}/`),
+];
+
+export function isKnownConditionKey(key: string): boolean {
+  const written = key.toLowerCase();
+  return knownConditionKeys.some((known) =>
+    known.endsWith("/") ? written.startsWith(known.toLowerCase()) : written === known.toLowerCase(),
+  );
+}
+
 function keysOfOthers(action: string): ActionKeys {
   return keysByService.get(action.slice(0, action.indexOf(":"))) ?? keysOfAnyAction;
 }

@@ -12,7 +12,15 @@ export type OfflineOrder =
   | ForceNewClusterOrder
   | VerifyAuditOrder
   | SearchAuditOrder
-  | FollowAuditOrder;
+  | FollowAuditOrder
+  | LintPolicyOrder;
+
+export interface LintPolicyOrder {
+  readonly kind: "lint_policy";
+  readonly files: readonly string[];
+  /** Inferred from each policy's elements unless given. */
+  readonly policyKind?: "identity" | "resource" | "session" | "trust" | undefined;
+}
 
 /** What opens the keys in a backup. The backup says which kind of seal it has. */
 export interface UnsealChoice {

@@ -1,9 +1,11 @@
 // Which node a command means that is about a node and not about a region, and where that one
 // listens for its operator.
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { Option, type Command } from "commander";
 import { nodeSocketOf } from "../base/node-order.ts";
+import { parseJson } from "../base/structured-text.ts";
+import { maxFileBytes, readFailure, readTextFile } from "../base/text-file.ts";
 import { UsageError } from "./usage-error.ts";
 
 export interface NodeOptions {
@@ -81,8 +83,8 @@ function dataDirOf(nodeId: string): string {
 
 function readJson(file: string): unknown {
   try {
-    return JSON.parse(readFileSync(file, "utf8"));
+    return parseJson(readTextFile(file, maxFileBytes.settings));
   } catch (cause) {
-    throw new UsageError(`Cannot read "${file}"`, { cause });
+    throw new UsageError(`Cannot read "${file}": ${readFailure(cause)}`, { cause });
   }
 }

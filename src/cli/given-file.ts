@@ -2,6 +2,7 @@
 import { open } from "node:fs/promises";
 import type { Readable } from "node:stream";
 import { concat } from "../base/bytes.ts";
+import { decodeText, TextError } from "../base/text-file.ts";
 import { UsageError } from "./usage-error.ts";
 
 /** What is read: how sentences call it, and how long it may be. */
@@ -40,4 +41,20 @@ export async function readGiven(
     chunks.push(bytes);
   }
   return concat(chunks);
+}
+
+/** The text of a file that people write (base/text-file.ts). Throws a `UsageError`. */
+export async function readGivenText(file: string, given: Given): Promise<string> {
+  const bytes = await readGivenFile(file, given);
+  return inFile(file, given, () => decodeText(bytes));
+}
+
+/** Turns a `TextError` of `read` into a `UsageError` that names the file. */
+export function inFile<Content>(file: string, { what }: Given, read: () => Content): Content {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    throw new UsageError(`Cannot use ${what}: ${error.message} (in "${file}")`);
+  }
 }

@@ -1,7 +1,10 @@
-// A policy that is given in a file or through a pipe.
+// A policy that is given in a file or through a pipe, and the linter's warnings about it.
 import type { Command } from "commander";
-import { textOf } from "../base/bytes.ts";
-import { readGiven, readGivenFile, type Given } from "./given-file.ts";
+import { oneLine, printErr } from "../base/terminal.ts";
+import { decodeText } from "../base/text-file.ts";
+import { HoldfastError, type HoldfastClient } from "../client/client.ts";
+import type { PolicyFinding } from "../generated/public-contract.ts";
+import { inFile, readGiven, readGivenText, type Given } from "./given-file.ts";
 import { UsageError } from "./usage-error.ts";
 
 export interface PolicyOptions {
@@ -25,11 +28,25 @@ export async function givenPolicy({ policyFile, policyStdin }: PolicyOptions): P
   if (policyFile === undefined && policyStdin === undefined) {
     throw new UsageError("No policy was given: use --policy-file or --policy-stdin");
   }
-  const bytes =
-    policyFile === undefined
-      ? await readGiven(process.stdin, policy)
-      : await readGivenFile(policyFile, policy);
-  const text = textOf(bytes);
-  if (text === undefined) throw new UsageError("Cannot use the policy: it is not UTF-8");
-  return text;
+  if (policyFile !== undefined) return await readGivenText(policyFile, policy);
+  const bytes = await readGiven(process.stdin, policy);
+  return inFile("-", policy, () => decodeText(bytes));
+}
+
+/** After a put. The policy is in force either way, so a node that cannot lint is no failure. */
+export async function warnOfPolicy(
+  client: HoldfastClient,
+  policyKind: "resource" | "session" | "trust",
+  policyDocument: string | undefined,
+): Promise<void> {
+  if (policyDocument === undefined) return;
+  try {
+    printWarnings(await client.access("LintPolicy", { policyDocument, policyKind }));
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+  }
+}
+
+export function printWarnings({ findings }: { readonly findings: readonly PolicyFinding[] }): void {
+  for (const { message = "" } of findings) printErr(`Warning: ${oneLine(message)}\n`);
 }

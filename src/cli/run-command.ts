@@ -1,6 +1,7 @@
 // What all commands share: settings, a client that is closed again, and the answer printed.
 import type { Command } from "commander";
 import { oneLine, printOut, printValue } from "../base/terminal.ts";
+import { maxFileBytes } from "../base/text-file.ts";
 import { HoldfastClient, HoldfastError, type ClientOptions } from "../client/client.ts";
 import { optionsFromEnvironment, readSetting } from "../client/environment.ts";
 import { AnsweredNo } from "./answered-no.ts";
@@ -139,7 +140,9 @@ function settings(
     ...(endpoint === undefined
       ? {}
       : { HOLDFAST_ENDPOINT: endpoint, HOLDFAST_OTHER_REGIONS: undefined }),
-    ...(tokenFile === undefined ? {} : { HOLDFAST_TOKEN: readSetting("--token-file", tokenFile) }),
+    ...(tokenFile === undefined
+      ? {}
+      : { HOLDFAST_TOKEN: readSetting("--token-file", tokenFile, maxFileBytes.token) }),
     ...(caFile === undefined ? {} : { HOLDFAST_CA_FILE: caFile }),
   };
 }

@@ -415,7 +415,9 @@ export class HoldfastClient implements Disposable {
     method: Name,
     request: AccessOperations[Name]["request"],
   ): Promise<AccessOperations[Name]["reply"]> {
-    const repeatability = /^(?:Describe|Explain|List|Test|WhoAmI)/.test(method) ? "read" : "once";
+    const repeatability = /^(?:Describe|Explain|Lint|List|Test|WhoAmI)/.test(method)
+      ? "read"
+      : "once";
     // The shape of the answer makes it the reply of its operation.
     const call = { service: "Access", method, request, repeatability } as const;
     return this.#calls.call(call);

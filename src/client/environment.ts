@@ -1,10 +1,11 @@
 // The settings of a client as a shell has them: HOLDFAST_ENDPOINT (host:port, commas between
 // several), HOLDFAST_TOKEN, HOLDFAST_CA_FILE and HOLDFAST_REGION; and HOLDFAST_OTHER_REGIONS, which
 // names files with the same settings for other regions (colons between several).
-import { readFileSync } from "node:fs";
 import type { ClientOptions, RegionAccess } from "./client.ts";
 import { parseEndpoints } from "./endpoints.ts";
 import { variablesIn } from "../base/env-file.ts";
+import { withoutCredentials } from "../base/terminal.ts";
+import { maxFileBytes, readFailure, readTextFile } from "../base/text-file.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -37,19 +38,20 @@ function accessFrom(environment: Environment): RegionAccess {
     endpoints: endpointsIn(endpoint),
     token,
     ...(region !== "" && { region }),
-    ...(caFile === "" ? {} : { ca: readSetting("HOLDFAST_CA_FILE", caFile) }),
+    ...(caFile === ""
+      ? {}
+      : { ca: readSetting("HOLDFAST_CA_FILE", caFile, maxFileBytes.certificates) }),
   };
 }
 
 /** The text of the file that the setting `name` points to. Throws a `SettingsError`. */
-export function readSetting(name: string, file: string): string {
+export function readSetting(name: string, file: string, maxBytes = maxFileBytes.settings): string {
   try {
-    return readFileSync(file, "utf8");
+    return readTextFile(file, maxBytes);
   } catch (error) {
-    const code = error instanceof Error && "code" in error ? String(error.code) : "unreadable";
-    throw new SettingsError(`Cannot read the file "${file}" that ${name} names: ${code}`, {
-      cause: error,
-    });
+    // No cause: it would repeat the path, and that may be a token given in the wrong place.
+    const what = `the file "${withoutCredentials(file)}" that ${name} names`;
+    throw new SettingsError(`Cannot read ${what}: ${readFailure(error)}`);
   }
 }
 

@@ -57,6 +57,14 @@ const channelOptions: ChannelOptions = {
 /** How long a connection may take to come about; at first, and at most when it hangs again. */
 const connectingMs = { first: 1_500, most: 12_000 } as const;
 
+/** TLS errors that mean another kind of listener, in place of OpenSSL's wording. */
+const wrongPorts: Readonly<Record<string, string>> = {
+  ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL:
+    "this is not the gRPC port: it has TLS but no HTTP/2, as the HTTPS port does",
+  ERR_SSL_WRONG_VERSION_NUMBER: "this is not the gRPC port: it has no TLS",
+  ERR_SSL_PACKET_LENGTH_TOO_LONG: "this is not the gRPC port: it has no TLS",
+};
+
 export class NodeConnection {
   readonly endpoint: string;
   readonly #trust: Trust;
@@ -180,8 +188,9 @@ export class NodeConnection {
         socket.destroy();
         resolve(reason);
       };
-      socket.once("error", (error: Error) => {
-        finish(error.message === "" ? "connection refused" : error.message);
+      socket.once("error", (error: NodeJS.ErrnoException) => {
+        const known = wrongPorts[error.code ?? ""];
+        finish(known ?? (error.message === "" ? "connection refused" : error.message));
       });
       socket.once("timeout", () => {
         finish("no answer");

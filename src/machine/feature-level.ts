@@ -46,6 +46,9 @@ export const protectionFeatureLevel = 13;
 /** The first level whose nodes keep that a secret came back by a failback. */
 export const returnFeatureLevel = 13;
 
+/** The first level whose nodes read the findings in a forwarded response to PutPolicy. */
+export const lintFeatureLevel = 13;
+
 const neededLevels: Readonly<Record<CommandKind, number>> = {
   initialize_keys: 1,
   create_secret: 1,

@@ -1,12 +1,14 @@
 // One node's configuration file and its administrator's: parsed into values that the rest can
 // trust, or refused in one sentence that names the file and the field.
-import { accessSync, closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
+import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { parse } from "yaml";
 import { z } from "zod";
 import { clusterId, nodeId } from "../base/ids.ts";
 import { privateFileFault } from "../base/private-file.ts";
+import { parseJson, parseYaml } from "../base/structured-text.ts";
+import { maxFileBytes, readFailure, readTextFile, TextError } from "../base/text-file.ts";
 import type { FirstStart } from "../services/access/first-start.ts";
+import { fixLetterCase } from "./letter-case.ts";
 import { firstStartSchema } from "./first-start-schema.ts";
 import { auditSection, withSeenPaths } from "./audit-section.ts";
 import { backupSection, withBackupPaths } from "./backup-section.ts";
@@ -251,7 +253,7 @@ export function loadConfiguration(path: string): Configuration {
 
 /** A valid configuration file as it was written: no defaults added, no paths resolved. */
 export function readConfigurationFile(path: string): ConfigurationFile {
-  const content = parseJson(path, readText(path));
+  const content = jsonOf(path, readText(path));
   checkConfiguration(path, content);
   return content as ConfigurationFile;
 }
@@ -279,12 +281,16 @@ export function parseAddress(text: string): Address | undefined {
 
 /** Reads what a new region begins with, which only its owner may be able to read. */
 export function loadFirstStart(path: string): FirstStart {
-  return parsedFile(path, parseYaml(path, readOwnersText(path)), firstStartSchema);
+  return parsedFile(path, yamlOf(path, readOwnersText(path)), firstStartSchema);
 }
 
-function readText(path: string): string {
+function readText(
+  path: string,
+  file: string | number = path,
+  maxBytes = maxFileBytes.settings,
+): string {
   try {
-    return readFileSync(path, "utf8");
+    return readTextFile(file, maxBytes);
   } catch (error) {
     throw unreadable(path, error);
   }
@@ -311,18 +317,14 @@ function readOwnersText(path: string): string {
     if (fault === "owner") {
       throw new ConfigurationError(`${path} belongs to another user than the one who runs this.`);
     }
-    return readFileSync(descriptor, "utf8");
+    return readText(path, descriptor, maxFileBytes.bootstrap);
   } finally {
     closeSync(descriptor);
   }
 }
 
 function unreadable(path: string, error: unknown): ConfigurationError {
-  return new ConfigurationError(`${path} cannot be read (${codeOf(error)}).`);
-}
-
-function codeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "unknown error";
+  return new ConfigurationError(`${path} cannot be read (${readFailure(error)}).`);
 }
 
 function parseFile<Schema extends z.ZodType>(
@@ -330,7 +332,7 @@ function parseFile<Schema extends z.ZodType>(
   text: string,
   schema: Schema,
 ): z.infer<Schema> {
-  return parsedFile(path, parseJson(path, text), schema);
+  return parsedFile(path, jsonOf(path, text), schema);
 }
 
 function parsedFile<Schema extends z.ZodType>(
@@ -340,26 +342,27 @@ function parsedFile<Schema extends z.ZodType>(
 ): z.infer<Schema> {
   const parsed = schema.safeParse(content, { error: describeIssue });
   if (parsed.success) return parsed.data;
+  const fixed = parsed.error.issues.filter((each) => fixLetterCase(content, each));
+  if (fixed.length > 0) return parsedFile(path, content, schema);
   const issue = parsed.error.issues[0];
   const field = issue === undefined ? "" : fieldOf(issue.path);
   throw new ConfigurationError(`${path}: ${field} ${issue?.message ?? "is not valid"}.`);
 }
 
-function parseJson(path: string, text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    // The parser's own message quotes the text, which may be an administrator's.
-    throw new ConfigurationError(`${path} is not JSON.`);
-  }
+function jsonOf(path: string, text: string): unknown {
+  return parsedAs(`${path} is not JSON`, () => parseJson(text));
 }
 
-function parseYaml(path: string, text: string): unknown {
+function yamlOf(path: string, text: string): unknown {
+  return parsedAs(`${path} is neither YAML nor JSON`, () => parseYaml(text));
+}
+
+function parsedAs(failure: string, parse: () => unknown): unknown {
   try {
-    return parse(text, { maxAliasCount: 0 });
-  } catch {
-    // Neither is its message repeated: see above.
-    throw new ConfigurationError(`${path} is neither YAML nor JSON.`);
+    return parse();
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    throw new ConfigurationError(`${failure}: ${error.message}.`);
   }
 }
 
@@ -433,7 +436,7 @@ function checkFiles(path: string, configuration: Configuration): void {
       accessSync(file, constants.R_OK);
     } catch (error) {
       throw new ConfigurationError(
-        `${path}: ${field} names ${file}, which cannot be read (${codeOf(error)}).`,
+        `${path}: ${field} names ${file}, which cannot be read (${readFailure(error)}).`,
       );
     }
   }

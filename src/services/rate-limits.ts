@@ -113,6 +113,7 @@ export const rateGroupOf: Readonly<Record<RatedCall, RateGroup>> = {
   EndSessions: "access",
   RemoveFromGroup: "access",
   PutPolicy: "access",
+  LintPolicy: "access",
   DescribePolicy: "access",
   ListPolicies: "access",
   DeletePolicy: "access",

@@ -21,7 +21,7 @@ export interface Asked {
 export class CommandBench implements AsyncDisposable {
   readonly region: GrpcRegion;
   readonly #folder: string;
-  /** What the last command asked for. */
+  /** What the last command asked for, apart from the lint that follows each stored policy. */
   readonly requests: [operation: string, request: object][];
 
   private constructor(region: GrpcRegion, folder: string, requests: [string, object][]) {
@@ -36,7 +36,7 @@ export class CommandBench implements AsyncDisposable {
   ): Promise<CommandBench> {
     const requests: [string, object][] = [];
     const region = await serveRegion((operation, caller, request) => {
-      requests.push([operation, request]);
+      if (operation !== "LintPolicy") requests.push([operation, request]);
       return answer(operation, request, caller);
     }, options);
     const folder = await mkdtemp(join(tmpdir(), "holdfast-cli-"));

@@ -283,7 +283,8 @@ describe("loadConfiguration", () => {
 
     writeFileSync(file, "region: us-east-1");
 
-    assert.throws(() => loadConfiguration(file), new ConfigurationError(`${file} is not JSON.`));
+    const message = `${file} is not JSON: an unexpected character at line 1, column 1.`;
+    assert.throws(() => loadConfiguration(file), new ConfigurationError(message));
   });
 });
 

@@ -89,7 +89,8 @@ describe("loadFirstStart", () => {
   const user = { name: "alice" };
   const bad: readonly (readonly [content: string | object, says: string])[] = [
     ["users: [", "is neither YAML nor JSON"],
-    ["a: &a [1]\nusers: [*a, *a]", "is neither YAML nor JSON"],
+    [`a: &a [1]\nusers: [${"*a, ".repeat(2_000)}]`, "is neither YAML nor JSON: its aliases expand"],
+    ["users:\n\t- name: a", "is neither YAML nor JSON: tab as indent at line 2, column 1"],
     [{ user: [] }, 'the file has an unknown key: "user"'],
     [{ users: [{ name: "a b" }] }, "users[0].name must be 1 to 128 letters"],
     [{ users: [user, user] }, "users must name alice once"],

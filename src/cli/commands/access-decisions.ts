@@ -1,12 +1,12 @@
 // Why somebody may do something or may not: of a request that was denied, of one that nobody makes,
 // and of a whole table of expectations.
 import type { Command } from "commander";
-import { parse } from "yaml";
 import { oneLine, printable } from "../../base/terminal.ts";
+import { parseYaml } from "../../base/structured-text.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { collectTag } from "../argument-values.ts";
-import { readGivenFile } from "../given-file.ts";
+import { inFile, readGivenText } from "../given-file.ts";
 import { runCommand, runOnNode } from "../run-command.ts";
 import { UsageError } from "../usage-error.ts";
 
@@ -79,7 +79,8 @@ interface Expectation {
   readonly action: string;
   readonly resource?: string;
   readonly with?: Readonly<Record<string, GivenValue | readonly GivenValue[]>>;
-  readonly expect: "allow" | "deny";
+  /** `allow` or `deny`, in any letter case. */
+  readonly expect: string;
 }
 
 const tableBytes = 1_048_576;
@@ -101,8 +102,11 @@ function addTest(access: Command): void {
     .addHelpText("after", format)
     .action(async (file: string, _options: object, command: Command) => {
       const limits = { what: "the expectations", limitBytes: tableBytes };
-      const text = new TextDecoder().decode(await readGivenFile(file, limits));
-      const expectations = parseExpectations(file, text);
+      const text = await readGivenText(file, limits);
+      const expectations = parseExpectations(
+        file,
+        inFile(file, limits, () => parseYaml(text)),
+      );
       let failures = 0;
       await runCommand(command, async (client) => {
         const lines: string[] = [];
@@ -128,18 +132,12 @@ async function surpriseOf(
   );
   const request = { principal, action, resource, context };
   const { allowed, reasons } = await client.access("TestAccess", request);
-  if (allowed === (expect === "allow")) return undefined;
+  if (allowed === (expect.toLowerCase() === "allow")) return undefined;
   return `Expected to ${expect}: ${reasons.map(oneLine).join("\n  ")}`;
 }
 
 /** Throws a `UsageError` that names the first entry that is none. */
-function parseExpectations(file: string, text: string): readonly Expectation[] {
-  let content: unknown;
-  try {
-    content = parse(text, { maxAliasCount: 0 });
-  } catch (cause) {
-    throw new UsageError(`Cannot read "${file}": it is neither YAML nor JSON`, { cause });
-  }
+function parseExpectations(file: string, content: unknown): readonly Expectation[] {
   if (!Array.isArray(content)) throw new UsageError(`Cannot read "${file}": it is no list`);
   const wrong = content.findIndex((entry) => !isExpectation(entry));
   if (wrong === -1) return content as readonly Expectation[];
@@ -153,6 +151,7 @@ function isExpectation(entry: unknown): entry is Expectation {
   const { principal, action, resource = "", expect } = entry as Record<string, unknown>;
   return (
     [principal, action, resource].every((text) => typeof text === "string") &&
-    (expect === "allow" || expect === "deny")
+    typeof expect === "string" &&
+    /^(?:allow|deny)$/i.test(expect)
   );
 }

@@ -1,7 +1,8 @@
 // The commands on who is known elsewhere: whose tokens and certificates count, and for whom.
 import type { Command } from "commander";
+import { allPages } from "../all-pages.ts";
 import { collectTag } from "../argument-values.ts";
-import { readGivenFile } from "../given-file.ts";
+import { readGivenText } from "../given-file.ts";
 import { runCommand } from "../run-command.ts";
 
 const keysBytes = 65_536;
@@ -56,7 +57,9 @@ export function addProviderCommands(provider: Command): void {
       runCommand(command, async (client) => ({
         kind: "message",
         name: "ListIdentityProvidersResponse",
-        message: await client.access("ListIdentityProviders", {}),
+        message: await allPages({ items: "providers", next: "nextToken" }, (nextToken) =>
+          client.access("ListIdentityProviders", { nextToken }),
+        ),
       })),
     );
   provider
@@ -122,5 +125,5 @@ function idOf(name: string): string {
 
 async function readText(file: string | undefined, what: string): Promise<string | undefined> {
   if (file === undefined) return undefined;
-  return new TextDecoder().decode(await readGivenFile(file, { what, limitBytes: keysBytes }));
+  return await readGivenText(file, { what, limitBytes: keysBytes });
 }

@@ -1,7 +1,8 @@
 // The commands on sessions: to act as a role for a while, to say who may, and to end it for all.
 import type { Command } from "commander";
 import { collectTag, wholeNumber } from "../argument-values.ts";
-import { readGivenFile } from "../given-file.ts";
+import { readGivenText } from "../given-file.ts";
+import { warnOfPolicy } from "../given-policy.ts";
 import { runCommand } from "../run-command.ts";
 
 const policyBytes = 8_192;
@@ -24,6 +25,7 @@ export function addAssumeRole(access: Command): void {
       const request = { role, sessionName, durationSeconds, externalId, tags, policy };
       await runCommand(command, async (client) => {
         const message = await client.access("AssumeRole", request);
+        await warnOfPolicy(client, "session", policy);
         return {
           kind: "message",
           name: "AssumeRoleResponse",
@@ -70,12 +72,12 @@ export function addRoleCommands(role: Command): void {
     .action(async (name: string, { file }: { readonly file: string }, command: Command) => {
       const trustPolicy = await readPolicy(file);
       const request = { principal: roleId(name), trustPolicy, tags: [], removeTags: [] };
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "UpdatePrincipalResponse",
-        message: await client.access("UpdatePrincipal", request),
-        text: `Who may act as ${roleId(name)} is as the policy says.\n`,
-      }));
+      await runCommand(command, async (client) => {
+        const message = await client.access("UpdatePrincipal", request);
+        await warnOfPolicy(client, "trust", trustPolicy);
+        const text = `Who may act as ${roleId(name)} is as the policy says.\n`;
+        return { kind: "message", name: "UpdatePrincipalResponse", message, text };
+      });
     });
 }
 
@@ -101,5 +103,5 @@ function roleId(name: string): string {
 
 async function readPolicy(file: string): Promise<string> {
   const limits = { what: "the policy", limitBytes: policyBytes };
-  return new TextDecoder().decode(await readGivenFile(file, limits));
+  return await readGivenText(file, limits);
 }

@@ -1,11 +1,16 @@
 // The commands on who may do what: principals, groups, policies, and what people sign in with. Each
 // is one operation of the Access service.
-import { Argument, type Command } from "commander";
+import { Argument, Option, type Command } from "commander";
+import type { LintPolicyOrder } from "../../base/offline-order.ts";
+import { maxFileBytes } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { PrincipalTag } from "../../generated/public-contract.ts";
+import { allPages } from "../all-pages.ts";
 import { collectTag, wholeNumber } from "../argument-values.ts";
-import { readGivenFile } from "../given-file.ts";
+import { readGivenText } from "../given-file.ts";
+import { printWarnings } from "../given-policy.ts";
 import { runCommand, type Output } from "../run-command.ts";
+import { runOffline } from "../run-offline.ts";
 import { addDecisionCommands } from "./access-decisions.ts";
 import { addProviderCommands } from "./access-identities.ts";
 import { addAssumeRole, addEndSessions, addRoleCommands } from "./access-sessions.ts";
@@ -36,8 +41,6 @@ export function addAccessCommands(access: Command): void {
   addProviderCommands(access.command("provider").description("who vouches for callers elsewhere"));
   addDecisionCommands(access);
 }
-
-const policyBytes = 131_072;
 
 /** Runs one operation; `text` is what a person reads in place of a table. */
 async function run(
@@ -94,13 +97,20 @@ function addPrincipals(parent: Command, kind: "user" | "role"): void {
     .command("list")
     .description("list everybody, people and programs")
     .action((_options: object, command: Command) =>
-      run(command, (client) => client.access("ListPrincipals", {}), {
-        reply: "ListPrincipalsResponse",
-        columns: {
-          list: "Principals",
-          members: ["Principal", "Disabled", "Groups", "AttachedPolicies", "OwnPolicies"],
+      run(
+        command,
+        (client) =>
+          allPages({ items: "principals", next: "nextToken" }, (nextToken) =>
+            client.access("ListPrincipals", { nextToken }),
+          ),
+        {
+          reply: "ListPrincipalsResponse",
+          columns: {
+            list: "Principals",
+            members: ["Principal", "Disabled", "Groups", "AttachedPolicies", "OwnPolicies"],
+          },
         },
-      }),
+      ),
     );
   parent
     .command("show")
@@ -162,13 +172,20 @@ function addGroups(parent: Command): void {
     .command("list")
     .description("list the groups")
     .action((_options: object, command: Command) =>
-      run(command, (client) => client.access("ListGroups", {}), {
-        reply: "ListGroupsResponse",
-        columns: {
-          list: "Groups",
-          members: ["Group", "MemberCount", "AttachedPolicies", "OwnPolicies"],
+      run(
+        command,
+        (client) =>
+          allPages({ items: "groups", next: "nextToken" }, (nextToken) =>
+            client.access("ListGroups", { nextToken }),
+          ),
+        {
+          reply: "ListGroupsResponse",
+          columns: {
+            list: "Groups",
+            members: ["Group", "MemberCount", "AttachedPolicies", "OwnPolicies"],
+          },
         },
-      }),
+      ),
     );
   for (const [verb, method] of [
     ["add", "AddToGroup"],
@@ -192,7 +209,20 @@ function addGroups(parent: Command): void {
 
 const holder = new Argument("<holder>", "user/<name>, role/<name> or group/<name>");
 
-function addPolicies(parent: Command): void {
+function addLint(parent: Command): void {
+  const kind = new Option("--kind <kind>", "what the policy is for; inferred unless given");
+  parent
+    .command("lint")
+    .description("find mistakes in policy files, without a region; exits with 1 if there are any")
+    .argument("<file...>", "policies in JSON; - is standard input")
+    .addOption(kind.choices(["identity", "resource", "session", "trust"]))
+    .action(
+      (files: string[], options: { kind?: LintPolicyOrder["policyKind"] }, command: Command) =>
+        runOffline(command, { kind: "lint_policy", files, policyKind: options.kind }),
+    );
+}
+
+function addPut(parent: Command): void {
   parent
     .command("put")
     .description("write a policy; it counts at once")
@@ -200,23 +230,39 @@ function addPolicies(parent: Command): void {
     .requiredOption("--file <file>", "its text: JSON in the policy language of AWS")
     .option("--of <holder>", "the own policy of this principal or group, shared with nobody")
     .action(async (name: string, options: { file: string; of?: string }, command: Command) => {
-      const limits = { what: "the policy", limitBytes: policyBytes };
-      const bytes = await readGivenFile(options.file, limits);
-      const policyDocument = new TextDecoder().decode(bytes);
+      const limits = { what: "the policy", limitBytes: maxFileBytes.policy };
+      const policyDocument = await readGivenText(options.file, limits);
       const request = { policyName: name, policyDocument, holder: options.of };
-      await run(command, (client) => client.access("PutPolicy", request), {
+      const put = async (client: HoldfastClient): Promise<object> => {
+        const response = await client.access("PutPolicy", request);
+        printWarnings(response);
+        return response;
+      };
+      await run(command, put, {
         reply: "PutPolicyResponse",
         text: `The policy ${name} counts.`,
       });
     });
+}
+
+function addPolicies(parent: Command): void {
+  addPut(parent);
+  addLint(parent);
   parent
     .command("list")
     .description("list the policies that may be shared")
     .action((_options: object, command: Command) =>
-      run(command, (client) => client.access("ListPolicies", {}), {
-        reply: "ListPoliciesResponse",
-        columns: { list: "Policies", members: ["PolicyName", "UseCount", "ChangedDate"] },
-      }),
+      run(
+        command,
+        (client) =>
+          allPages({ items: "policies", next: "nextToken" }, (nextToken) =>
+            client.access("ListPolicies", { nextToken }),
+          ),
+        {
+          reply: "ListPoliciesResponse",
+          columns: { list: "Policies", members: ["PolicyName", "UseCount", "ChangedDate"] },
+        },
+      ),
     );
   for (const [verb, method] of [
     ["show", "DescribePolicy"],

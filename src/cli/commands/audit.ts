@@ -2,9 +2,8 @@
 import type { Command } from "commander";
 import type { AuditHeadFact } from "../../base/offline-order.ts";
 import { HoldfastError, SettingsError } from "../../client/client.ts";
-import { textOf } from "../../base/bytes.ts";
 import { isoTime, wholeNumber } from "../argument-values.ts";
-import { readGivenFile } from "../given-file.ts";
+import { readGivenText } from "../given-file.ts";
 import { askRegion, runCommand } from "../run-command.ts";
 import { runOffline } from "../run-offline.ts";
 import { UsageError } from "../usage-error.ts";
@@ -71,9 +70,9 @@ async function committedHeads(command: Command): Promise<KnownHeads> {
 const headsFileBytes = 1024 * 1024;
 
 async function readHeads(file: string): Promise<KnownHeads> {
-  const bytes = await readGivenFile(file, { what: "the heads", limitBytes: headsFileBytes });
+  const text = await readGivenText(file, { what: "the heads", limitBytes: headsFileBytes });
   try {
-    const { Heads, PublicKey } = JSON.parse(textOf(bytes) ?? "") as HeadsJson;
+    const { Heads, PublicKey } = JSON.parse(text) as HeadsJson;
     return {
       publicKey: PublicKey,
       heads: Heads.map(({ NodeId, ChainId, Seq, Hash }) =>

@@ -2,8 +2,14 @@
 // them.
 import type { Command } from "commander";
 import type { KeyMetadata, Tag } from "../../generated/public-contract.ts";
+import { allPages } from "../all-pages.ts";
 import { collectTag, wholeNumber } from "../argument-values.ts";
-import { givenPolicy, withPolicyOptions, type PolicyOptions } from "../given-policy.ts";
+import {
+  givenPolicy,
+  warnOfPolicy,
+  withPolicyOptions,
+  type PolicyOptions,
+} from "../given-policy.ts";
 import { runCommand, type GlobalOptions, type Output } from "../run-command.ts";
 import { UsageError } from "../usage-error.ts";
 import { addAliasCommands } from "./key-alias.ts";
@@ -42,7 +48,9 @@ function addCreate(key: Command): void {
       const policy = policyFile === undefined ? undefined : await givenPolicy({ policyFile });
       await runCommand(command, async (client) => {
         const request = { aliasName, description, tags, policy };
-        return shown((await client.keys.createKey(request)).keyMetadata);
+        const { keyMetadata } = await client.keys.createKey(request);
+        await warnOfPolicy(client, "resource", policy);
+        return shown(keyMetadata);
       });
     });
 }
@@ -51,14 +59,18 @@ function addList(key: Command): void {
   key
     .command("list")
     .description("list the keys of the region, its default key first")
-    .option("--limit <count>", "at most so many, up to 1,000; 100 unless given", wholeNumber)
+    .option("--limit <count>", "at most so many, up to 1,000; all unless given", wholeNumber)
     .option("--marker <marker>", "go on where a list ended")
     .action(
       async (options: { readonly limit?: number; readonly marker?: string }, command: Command) => {
         await runCommand(command, async (client) => ({
           kind: "message",
           name: "ListKeysResponse",
-          message: await client.keys.listKeys(options),
+          message: await (options.limit === undefined
+            ? allPages({ items: "keys", next: "nextMarker" }, (marker = options.marker) =>
+                client.keys.listKeys({ marker }),
+              )
+            : client.keys.listKeys(options)),
           columns: { list: "Keys", members: ["KeyId", "KeyState", "Aliases", "Description"] },
         }));
       },
@@ -218,6 +230,7 @@ function addPolicy(policy: Command): void {
       const text = await givenPolicy(options);
       await runCommand(command, async (client) => {
         const message = await client.keys.putKeyPolicy({ keyId, policy: text });
+        await warnOfPolicy(client, "resource", text);
         return told("PutKeyPolicyResponse", message, `${keyId} has the policy.`);
       });
     });

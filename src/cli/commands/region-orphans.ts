@@ -1,5 +1,6 @@
 // What a region alone had written when another took over: listed, shown, adopted, thrown away.
 import type { Command } from "commander";
+import { allPages } from "../all-pages.ts";
 import { runCommand } from "../run-command.ts";
 
 export function addOrphanCommands(orphans: Command): void {
@@ -12,15 +13,17 @@ export function addOrphanCommands(orphans: Command): void {
 function addList(orphans: Command): void {
   orphans
     .command("list")
-    .description("list them, a page at a time")
+    .description("list them")
     .option("--prefix <text>", "only of secrets whose names begin with it")
-    .option("--after <id>", "where the page before ended")
+    .option("--after <id>", "only those after this one")
     .action(
       async (request: { readonly prefix?: string; readonly after?: string }, command: Command) => {
         await runCommand(command, async (client) => ({
           kind: "message",
           name: "ListOrphansResponse",
-          message: await client.regions("ListOrphans", request),
+          message: await allPages({ items: "orphans", next: "next" }, (after = request.after) =>
+            client.regions("ListOrphans", { ...request, after }),
+          ),
           columns: {
             list: "Orphans",
             members: ["Id", "Name", "VersionId", "WrittenIn", "WrittenAt", "Labels"],

@@ -1,7 +1,6 @@
 // The commands on the functions that rotate secrets.
 import type { Command } from "commander";
-import { textOf } from "../../base/bytes.ts";
-import { readGivenFile } from "../given-file.ts";
+import { readGivenText } from "../given-file.ts";
 import { runCommand } from "../run-command.ts";
 import { UsageError } from "../usage-error.ts";
 
@@ -39,8 +38,8 @@ function addRegister(functions: Command): void {
 }
 
 async function certificatesIn(file: string): Promise<string> {
-  const text = textOf(await readGivenFile(file, { what: "certificates", limitBytes: 65_536 }));
-  if (text?.includes("-----BEGIN CERTIFICATE-----") === true) return text;
+  const text = await readGivenText(file, { what: "certificates", limitBytes: 65_536 });
+  if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
   throw new UsageError(`Cannot use "${file}": expected certificates in PEM`);
 }
 

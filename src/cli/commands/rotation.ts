@@ -6,6 +6,7 @@ import type {
   RotationFinding,
   RotationMoment,
 } from "../../generated/public-contract.ts";
+import { allPages } from "../all-pages.ts";
 import { wholeNumber } from "../argument-values.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { runCommand, type Output } from "../run-command.ts";
@@ -35,13 +36,17 @@ function addList(rotation: Command): void {
     .command("list")
     .description("list the rotations of the region; what is due next comes first")
     .option("--failed", "only those that failed")
-    .option("--limit <count>", "how many, 1 to 100", wholeNumber)
+    .option("--limit <count>", "one page of so many, 1 to 100; all unless given", wholeNumber)
     .option("--next-token <token>", "where the page before ended")
     .action(async ({ failed, limit, nextToken }: ListOptions, command: Command) => {
       await runCommand(command, async (client) => ({
         kind: "message",
         name: "ListRotationsResponse",
-        message: await client.listRotations({ failed, maxResults: limit, nextToken }),
+        message: await (limit === undefined
+          ? allPages({ items: "rotations", next: "nextToken" }, (token = nextToken) =>
+              client.listRotations({ failed, nextToken: token }),
+            )
+          : client.listRotations({ failed, maxResults: limit, nextToken })),
         columns: {
           list: "Rotations",
           members: ["Name", "Enabled", "State", "Step", "DueDate", "NextRotationDate", "Problem"],

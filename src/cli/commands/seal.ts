@@ -1,16 +1,16 @@
 // The commands on what seals a region's keys. They speak to one node, on the socket that only its
 // operator can open: keys go over no port.
 import { resolve } from "node:path";
-import { textOf } from "../../base/bytes.ts";
 import type { Command } from "commander";
 import type { KeyProof, NextSeal, SealState } from "../../base/node-order.ts";
 import { printOut } from "../../base/terminal.ts";
+import { decodeText } from "../../base/text-file.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { wholeNumber } from "../argument-values.ts";
 import { askNode } from "../ask-node.ts";
 import { SecretAsker } from "../ask-secret.ts";
 import { requireNode, withNodeOptions, type FoundNode, type NodeOptions } from "../find-node.ts";
-import { readGivenFile } from "../given-file.ts";
+import { inFile, readGivenFile } from "../given-file.ts";
 import type { GlobalOptions } from "../run-command.ts";
 import { printSeal } from "../seal-text.ts";
 import { UsageError } from "../usage-error.ts";
@@ -161,7 +161,12 @@ export async function nextSeal(options: NextOptions): Promise<NextSeal> {
 }
 
 async function newPassphrase(file: string | undefined): Promise<string> {
-  const [line] = file === undefined ? [await askTwice()] : await linesOf(file);
+  const [line, second] = file === undefined ? [await askTwice()] : await linesOf(file);
+  if (second !== undefined) {
+    throw new UsageError(
+      `"${file ?? ""}" has several lines, and a passphrase is one: nothing was changed`,
+    );
+  }
   if (line !== undefined && line.length >= 12) return line;
   throw new UsageError("Expected a passphrase of 12 characters or more: nothing was changed");
 }
@@ -201,6 +206,8 @@ async function* typedFor({ shares }: SealState): AsyncGenerator<string> {
 async function linesOf(file: string): Promise<readonly string[]> {
   const given = { what: "the key", limitBytes: 16 * 1024 };
   const bytes = await readGivenFile(file, given);
-  const lines = (textOf(bytes) ?? "").split("\n").map((line) => line.trim());
+  const lines = inFile(file, given, () => decodeText(bytes))
+    .split("\n")
+    .map((line) => line.trim());
   return lines.filter((line) => line !== "");
 }

@@ -1,7 +1,12 @@
 // The commands for the resource policy of a secret: who else may use it.
 import type { Command } from "commander";
 import { AnsweredNo } from "../answered-no.ts";
-import { givenPolicy, withPolicyOptions, type PolicyOptions } from "../given-policy.ts";
+import {
+  givenPolicy,
+  warnOfPolicy,
+  withPolicyOptions,
+  type PolicyOptions,
+} from "../given-policy.ts";
 import { runCommand } from "../run-command.ts";
 
 export function addPolicyCommands(group: Command): void {
@@ -42,11 +47,15 @@ function addPut(group: Command): void {
       ) => {
         const resourcePolicy = await givenPolicy(options);
         const { blockPublicPolicy } = options;
-        await runCommand(command, async (client) => ({
-          kind: "message",
-          name: "PutResourcePolicyResponse",
-          message: await client.putResourcePolicy({ secretId, resourcePolicy, blockPublicPolicy }),
-        }));
+        await runCommand(command, async (client) => {
+          const message = await client.putResourcePolicy({
+            secretId,
+            resourcePolicy,
+            blockPublicPolicy,
+          });
+          await warnOfPolicy(client, "resource", resourcePolicy);
+          return { kind: "message", name: "PutResourcePolicyResponse", message };
+        });
       },
     );
 }

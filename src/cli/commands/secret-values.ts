@@ -58,7 +58,8 @@ function addCreate(secret: Command): void {
       );
       // Whoever has piped one in, and not said so, has to hear of it.
       if (Object.keys(value).length === 0) {
-        printErr("The secret has no value yet: holdfast secret put gives it one\n");
+        const cause = "Standard input is read only with --value-stdin";
+        printErr(`The secret has no value yet: holdfast secret put gives it one. ${cause}.\n`);
       }
     });
 }

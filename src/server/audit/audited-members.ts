@@ -107,6 +107,7 @@ export const auditedMembers: {
   AddToGroup: ["principal", "group"],
   RemoveFromGroup: ["principal", "group"],
   PutPolicy: ["policyName", "holder"],
+  LintPolicy: ["policyKind"],
   DescribePolicy: ["policyName", "holder"],
   ListPolicies: ["maxResults"],
   DeletePolicy: ["policyName", "holder"],

@@ -1,6 +1,5 @@
 // The audit trail of a running node, from its configuration: its files, its other sinks, and what
 // the calls of both wires are recorded with.
-import { readFileSync } from "node:fs";
 import type { AuditSink } from "../../audit/audit-sink.ts";
 import { AuditTrail, type TrailHealth } from "../../audit/audit-trail.ts";
 import type { ChainHead } from "../../audit/chain.ts";
@@ -13,6 +12,7 @@ import type { TrailSigner } from "../../audit/trail-signature.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { later } from "../../base/later.ts";
+import { maxFileBytes, readTextFile } from "../../base/text-file.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { Log } from "../../observability/log.ts";
@@ -165,7 +165,7 @@ function sinksOf({ configuration, log, clock, entropy }: NodeAuditParts): readon
 function textOf(field: string, path: string | undefined): string | undefined {
   if (path === undefined) return undefined;
   try {
-    return readFileSync(path, "utf8");
+    return readTextFile(path, maxFileBytes.certificates);
   } catch (error) {
     throw new ConfigurationError(`${field} names ${path}, which cannot be read`, { cause: error });
   }

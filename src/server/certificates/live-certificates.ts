@@ -1,9 +1,9 @@
 // A certificate, its key and the authorities beside it, as they are in their files now: whoever
 // speaks TLS is told when they have been replaced. What cannot be used is not taken, and the last
 // that could be stays.
-import { readFileSync } from "node:fs";
 import type { Clock } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/ids.ts";
+import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import type { Log } from "../../observability/log.ts";
 import { ConfigurationError } from "../config.ts";
 import {
@@ -115,13 +115,12 @@ export class LiveCertificates {
 export function readTexts({ cert, key, ca }: CertificateTexts): CertificateTexts | string {
   try {
     return {
-      cert: readFileSync(cert, "utf8"),
-      key: readFileSync(key, "utf8"),
-      ...(ca === undefined ? {} : { ca: readFileSync(ca, "utf8") }),
+      cert: readTextFile(cert, maxFileBytes.certificates),
+      key: readTextFile(key, maxFileBytes.certificates),
+      ...(ca === undefined ? {} : { ca: readTextFile(ca, maxFileBytes.certificates) }),
     };
   } catch (error) {
-    const code = error instanceof Error && "code" in error ? String(error.code) : "unknown error";
-    return `a file cannot be read (${code})`;
+    return `a file cannot be read (${readFailure(error)})`;
   }
 }
 

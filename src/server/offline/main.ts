@@ -9,6 +9,7 @@ import { exitCodeFor } from "../exit.ts";
 import { inspectData } from "./data-report.ts";
 import { followAudit } from "./follow-audit.ts";
 import { forceCluster } from "./force-new-cluster.ts";
+import { lintPolicies } from "./lint-policies.ts";
 import { makeAdministrator } from "./make-administrator.ts";
 import { extractSecret, listBackup } from "./read-secrets.ts";
 import { OfflineRefusal, reportJson, reportText, type Report } from "./report.ts";
@@ -40,6 +41,8 @@ function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined
       return searchAudit(order);
     case "follow_audit":
       return followAudit(order, form === "json" ? "json" : "text");
+    case "lint_policy":
+      return lintPolicies(order);
     case "make_administrator":
       return makeAdministrator(order);
     case "force_new_cluster":

@@ -2,6 +2,8 @@
 import type { AuditEvent } from "../../audit/audit-event.ts";
 import { recordLines } from "../../audit/record-lines.ts";
 import type { SearchAuditOrder } from "../../base/offline-order.ts";
+import { closestWord } from "../../base/closest-word.ts";
+import { printErr } from "../../base/terminal.ts";
 import type { Report } from "./report.ts";
 import { findTrails } from "./trail-files.ts";
 
@@ -13,11 +15,15 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
   const files = findTrails(order.paths).flatMap((trail) => trail.files);
   let found: readonly FoundEvent[] = [];
   let count = 0;
+  const actions = new Set<string>();
   for (const file of files) {
-    const matching = [...eventsIn(await file.read())].filter(isWanted);
+    const events = [...eventsIn(await file.read())];
+    for (const { eventName } of events) actions.add(eventName);
+    const matching = events.filter(isWanted);
     count += matching.length;
     found = newest([...found, ...matching], order.limit);
   }
+  if (order.action !== undefined) warnIfAbsent(order.action, actions);
   const left = count - found.length;
   return {
     facts: [
@@ -27,6 +33,18 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
     lists: { records: found },
     ...(found.length === 0 ? {} : { text: found.map(lineOf).join("\n") }),
   };
+}
+
+/** Policies write an action with its service, and in any letter case. */
+function plainAction(action: string): string {
+  return action.slice(action.indexOf(":") + 1).toLowerCase();
+}
+
+function warnIfAbsent(action: string, present: ReadonlySet<string>): void {
+  const wanted = plainAction(action);
+  const closest = closestWord(wanted, present);
+  if (closest === undefined || closest.toLowerCase() === wanted) return;
+  printErr(`Warning: no record has the action ${action}. Did you mean ${closest}?\n`);
 }
 
 /** What is no record is for `audit verify` to tell. */
@@ -58,7 +76,7 @@ function conditionOf(order: SearchAuditOrder): (event: AuditEvent) => boolean {
     return (
       eventTime >= since &&
       eventTime < until &&
-      (action === undefined || eventName === action) &&
+      (action === undefined || eventName.toLowerCase() === plainAction(action)) &&
       (arn.includes(principal) || accessKeyId.includes(principal)) &&
       (secret === undefined || secretsOf(event).some((name) => name.includes(secret)))
     );

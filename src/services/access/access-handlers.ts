@@ -18,7 +18,7 @@ import { listIdentityProviders, putIdentityProvider } from "./manage-identities.
 import { unbindIdentity } from "./manage-identities.ts";
 import { assumeRole, endSessions } from "./manage-sessions.ts";
 import { attachPolicy, deletePolicy, describePolicy, detachPolicy } from "./manage-policies.ts";
-import { listPolicies, putPolicy } from "./manage-policies.ts";
+import { lintPolicyDocument, listPolicies, putPolicy } from "./manage-policies.ts";
 import { createPrincipal, deletePrincipal, describePrincipal } from "./manage-principals.ts";
 import { listPrincipals, updatePrincipal, whoAmI } from "./manage-principals.ts";
 
@@ -48,6 +48,7 @@ export const accessHandlers: Required<Pick<Handlers, AccessOperationName>> = {
   ListPolicies: listPolicies,
   ListPrincipals: listPrincipals,
   PutIdentityProvider: putIdentityProvider,
+  LintPolicy: lintPolicyDocument,
   PutPolicy: putPolicy,
   RemoveFromGroup: removeFromGroup,
   TestAccess: testAccess,

@@ -1,10 +1,14 @@
 // The operations on policies: those that several holders may share, and the own ones of each.
+import { lintPolicy } from "../../access/policy-lint.ts";
+import type { PolicyKind } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { SharedPolicy } from "../../generated/record-types.ts";
+import { featureLevel, lintFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
+import { policyActions } from "../operations/known-actions.ts";
 import type { ResponseOf } from "../operations/operations.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
@@ -19,7 +23,15 @@ export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
     if (target.kind === "policy") putSharedPolicy(records, { name, document }, setting);
     else changeHolder(records, target, (holder) => withOwnPolicy(holder, { name, document }));
   });
-  return {};
+  if (featureLevel(call.parts.group.view) < lintFeatureLevel) return {};
+  const findings = lintPolicy(document, "identity", policyActions);
+  return findings.length === 0 ? {} : { findings };
+};
+
+/** It reads nothing of the region, so every authenticated caller may use it. */
+export const lintPolicyDocument: Handler<"LintPolicy"> = async (_call, request) => {
+  const kind = (request.policyKind ?? "identity") as PolicyKind;
+  return { findings: lintPolicy(request.policyDocument, kind, policyActions) };
 };
 
 export const describePolicy: Handler<"DescribePolicy"> = async (call, request) => {

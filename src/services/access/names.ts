@@ -41,10 +41,12 @@ export function parseEntity(
   const kinds: readonly EntityKind[] = kindsOf[member];
   if (found !== undefined && kinds.includes(found.kind)) return found;
   const expected = kinds.map((each) => `${each}/<name>`).join(" or ");
+  const spelled = kinds.map((kind) => `${kind}/${text}`);
+  const hint = spelled.every((id) => idForm.test(id)) ? `: write ${spelled.join(" or ")}` : "";
   throw refuseCall("validation_failed", {
     violations: [
       `Value at '${member}' failed to satisfy constraint: Member must be ${expected}, or such an ` +
-        "ARN of this account",
+        `ARN of this account${hint}`,
     ],
   });
 }

@@ -14,9 +14,10 @@ import {
 } from "./shape.ts";
 
 const arn = text();
-const principal = text({ min: 6, max: 2048 });
-const group = text({ min: 7, max: 2048 });
-const holder = text({ min: 6, max: 2048 });
+/** A name without its kind gets an error that says so (`parseEntity`), not one about its length. */
+const principal = text({ min: 1, max: 2048 });
+const group = text({ min: 1, max: 2048 });
+const holder = text({ min: 1, max: 2048 });
 const policyName = text({ min: 1, max: 128, pattern: entityNamePattern });
 /** The parser counts what counts, and says what is too much. */
 const policyDocument = text({ min: 1, max: 131_072 });
@@ -30,6 +31,9 @@ const page = {
   nextToken: optional(text({ min: 1, max: 4096 })),
 };
 const trustPolicy = text({ max: 8_192 });
+const findings = optional(
+  listOf(structure({ check: optional(text()), message: optional(text()) })),
+);
 const names = listOf(text());
 const nextToken = optional(text());
 
@@ -134,7 +138,15 @@ const policyOperations = {
       policyDocument: required(policyDocument),
       holder: optional(holder),
     },
-    {},
+    { findings },
+  ),
+  LintPolicy: operation(
+    "read",
+    {
+      policyDocument: required(policyDocument),
+      policyKind: optional(text({ pattern: "identity|resource|session|trust" })),
+    },
+    { findings },
   ),
   DescribePolicy: operation(
     "read",

@@ -45,3 +45,9 @@ function knownAction(operation: PublicOperationName): KnownAction {
     operation === "CreateSecret" || namingMembers.some((name) => members.includes(name));
   return { action: policyAction(operation), about: isNaming ? "resource" : "nothing" };
 }
+
+/** Whatever a policy can usefully name. */
+export const policyActions: readonly KnownAction[] = [
+  ...knownActions,
+  { action: "lambda:InvokeFunction", about: "resource" },
+];

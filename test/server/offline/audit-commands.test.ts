@@ -49,6 +49,7 @@ describe("audit search", () => {
     assert.deepEqual(await found({ secret: "secret:db-" }), ["CreateSecret", "DescribeSecret"]);
     assert.deepEqual(await found({ secret: "other" }), []);
     assert.deepEqual(await found({ action: "DescribeSecret" }), ["DescribeSecret"]);
+    assert.deepEqual(await found({ action: "secretsmanager:describesecret" }), ["DescribeSecret"]);
     assert.deepEqual(await found({ since: "2026-01-01T01:00:00.000Z" }), all.slice(1));
     assert.deepEqual(await found({ until: "2026-01-01T01:00:00.000Z" }), all.slice(0, 1));
     assert.deepEqual(await found({ limit: 1 }), ["GetSecretValue"]);

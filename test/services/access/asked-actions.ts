@@ -113,6 +113,7 @@ export const askedActions: Readonly<Record<AskedName, Row>> = {
   ListGroups: ["holdfast:ListGroups", "nothing"],
   ListPolicies: ["holdfast:ListPolicies", "nothing"],
   ListPrincipals: ["holdfast:ListPrincipals", "nothing"],
+  LintPolicy: ["holdfast:LintPolicy", "anybody"],
   PutPolicy: ["holdfast:PutPolicy", "nothing"],
   RemoveFromGroup: ["holdfast:RemoveFromGroup", "nothing"],
   TestAccess: ["holdfast:TestAccess", "nothing"],

@@ -123,6 +123,7 @@ export const drafts: { readonly [Name in PublicOperationName]: DraftOf<Name> } =
   ListGroups: {},
   ListPolicies: {},
   ListPrincipals: {},
+  LintPolicy: { policyDocument: "{}" },
   PutPolicy: { policyName: "none", policyDocument: "{}" },
   RemoveFromGroup: { ...user, group: "group/none" },
   TestAccess: { ...user, action: "secretsmanager:GetSecretValue" },

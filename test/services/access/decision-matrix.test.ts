@@ -305,7 +305,8 @@ describe("the decision on every operation", () => {
       node.group.atNextBarrier(() =>
         changeUser(node, nameOf(asking), (record) => ({ ...record, disabled: true })),
       );
-      const looks = operation !== "WhoAmI" && operationKind(operation) !== "local";
+      const looks =
+        !["WhoAmI", "LintPolicy"].includes(operation) && operationKind(operation) !== "local";
       const wanted = looks ? "unrecognized_client" : "allowed";
       assert.equal(await decisionOn(node, operation, asking), wanted, operation);
     }

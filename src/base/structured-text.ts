@@ -1,0 +1,96 @@
+// JSON and YAML that people write. An error has a line and a column, and never quotes the text,
+// which may hold a credential; the parsers' own messages do.
+import { isScalar, parseDocument, visit, type Document } from "yaml";
+import { positionIn, TextError } from "./text-file.ts";
+
+/** How many nodes the aliases of one anchor may expand to, as the `yaml` package counts them. */
+const maxAliasCount = 1_000;
+
+/** Throws `TextError`. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    const offset = errorOffset(text);
+    throw new TextError(`${jsonProblem(text, offset)} at ${positionIn(text, offset)}`);
+  }
+}
+
+/** V8 gives no position for some errors: this finds the longest prefix that could still be JSON. */
+function errorOffset(text: string): number {
+  let [low, high] = [0, text.length];
+  while (low < high) {
+    const middle = Math.ceil((low + high) / 2);
+    if (couldBeJson(text.slice(0, middle))) low = middle;
+    else high = middle - 1;
+  }
+  return low;
+}
+
+function couldBeJson(prefix: string): boolean {
+  try {
+    JSON.parse(prefix);
+    return true;
+  } catch (error) {
+    const { message } = error as SyntaxError;
+    const [, position] = / at position (\d+)(?: \(line .*\))?$/.exec(message) ?? [];
+    return message.startsWith("Unexpected end") || Number(position) >= prefix.length;
+  }
+}
+
+function jsonProblem(text: string, offset: number): string {
+  const found = text.charAt(offset);
+  if (found === "") return "an unexpected end";
+  if ("/#".includes(found)) return "a comment";
+  if ("'‘’“”".includes(found)) return 'a quotation mark other than "';
+  const isAfterComma = text.slice(0, offset).trimEnd().endsWith(",");
+  return isAfterComma && "]}".includes(found) ? "a trailing comma" : "an unexpected character";
+}
+
+/** YAML 1.2 with aliases and merge keys; JSON is YAML too. Throws `TextError`. */
+export function parseYaml(text: string): unknown {
+  // The package's own check for duplicate keys takes quadratic time.
+  const options = {
+    uniqueKeys: false,
+    merge: true,
+    prettyErrors: false,
+    logLevel: "error",
+  } as const;
+  try {
+    const document = parseDocument(text, options);
+    const [error] = document.errors;
+    if (error !== undefined) {
+      const problem = error.code.toLowerCase().replaceAll("_", " ");
+      throw new TextError(`${problem} at ${positionIn(text, error.pos[0])}`);
+    }
+    checkNames(text, document);
+    return document.toJS({ maxAliasCount });
+  } catch (error) {
+    if (error instanceof RangeError) throw new TextError("it is nested too deeply");
+    if (error instanceof TextError) throw error;
+    throw new TextError(`its aliases expand to over ${maxAliasCount} nodes, or merge no mapping`);
+  }
+}
+
+/** Each key of a mapping occurs once, and each alias follows its anchor. */
+function checkNames(text: string, document: Document): void {
+  const anchors = new Set<string | undefined>();
+  const problem = (what: string, range?: readonly number[] | null): TextError =>
+    new TextError(`${what} at ${positionIn(text, range?.[0] ?? 0)}`);
+  visit(document, {
+    Alias: (_key, { source, range }, path) => {
+      const isCircular = path.some((outer) => "anchor" in outer && outer.anchor === source);
+      if (isCircular) throw problem("an alias inside its own anchor", range);
+      if (!anchors.has(source)) throw problem("an alias without an anchor (quote a *)", range);
+    },
+    Value: (_key, { anchor }) => void anchors.add(anchor),
+    Map: (_key, { anchor, items }) => {
+      anchors.add(anchor);
+      const keys = new Set<unknown>();
+      for (const key of items.map((pair) => pair.key).filter(isScalar)) {
+        if (keys.has(key.value)) throw problem("a duplicate key", key.range);
+        keys.add(key.value);
+      }
+    },
+  });
+}
