@@ -95,9 +95,11 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
   const holdfast = (region: string, ...words: readonly string[]): Promise<Run> =>
     runHoldfast(words, { environment: fleet.environment(region) });
 
-  /** Runs the next commands of a section, and returns all that they printed. */
-  async function follow(section: string, count = Infinity): Promise<string> {
-    const steps = commands.get(section)?.splice(0, count) ?? [];
+  /** Runs the next commands of a section, up to the one named `last`. Returns what they printed. */
+  async function follow(section: string, last?: string): Promise<string> {
+    const left = commands.get(section) ?? [];
+    const count = last === undefined ? left.length : left.findIndex((each) => each[2] === last) + 1;
+    const steps = left.splice(0, count);
     assert.ok(steps.length > 0, `"${section}" has commands left`);
     let printed = "";
     for (const [region = "", ...words] of steps) {
@@ -286,7 +288,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     await until("the region has caught up", () => isHeard(europe), 60_000);
     await america.regions("CompareRegion", { region: survivor });
 
-    await follow("Fail back", 3);
+    await follow("Fail back", "failback");
     await untilReading();
     repoint(lost);
     const printed = await follow("Fail back");
@@ -297,7 +299,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
   });
 
   it("switches over and back for a drill", async () => {
-    await follow("Switch over", 1);
+    await follow("Switch over", "switchover");
     repoint(survivor);
     await untilReading();
     await follow("Switch over");

@@ -72,7 +72,7 @@ const explanations = {
 } as const satisfies Readonly<Record<string, (regions: Regions) => Explanation>>;
 
 export type FindingKind = keyof typeof explanations;
-export const findingKinds = Object.keys(explanations) as readonly FindingKind[];
+const findingKinds = Object.keys(explanations) as readonly FindingKind[];
 
 const maxExamples = 20;
 const maxExampleLength = 1_024;
