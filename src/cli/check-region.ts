@@ -26,7 +26,7 @@ export function checkRegion(survey: RegionSurvey, now: number): Finding[] {
     ...findingsOf("seal", up.map(sealProblem), "No running member is sealed."),
     ...findingsOf("clocks", up.map(clockProblem), "No running member's clock is over 10 s off."),
     ...findingsOf("disk", up.map(diskProblem), "No running member is low on disk space."),
-    ...findingsOf("certificates", expiries, "No responding member's expires within 14 days."),
+    ...findingsOf("certificates", expiries, "None in use expires within 14 days."),
     ...findingsOf("versions", [versionProblem(up)], `Running members: ${versionsOf(up)}.`),
     ...checkBackups(survey),
     ...(first.hold === undefined ? [] : [{ check: "hold", ...onHold } as const]),
