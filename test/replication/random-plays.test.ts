@@ -3,9 +3,11 @@ import { FleetPlay } from "./fleet-play.ts";
 
 /** `SEED=n` plays one alone, `SEEDS=n` so many. */
 const { SEED, SEEDS = "8" } = process.env;
+/** With three regions: each waits for the next; a replica of an earlier secret of the name. */
+const pastFailures = [65, 145];
 const seeds =
   SEED === undefined
-    ? Array.from({ length: Number(SEEDS) }, (_, seed) => seed + 1)
+    ? [...Array.from({ length: Number(SEEDS) }, (_, seed) => seed + 1), ...pastFailures]
     : [Number(SEED)];
 
 describe("regions that write, rotate, revoke, split, take over and are restored", function () {

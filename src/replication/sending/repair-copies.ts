@@ -168,13 +168,15 @@ function isSameDocument(
 }
 
 /**
- * The region whose document is awaited here, as far as `region` is concerned: itself, or a third
- * one that this region yielded to and has never received the secret from.
+ * The primary region as seen from here, if `region` may wait for this one in vain. After a
+ * switchover to a third region it does not: that one is about to notify it.
  */
 function awaitedRegion(secret: SecretRecord, region: string): string | undefined {
+  if (!isReplica(secret)) return undefined;
   const home = homeRegionOf(secret);
-  const hasYielded = isReplica(secret) && secret.placement?.home === regionOf(secret.arn);
-  return home === region || hasYielded ? home : undefined;
+  const { grantedBy, supersededBy } = secret.placement ?? {};
+  const wasGiven = supersededBy === undefined && grantedBy === regionOf(secret.arn);
+  return home === region || !wasGiven ? home : undefined;
 }
 
 /** Whether the region waits for this one's word, and this one waits too. It has none later. */
