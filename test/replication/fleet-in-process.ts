@@ -383,7 +383,8 @@ export class FleetInProcess {
     to: string,
     { call, request }: { readonly call: Call; readonly request: LinkRequest<Call> },
   ): Promise<LinkAnswer<Call>> {
-    for (const end of [from, to]) requireNotOnHold(this.region(end).group.view);
+    const ends = this.regions.filter(({ name }) => name === from || name === to);
+    for (const { group } of ends) requireNotOnHold(group.view);
     const body = encodeLinkRequest(call, request);
     this.#checkSecrecy(body);
     const answer = await this.network({ from, to, call, body }, (bytes) =>
