@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { systemEntropy } from "../../src/base/entropy.ts";
-import { epochMs } from "../../src/base/ids.ts";
+import { clusterId, epochMs } from "../../src/base/ids.ts";
 import type { BackedUpSecret, UnsealChoice } from "../../src/base/offline-order.ts";
 import type { SealSource } from "../../src/base/seal-source.ts";
 import { planRestore, type RestoreChoices } from "../../src/cli/restore-secret.ts";
@@ -153,8 +153,8 @@ describe("the backup commands", function () {
 
     it("take a directory for its newest scheduled backup, unless several clusters wrote to it", async () => {
       mkdirSync(path("kept"));
-      const put = (clusterId: string, sequence: number): string => {
-        const name = backupName(0, { clusterId, region: "us-east-1", sequence });
+      const put = (cluster: string, sequence: number): string => {
+        const name = backupName(0, { clusterId: cluster, region: "us-east-1", sequence });
         copyFileSync(path("b"), path(`kept/${name}`));
         return path(`kept/${name}`);
       };
@@ -197,7 +197,7 @@ describe("the backup commands", function () {
 
       assert.equal(await prove("correct horse\r\n"), "opens every key");
       await assert.rejects(prove("wrong horse"), /it is not the root key/);
-      assert.match(await prove({}), /^not checked; it is sealed with a passphrase/);
+      assert.match(await prove({}), /^not checked: it is sealed with a passphrase/);
     });
 
     it("open a backup with enough shares, from a file or typed", async () => {
@@ -233,6 +233,17 @@ describe("the backup commands", function () {
 
       assert.equal(await prove({ keyProgram: ["sh", "-c", "cat"] }), "opens every key");
       assert.equal(await prove({ config: path("program.json") }), "opens every key");
+      const bound = ["sh", "-c", '[ "$HOLDFAST_CLUSTER_ID" = c0ffee ] && cat'] as const;
+      const backup = await readWholeBackup(path("sealed"));
+      const ofRestoredRegion = {
+        ...backup,
+        header: { ...backup.header, clusterId: clusterId("restored") },
+        keyring: backup.keyring && { ...backup.keyring, sealedIn: backupIdentity.clusterId },
+      };
+      assert.equal(
+        await proveUnsealKey(ofRestoredRegion, { keyProgram: bound }),
+        "opens every key",
+      );
       await assert.rejects(prove({ keyProgram: ["false"] }), /ended with exit code 1/);
       await assert.rejects(prove("a passphrase"), /sealed with a key program: give --key-program/);
     });

@@ -30,14 +30,26 @@ export async function resolveS3Access(
   settings: S3Settings,
   environment: Environment,
 ): Promise<S3Access> {
+  const usable = withoutOwnVariables(environment);
   const variable: Variable = (...names) =>
-    names.map((name) => environment[name]?.trim() ?? "").find((value) => value !== "");
+    names.map((name) => usable[name]?.trim() ?? "").find((value) => value !== "");
   const caFile = settings.caFile ?? variable("AWS_CA_BUNDLE");
   return {
     endpoint: endpointOf(settings.endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")),
     region: settings.region ?? variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1",
     ca: caFile === undefined ? undefined : await readSmallFile(caFile, "the CA bundle"),
     ...(await credentialsOf(settings.credentialsFile, variable)),
+  };
+}
+
+/** A shell that has loaded admin.env has `AWS_` variables that are for Holdfast, not for S3. */
+function withoutOwnVariables(environment: Environment): Environment {
+  const isOwnKey = environment["AWS_ACCESS_KEY_ID"]?.startsWith("HFKA") === true;
+  const isOwnCa = environment["AWS_CA_BUNDLE"] === environment["HOLDFAST_CA_FILE"];
+  return {
+    ...environment,
+    ...(isOwnKey && { AWS_ACCESS_KEY_ID: undefined }),
+    ...(isOwnCa && { AWS_CA_BUNDLE: undefined }),
   };
 }
 
@@ -56,7 +68,7 @@ async function credentialsOf(file: string | undefined, variable: Variable): Prom
   const text = await readSmallFile(
     path,
     file === undefined
-      ? "S3 credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not both set, and there is no usable"
+      ? "S3 credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not both set for S3 (those of admin.env do not count), and there is no usable"
       : "the S3 credentials file",
   );
   const keys = profileIn(text, profile);

@@ -7,7 +7,7 @@ import { HiddenPrompt } from "../../base/hidden-prompt.ts";
 import { later } from "../../base/later.ts";
 import type { UnsealChoice } from "../../base/offline-order.ts";
 import type { SealSource } from "../../base/seal-source.ts";
-import { KeyCommandError, unwrapKey, type KeyCommand } from "../../crypto/key-command.ts";
+import { KeyCommandError, type KeyCommand } from "../../crypto/key-command.ts";
 import { ShareError, type SharesSource } from "../../crypto/key-shares.ts";
 import { KeyringError } from "../../crypto/keyring-fields.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
@@ -16,6 +16,7 @@ import { passphraseKey } from "../../crypto/passphrase-key.ts";
 import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 import { decodeKey, loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import { ShareCollection } from "../../services/unsealing/share-collection.ts";
+import { commandSource } from "../../services/unsealing/unseal-key-sources.ts";
 import { ChunkReader } from "../../storage/backups/backup-file.ts";
 import { loadConfiguration } from "../config.ts";
 import type { CheckedBackup } from "./backup-facts.ts";
@@ -43,7 +44,7 @@ const needs = {
 export async function proveUnsealKey(backup: CheckedBackup, choice: UnsealChoice): Promise<string> {
   const isOffered = (choice.rootKeyFile ?? choice.keyProgram ?? choice.unseal) !== undefined;
   if (!isOffered && (backup.keyring === undefined || waysTo(backup, choice).length === 0)) {
-    return `not checked; it is sealed with ${needs[kindOf(backup)]}`;
+    return `not checked: it is sealed with ${needs[kindOf(backup)]}`;
   }
   (await openBackupKeys(backup, choice))[Symbol.dispose]();
   return "opens every key";
@@ -91,8 +92,7 @@ function kindOf({ keyring }: CheckedBackup): keyof typeof needs {
 
 /** In the order they are tried. What the command line names replaces the configuration's. */
 function waysTo({ keyring, header, location }: CheckedBackup, choice: UnsealChoice): KeyWay[] {
-  const { rootKeyFile: file, unseal } = choice;
-  if (isStandardInput(location) && (file === undefined ? unseal : isStandardInput(file))) {
+  if (isStandardInput(location) && readsStandardInput(choice)) {
     throw new OfflineRefusal("The backup and its key cannot both come from standard input");
   }
   const source = keyring?.source;
@@ -100,10 +100,15 @@ function waysTo({ keyring, header, location }: CheckedBackup, choice: UnsealChoi
     return keyFilesOf(choice).map((name) => ({ name, fetch: () => keyInFile(name) }));
   }
   if (source.kind !== "command") return waysByHand(source, choice);
+  const deps = { home: header, entropy: systemEntropy };
   return keyProgramsOf(choice).map((command) => ({
     name: "the key program",
-    fetch: () => unwrapKey(command, header, source.wrappedKey),
+    fetch: () => commandSource(command, deps).fetch(source, keyring?.sealedIn),
   }));
+}
+
+function readsStandardInput({ rootKeyFile: file, unseal }: UnsealChoice): boolean {
+  return file === undefined ? unseal === true : isStandardInput(file);
 }
 
 function keyFilesOf({ rootKeyFile, config }: UnsealChoice): readonly string[] {

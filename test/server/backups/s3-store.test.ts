@@ -132,6 +132,9 @@ describe("the settings for S3", () => {
     assert.equal((await resolveS3Access({}, variables)).accessKeyId, "of-variable");
     assert.equal((await resolveS3Access({ credentialsFile }, variables)).accessKeyId, "of-file");
     assert.equal((await resolveS3Access({}, home)).accessKeyId, "of-file");
+    const ofAdminEnv = { AWS_ACCESS_KEY_ID: "HFKAX", AWS_CA_BUNDLE: "ca", HOLDFAST_CA_FILE: "ca" };
+    const beside = await resolveS3Access({}, { ...variables, ...ofAdminEnv });
+    assert.deepEqual([beside.accessKeyId, beside.ca], ["of-file", undefined]);
     const other = await resolveS3Access({}, { ...home, AWS_PROFILE: "other", AWS_REGION: "eu-1" });
     assert.deepEqual([other.sessionToken, other.region], ["t==", "eu-1"]);
     await assert.rejects(resolveS3Access({}, { ...home, AWS_PROFILE: "x" }), /under \[x\]/);
