@@ -11,6 +11,7 @@ missing=()
 command -v ip >/dev/null || missing+=(iproute2)
 # Databases whose passwords are rotated: each test starts its own.
 compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgresql)
+[ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
 [ -x /usr/sbin/mariadbd ] || missing+=(mariadb-server)
 [ -x /usr/bin/redis-server ] || missing+=(redis-server)
 # Hosts rotation functions as AWS Lambda does.

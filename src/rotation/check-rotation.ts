@@ -1,5 +1,6 @@
 // CheckRotation: what a rotation will need, tried beforehand by the function that will do it.
 import { refuseCall } from "../base/errors.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
 import { requireInvocable } from "../services/rotation/rotation.ts";
 import { findLiveSecret } from "../services/secrets/find-secret.ts";
 import { callWith, type Handler } from "../services/operation-call.ts";
@@ -31,9 +32,7 @@ export function checkHandlers(functionAt: FunctionAt): Handlers {
     const [call, request] = resolveFunctionName(...given);
     const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
     if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
-    if (!functionArn.startsWith("arn:")) {
-      throw refuseCall("rotation_function_unknown", { name: functionArn });
-    }
+    requireArn(functionArn);
     // It is called: whoever names one must be allowed to have it called, as with RotateSecret.
     if (request.rotationLambdaArn !== undefined) requireInvocable(call, functionArn);
     const { group, identity, functionRules } = call.parts;
@@ -54,13 +53,23 @@ export function checkHandlers(functionAt: FunctionAt): Handlers {
     if (underWay >= checksMost) throw refuseCall("overloaded", { full: "rotation_checks" });
     underWay += 1;
     try {
-      const findings = await findingsOf(functionAt, place, { secretArn: arn, signal, secrets });
+      const check = { secretArn: arn, signal, secrets, metadata: metadataOf(secret) };
+      const findings = await findingsOf(functionAt, place, check);
       return { passed: findings.every(({ verdict }) => verdict !== "fails"), findings };
     } finally {
       underWay -= 1;
     }
   };
   return { CheckRotation: checkRotation };
+}
+
+/** A name that is still bare belongs to no function. */
+function requireArn(name: string): void {
+  if (!name.startsWith("arn:")) throw refuseCall("rotation_function_unknown", { name });
+}
+
+function metadataOf({ rotation }: SecretRecord): CheckCall["metadata"] {
+  return rotation?.partner?.metadata;
 }
 
 type CheckCall = Parameters<NonNullable<RotationFunction["check"]>>[0];

@@ -15,7 +15,7 @@ import { RotationError, type RotationFunction } from "./functions/rotation-funct
 export function functionAt(place: FunctionPlace, rules: FunctionRules): RotationFunction {
   const { name, builtin, url, authorities } = place;
   if (builtin !== undefined) {
-    const found = builtInFunction(builtin);
+    const found = builtInFunction(builtin, rules);
     if (found !== undefined) return found;
     throw new RotationError("misconfigured", `This release has no rotation function ${builtin}.`);
   }

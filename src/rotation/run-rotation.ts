@@ -82,6 +82,8 @@ export async function runRotation(
       signal,
       secrets,
       confirm: (change) => secrets.confirmTelling(change),
+      isTargetUntouched: attempt.toldAt === undefined,
+      metadata: rotation.partner?.metadata,
       rotationToken: attempt.rotationToken,
     });
     const due = attempt.purpose === "test" ? (["test"] as const) : rotationSteps;

@@ -46,6 +46,8 @@ function hostOf(call: OperationCall, secret: SecretRecord): string | undefined {
   try {
     using plaintext = openStored(call, { secret, versionId, stored });
     const members = parseMembers(textOf(plaintext.reveal()) ?? "");
+    const endpoint = textAt(members, "token_endpoint") ?? "";
+    if (URL.canParse(endpoint)) return new URL(endpoint).hostname;
     return textAt(members, "host")?.toLowerCase();
   } catch (error) {
     if (error instanceof RefusedError || error instanceof RotationError) return undefined;

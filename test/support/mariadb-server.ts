@@ -1,9 +1,15 @@
-// A MariaDB of one's own, with TLS and every statement in its log.
+// A MariaDB or a MySQL of one's own, with TLS and every statement in its log.
 import { spawnSync } from "node:child_process";
 import { chownSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Context } from "mocha";
-import { accountFor, freePort, requireProgram, startServer } from "./private-server.ts";
+import {
+  accountFor,
+  freePort,
+  requireCondaProgram,
+  requireProgram,
+  startServer,
+} from "./private-server.ts";
 import { folderInMemory } from "./temporary-folder.ts";
 import { loopbackCertificate } from "./test-certificates.ts";
 
@@ -11,6 +17,8 @@ export interface MariadbServer extends AsyncDisposable {
   /** What a secret says of it, beside the user. */
   readonly place: { engine: string; host: string; port: number; sslrootcert: string };
   readonly superuser: { username: string; password: string };
+  /** Who connects here comes from `localhost`. */
+  readonly socketPath: string;
   /** Its log of statements. */
   said(): string;
   /** Kills it, and resolves when it has recovered. */
@@ -19,9 +27,16 @@ export interface MariadbServer extends AsyncDisposable {
 
 const superuser = { username: "admin", password: "root" };
 
-export async function mariadbServer(test: Context): Promise<MariadbServer> {
+export function mariadbServer(test: Context): Promise<MariadbServer> {
   const install = "apt-get install mariadb-server";
-  const program = requireProgram(test, { places: ["/usr/sbin/mariadbd"], install });
+  return serverOf("mariadb", requireProgram(test, { places: ["/usr/sbin/mariadbd"], install }));
+}
+
+export function mysqlServer(test: Context): Promise<MariadbServer> {
+  return serverOf("mysql", requireCondaProgram(test, "mysql-server", "mysqld"));
+}
+
+async function serverOf(engine: "mariadb" | "mysql", program: string): Promise<MariadbServer> {
   const account = accountFor("mysql");
   const folder = await folderInMemory();
   const { cert, key } = await loopbackCertificate();
@@ -30,18 +45,30 @@ export async function mariadbServer(test: Context): Promise<MariadbServer> {
   writeFileSync(place("key"), key);
   writeFileSync(
     place("begin"),
-    `GRANT ALL ON *.* TO ${superuser.username} IDENTIFIED BY '${superuser.password}' WITH GRANT OPTION;`,
+    `CREATE USER IF NOT EXISTS ${superuser.username} IDENTIFIED BY '${superuser.password}';\n` +
+      `GRANT ALL ON *.* TO ${superuser.username} WITH GRANT OPTION;\n`,
   );
   if (account) chownSync(folder.path, account.uid, account.gid);
   const home = `--datadir=${place("data")}`;
-  const made = spawnSync(
-    "mariadb-install-db",
-    ["--no-defaults", home, "--skip-test-db", ...(account ? ["--user=mysql"] : [])],
-    { encoding: "utf8" },
-  );
-  if (made.status !== 0) throw new Error(`mariadb-install-db failed: ${made.stderr}`);
+  const user = account ? ["--user=mysql"] : [];
+  const small = ["--innodb-redo-log-capacity=8M", "--performance-schema=OFF", "--mysqlx=OFF"];
+  const own = engine === "mysql" ? [...small, "--log-error-verbosity=1", "--skip-log-bin"] : [];
+  const made =
+    engine === "mysql"
+      ? spawnSync(program, [
+          "--no-defaults",
+          home,
+          "--initialize-insecure",
+          "--auto-generate-certs=OFF",
+          ...own,
+          ...user,
+        ])
+      : spawnSync("mariadb-install-db", ["--no-defaults", home, "--skip-test-db", ...user]);
+  if (made.status !== 0) {
+    throw new Error(`${engine} was not initialized: ${made.stderr.toString()}`);
+  }
   const port = await freePort();
-  const words = ["--no-defaults", home, `--port=${port}`, "--bind-address=127.0.0.1"]
+  const words = ["--no-defaults", home, `--port=${port}`, "--bind-address=127.0.0.1", ...own]
     .concat(["--skip-name-resolve", `--socket=${place("socket")}`])
     .concat([`--init-file=${place("begin")}`])
     .concat([`--ssl-cert=${place("cert")}`, `--ssl-key=${place("key")}`])
@@ -49,8 +76,9 @@ export async function mariadbServer(test: Context): Promise<MariadbServer> {
   const start = () => startServer(program, words, { ready: /ready for connections/, account });
   let server = await start();
   return {
-    place: { engine: "mariadb", host: "127.0.0.1", port, sslrootcert: cert },
+    place: { engine, host: "127.0.0.1", port, sslrootcert: cert },
     superuser,
+    socketPath: place("socket"),
     said: () => (existsSync(place("log")) ? readFileSync(place("log"), "utf8") : ""),
     crash: async () => {
       await server[Symbol.asyncDispose]();

@@ -20,6 +20,7 @@ interface Version {
 export class MemorySecrets implements SecretsPort {
   readonly arn = "arn:aws:secretsmanager:us-east-1:000000000000:secret:db-AbCdEf";
   readonly versions = new Map<string, Version>();
+  /** By name; `NAME:STAGE` for a stage that is asked for. */
   readonly others = new Map<string, string>();
   #draws = 0;
 
@@ -38,7 +39,11 @@ export class MemorySecrets implements SecretsPort {
   }
 
   async getSecretValue(secretId: string, selection: VersionSelection = {}) {
-    if (secretId !== this.arn) return this.others.get(secretId);
+    if (secretId !== this.arn) {
+      return this.others.get(
+        selection.versionStage ? `${secretId}:${selection.versionStage}` : secretId,
+      );
+    }
     const { versionId, versionStage = versionId === undefined ? "AWSCURRENT" : undefined } =
       selection;
     const [, found] = Array.from(this.versions).find(
@@ -74,8 +79,8 @@ export class MemorySecrets implements SecretsPort {
     this.versions.get(moveToVersionId)?.labels.add(versionStage);
   }
 
-  async getRandomPassword({ passwordLength, excludeCharacters }: PasswordWish) {
-    const request = { ...defaultPasswordRequest, length: passwordLength, excludeCharacters };
+  async getRandomPassword({ passwordLength, ...excluded }: PasswordWish) {
+    const request = { ...defaultPasswordRequest, length: passwordLength, ...excluded };
     const outcome = randomPassword(request, (limit) => (this.#draws += 7) % limit);
     assert(outcome.ok);
     return Buffer.from(outcome.reply.reveal()).toString();

@@ -1,6 +1,7 @@
 // A MongoDB of one's own, with TLS, and nobody let in without a password.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import type { Context } from "mocha";
 import { MongoClient, type Document } from "mongodb";
 import { freePort, requireProgram, startServer } from "./private-server.ts";
@@ -15,12 +16,81 @@ export interface MongodServer extends AsyncDisposable {
   as(user: { username: string; password: string }, command: Document): Promise<Document>;
 }
 
-export async function mongodServer(test: Context): Promise<MongodServer> {
+function mongodProgram(test: Context): string {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
-  const program = requireProgram(test, {
+  return requireProgram(test, {
     places: folders.map((folder) => join(folder, "mongod")),
     install: "micromamba create -y -p FOLDER -c conda-forge mongodb, and have FOLDER/bin in PATH",
   });
+}
+
+/** A replica set of two members without TLS. `place` is the one that can never be primary. */
+export async function mongodReplicaSet(
+  test: Context,
+): Promise<Omit<MongodServer, "place"> & { readonly place: object }> {
+  const program = mongodProgram(test);
+  const folder = await temporaryFolder();
+  const keyFile = join(folder.path, "key");
+  writeFileSync(keyFile, "sharedkey", { mode: 0o600 });
+  const ports = [await freePort(), await freePort()];
+  const servers = await Promise.all(
+    ports.map((port) => {
+      const dbpath = join(folder.path, `${port}`);
+      mkdirSync(dbpath);
+      const settings = {
+        dbpath,
+        port,
+        keyFile,
+        bind_ip: "127.0.0.1",
+        replSet: "set",
+        oplogSize: 16,
+        wiredTigerCacheSizeGB: 0.25,
+      };
+      const words = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+      return startServer(program, ["--nounixsocket", ...words], {
+        ready: /Waiting for connections/,
+      });
+    }),
+  );
+  const [primary = 0, secondary = 0] = ports;
+  const members = ports.map((port, _id) => ({ _id, host: `127.0.0.1:${port}`, priority: 1 - _id }));
+  await runAt(
+    primary,
+    {},
+    { replSetInitiate: { _id: "set", members, settings: { electionTimeoutMillis: 2_000 } } },
+  );
+  while ((await runAt(primary, {}, { hello: 1 }))["isWritablePrimary"] !== true) await pause(100);
+  await runAt(
+    primary,
+    {},
+    { createUser: "admin", pwd: "root", roles: ["root"], writeConcern: { w: 2 } },
+  );
+  while ((await runAt(secondary, {}, { hello: 1 }))["primary"] === undefined) await pause(100);
+  return {
+    place: { engine: "mongo", host: "127.0.0.1", port: secondary, ssl: false },
+    superuser: { username: "admin", password: "root" },
+    as: (auth, command) => runAt(primary, { auth }, command),
+    [Symbol.asyncDispose]: async () => {
+      for (const server of servers) await server[Symbol.asyncDispose]();
+      await folder[Symbol.asyncDispose]();
+    },
+  };
+}
+
+async function runAt(port: number, options: object, command: Document): Promise<Document> {
+  const client = new MongoClient(`mongodb://127.0.0.1:${port}`, {
+    directConnection: true,
+    ...options,
+  });
+  try {
+    return await client.db("admin").command(command);
+  } finally {
+    await client.close();
+  }
+}
+
+export async function mongodServer(test: Context): Promise<MongodServer> {
+  const program = mongodProgram(test);
   const folder = await temporaryFolder();
   const { cert, key } = await loopbackCertificate();
   const place = (name: string): string => join(folder.path, name);
@@ -44,15 +114,8 @@ export async function mongodServer(test: Context): Promise<MongodServer> {
     ["--auth", "--tlsAllowConnectionsWithoutCertificates", ...words],
     { ready: /Waiting for connections/ },
   );
-  const run = async (auth: object, command: Document): Promise<Document> => {
-    const options = { tls: true, ca: cert, directConnection: true, ...auth };
-    const client = new MongoClient(`mongodb://127.0.0.1:${port}`, options);
-    try {
-      return await client.db("admin").command(command);
-    } finally {
-      await client.close();
-    }
-  };
+  const run = (auth: object, command: Document) =>
+    runAt(port, { tls: true, ca: cert, ...auth }, command);
   const superuser = { username: "admin", password: "root" };
   // Whoever comes first from this machine may make the first user.
   await run({}, { createUser: "admin", pwd: "root", roles: ["root"] });

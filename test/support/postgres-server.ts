@@ -14,6 +14,7 @@ import type { Context } from "mocha";
 import {
   accountFor,
   freePort,
+  requireCondaProgram,
   requireProgram,
   startServer,
   type RunningServer,
@@ -27,16 +28,31 @@ export interface PostgresServer extends RunningServer {
   readonly superuser: { username: string; password: string };
   /** Kills the postmaster and all its children, and resolves when a new one has recovered. */
   crash(): Promise<void>;
+  /** Restarts it as a read-only standby, until `pg_promote()`. */
+  demote(): Promise<void>;
+  /** Restarts it with these lines at the top of pg_hba.conf, in place of earlier ones. */
+  useRules(...lines: readonly string[]): Promise<void>;
 }
 
 const debianFolder = "/usr/lib/postgresql";
 
-export async function postgresServer(test: Context): Promise<PostgresServer> {
+/** Debian's is release 15. `.ci/run` installs the newest from conda-forge. */
+export type PostgresRelease = "Debian's" | "the newest";
+
+function programOf(test: Context, release: PostgresRelease): string {
+  if (release === "the newest") return requireCondaProgram(test, "postgresql", "postgres");
   const versions = existsSync(debianFolder) ? readdirSync(debianFolder) : ["15"];
-  const program = requireProgram(test, {
+  return requireProgram(test, {
     places: versions.map((version) => join(debianFolder, version, "bin/postgres")),
     install: "apt-get install postgresql",
   });
+}
+
+export async function postgresServer(
+  test: Context,
+  release: PostgresRelease = "Debian's",
+): Promise<PostgresServer> {
+  const program = programOf(test, release);
   const account = accountFor("postgres");
   const folder = await folderInMemory();
   const { cert, key } = await loopbackCertificate();
@@ -79,15 +95,27 @@ export async function postgresServer(test: Context): Promise<PostgresServer> {
       ["-D", place("data")].concat(
         Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`]),
       ),
-      { ready: /ready to accept connections/, account, end: "SIGQUIT" },
+      { ready: /ready to accept (read-only )?connections/, account, end: "SIGQUIT" },
     );
   let server = await start();
+  const rules = readFileSync(place("data/pg_hba.conf"), "utf8");
+  const restart = async (): Promise<void> => {
+    await server[Symbol.asyncDispose]();
+    server = await start();
+  };
   return {
+    demote: () => {
+      writeFileSync(place("data/standby.signal"), "");
+      return restart();
+    },
+    useRules: (...lines) => {
+      writeFileSync(place("data/pg_hba.conf"), [...lines, rules].join("\n"));
+      return restart();
+    },
     said: () => server.said(),
     crash: async () => {
       await killWithChildren(Number.parseInt(readFileSync(place("data/postmaster.pid"), "utf8")));
-      await server[Symbol.asyncDispose]();
-      server = await start();
+      await restart();
     },
     place: { engine: "postgres", host: "127.0.0.1", port, sslrootcert: cert },
     superuser: { username: "postgres", password: "root" },

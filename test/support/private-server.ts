@@ -24,6 +24,14 @@ export function requireProgram(test: Context, { places, install }: Program): str
   return test.skip();
 }
 
+/** A program from conda-forge, where `.ci/run` puts it. */
+export function requireCondaProgram(test: Context, packageName: string, program: string): string {
+  return requireProgram(test, {
+    places: [`/opt/${packageName}/bin/${program}`],
+    install: `micromamba create -y -p /opt/${packageName} -c conda-forge ${packageName}`,
+  });
+}
+
 export interface Account {
   readonly uid: number;
   readonly gid: number;

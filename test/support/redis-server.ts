@@ -12,15 +12,23 @@ export interface RedisServer extends AsyncDisposable {
   readonly superuser: { username: string; password: string };
   /** Where it keeps its users. */
   readonly userFile: string;
+  readonly configFile: string;
 }
 
-export async function redisServer(test: Context): Promise<RedisServer> {
+/** One for all servers, so that they trust each other. */
+let certificate: ReturnType<typeof loopbackCertificate> | undefined;
+
+/** `more`: further settings. Relative paths are in a folder of its own. */
+export async function redisServer(
+  test: Context,
+  more: Readonly<Record<string, string | number>> = {},
+): Promise<RedisServer> {
   const program = requireProgram(test, {
     places: ["/usr/bin/redis-server"],
     install: "apt-get install redis-server",
   });
   const folder = await folderInMemory();
-  const { cert, key } = await loopbackCertificate();
+  const { cert, key } = await (certificate ??= loopbackCertificate());
   const place = (name: string): string => join(folder.path, name);
   writeFileSync(place("cert"), cert);
   writeFileSync(place("key"), key);
@@ -36,16 +44,24 @@ export async function redisServer(test: Context): Promise<RedisServer> {
     aclfile: place("users"),
     dir: folder.path,
     save: "",
+    "tls-ca-cert-file": place("cert"),
+    "tls-replication": "yes",
+    "tls-cluster": "yes",
+    "repl-diskless-sync-delay": 0,
+    ...more,
   };
-  const server = await startServer(
-    program,
-    Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]),
-    { ready: /Ready to accept connections/ },
+  const lines = Object.entries(settings).map(
+    ([name, value]) => `${name} ${String(value) || '""'}\n`,
   );
+  writeFileSync(place("redis.conf"), lines.join(""));
+  const server = await startServer(program, [place("redis.conf")], {
+    ready: /Ready to accept connections/,
+  });
   return {
     place: { engine: "redis", host: "127.0.0.1", port, sslrootcert: cert },
     superuser: { username: "default", password: "root" },
     userFile: place("users"),
+    configFile: place("redis.conf"),
     [Symbol.asyncDispose]: async () => {
       await server[Symbol.asyncDispose]();
       await folder[Symbol.asyncDispose]();

@@ -2,6 +2,9 @@
 // There is no server to be had. What a batch means is for the test to say.
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
+import { Duplex } from "node:stream";
+import { TLSSocket } from "node:tls";
+import type { TestCertificate } from "./test-certificates.ts";
 
 export interface TdsServer extends AsyncDisposable {
   readonly port: number;
@@ -9,7 +12,11 @@ export interface TdsServer extends AsyncDisposable {
 
 interface Habits {
   readonly admits: (username: string, password: string) => boolean;
-  /** The rows for a batch. Throws an `Error` that is sent with its message. */
+  /** An error that is sent before "Login failed". */
+  readonly cause?: readonly [number: number, text: string];
+  /** With it the server requires TLS. */
+  readonly certificate?: TestCertificate;
+  /** The rows for a batch. Throws an `Error` that is sent with its message and its `number`. */
   readonly answer: (batch: string, username: string) => readonly string[];
 }
 
@@ -17,7 +24,7 @@ export async function tdsServer(habits: Habits): Promise<TdsServer> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
-    serve(socket, habits);
+    serve(habits.certificate ? secured(socket, habits.certificate) : socket, habits);
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   return {
@@ -30,13 +37,33 @@ export async function tdsServer(habits: Habits): Promise<TdsServer> {
   };
 }
 
-function serve(socket: Socket, habits: Habits): void {
+/** After PRELOGIN the handshake travels inside packets, and from then on packets inside TLS. */
+function secured(socket: Socket, certificate: TestCertificate): Duplex {
+  let isHandshaking = true;
+  const transport = new Duplex({
+    read: () => undefined,
+    write(bytes: Buffer, _encoding, done) {
+      socket.write(isHandshaking ? packet(bytes) : bytes, done);
+    },
+  });
+  socket.on("error", () => undefined);
+  socket.once("data", () => {
+    socket.write(packet(Buffer.concat([noEncryption.subarray(0, -1), Buffer.from([1])])));
+    socket.on("data", (bytes) => {
+      isHandshaking &&= bytes[0] === 0x12;
+      transport.push(isHandshaking ? bytes.subarray(8) : bytes);
+    });
+  });
+  return new TLSSocket(transport, { isServer: true, ...certificate });
+}
+
+function serve(socket: Duplex, habits: Habits): void {
   let username = "";
   let heard = Buffer.alloc(0);
   let message = Buffer.alloc(0);
   // A client that hangs up is no fault.
   socket.on("error", () => undefined);
-  socket.on("data", (bytes) => {
+  socket.on("data", (bytes: Buffer) => {
     heard = Buffer.concat([heard, bytes]);
     while (heard.length >= 8 && heard.length >= heard.readUInt16BE(2)) {
       const length = heard.readUInt16BE(2);
@@ -51,9 +78,9 @@ function serve(socket: Socket, habits: Habits): void {
         const login = loginOf(whole);
         username = login.username;
         const isAdmitted = habits.admits(login.username, login.password);
-        socket.write(
-          packet(isAdmitted ? welcome : failure(`Login failed for user '${username}'.`)),
-        );
+        const causes = habits.cause ? [failure(...habits.cause).subarray(0, -done.length)] : [];
+        const denial = [...causes, failure(18_456, `Login failed for user '${username}'.`)];
+        socket.write(packet(isAdmitted ? welcome : Buffer.concat(denial)));
       }
       if (kind === 0x01) socket.write(packet(reply(whole, username, habits)));
     }
@@ -66,7 +93,8 @@ function reply(whole: Buffer, username: string, { answer }: Habits): Buffer {
     const rows = answer(batch, username).map(row);
     return Buffer.concat(rows.length === 0 ? [done] : [column, ...rows, done]);
   } catch (error) {
-    return failure(error instanceof Error ? error.message : "no");
+    const { number = 50_000, message } = error as Error & { number?: number };
+    return failure(number, message);
   }
 }
 
@@ -108,10 +136,10 @@ const welcome = Buffer.concat([
   done,
 ]);
 
-function failure(text: string): Buffer {
+function failure(number: number, text: string): Buffer {
   const said = words(text);
   const body = [
-    short(18_456),
+    short(number),
     Buffer.from([0, 0, 1, 14]),
     short(text.length),
     said,

@@ -1,4 +1,4 @@
-// The worked example of docs/rotation.md, typed into a shell as a reader would.
+// What docs/rotation.md shows and promises, on a real region.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -7,9 +7,11 @@ import { after, before, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { parseSchedule } from "../../src/secrets/schedule-expression.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { oauthProvider } from "../support/oauth-provider.ts";
 import { isShown, stepsBelow } from "./readme-walk.ts";
 import { postgresDatabase } from "./rotated-database.ts";
-import { TestRegion } from "./test-region.ts";
+import { clientOf, killLeader, untilRotated } from "./rotated-secrets.ts";
+import { TestRegion, until } from "./test-region.ts";
 
 const manual = readFileSync(join(packageFolder(), "docs/rotation.md"), "utf8");
 
@@ -47,6 +49,32 @@ describe("the rotation manual", function () {
 
       assert.ok(isShown(shown, printed), `$ ${command}\n${printed}\ninstead of\n${shown}`);
     }
+  });
+
+  it("loses no stored OAuth refresh token when the leader is killed", async () => {
+    await using provider = await oauthProvider();
+    using client = clientOf(region);
+    const secretString = JSON.stringify(await provider.secret());
+    const { arn: secretId = "" } = await client.createSecret({ name: "oauth", secretString });
+    const rotationLambdaArn = "oauth-refresh-token";
+
+    const { versionId } = await client.rotateSecret({ secretId, rotationLambdaArn });
+    await until(
+      "the new token is stored",
+      async () => {
+        const stored = await client.getSecretValue({ secretId, versionId }).catch(() => undefined);
+        return stored !== undefined;
+      },
+      60_000,
+    );
+    await killLeader(region);
+
+    await untilRotated({ client, arn: secretId }, versionId);
+    const { secretString: current = "" } = await client.getSecretValue({ secretId });
+    assert(
+      await provider.isValid((JSON.parse(current) as { refresh_token: string }).refresh_token),
+    );
+    assert.equal(provider.requests, 1);
   });
 
   it("lists valid schedules", () => {

@@ -2,14 +2,14 @@
 // registers a function, or answers for its name, must not reach this machine's own services.
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
-import { mayBeAt, type FunctionRules } from "../../services/rotation/function-address.ts";
+import { mayBeAt, type HostRules } from "../../services/rotation/function-address.ts";
 import { RotationError } from "../functions/rotation-function.ts";
 import { codeOf } from "../functions/target-failure.ts";
 
 /** Throws `RotationError`. An address is its own name. */
 export async function checkedAddresses(
   host: string,
-  rules: FunctionRules,
+  rules: HostRules,
 ): Promise<readonly LookupAddress[]> {
   const addresses = await lookup(host, { all: true }).catch((error: unknown) => {
     throw new RotationError("transport", `The host ${host} was not found: ${codeOf(error)}.`);

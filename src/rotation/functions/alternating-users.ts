@@ -3,51 +3,103 @@
 import type { DatabaseEngine, TwinChange } from "./database-engine.ts";
 import { inFourSteps } from "./four-steps.ts";
 import { withMembers } from "./json-members.ts";
-import { logIn, lookAtLogin, proveLogin } from "./log-in.ts";
+import {
+  authenticate,
+  logIn,
+  lookAtLogin,
+  notAccepted,
+  proveSession,
+  type Target,
+} from "./log-in.ts";
 import { fittingName, isSameServer, loginFrom, parseMembers, shown, type Login } from "./login.ts";
+import { newPassword } from "./new-password.ts";
 import { findingsOf } from "./preflight.ts";
-import { RotationError, type RotationCall, type RotationFunction } from "./rotation-function.ts";
+import { RotationError, type RotationFunction } from "./rotation-function.ts";
 import { openSuperuser } from "./superuser.ts";
-import { teachTarget } from "./teach-target.ts";
+import { completeChange, confirmOf, type Confirm } from "./teach-target.ts";
 
 export function alternatingUsers(name: string, engine: DatabaseEngine): RotationFunction {
   const read = (text: string): Login => loginFrom(parseMembers(text), engine);
   return inFourSteps(name, {
-    async next({ secrets }, current) {
+    async next(call, current) {
       const username = otherUser(read(current).username, engine);
-      const password = await secrets.getRandomPassword(engine.passwords);
+      const password = await newPassword(call, current, engine);
       const members = Object.entries({ username, password });
       return withMembers(current, new Map(members));
     },
 
-    set(call, pending) {
-      const wanted = read(pending);
-      return teachTarget(call, engine, wanted, async (confirm) => {
-        const twin = await provenTwin(call, engine, wanted);
-        await using superuser = await openSuperuser(call, engine, parseMembers(pending));
-        const change = twinChange(wanted, twin, engine);
-        await superuser.setTwin({ ...change, ...(await confirm()) });
-      });
+    async set(call, pending) {
+      const [wanted, members] = [read(pending), parseMembers(pending)];
+      const change = async (confirm: Confirm): Promise<void> => {
+        const twin = await provenTwin({ call, engine, members }, wanted);
+        await using superuser = await openSuperuser(call, engine, members);
+        await superuser.setTwin({ ...twinChange(wanted, twin, engine), ...(await confirm()) });
+      };
+      const isSet =
+        call.isTargetUntouched !== true &&
+        (await loginProblem({ call, engine, members }, wanted)) === undefined;
+      await (isSet ? completeChange(call, engine, change) : change(confirmOf(call)));
     },
 
-    test: ({ signal }, pending) => proveLogin(engine, read(pending), signal),
+    test: (call, pending) => testTwin({ call, engine, members: parseMembers(pending) }),
 
     check: (call, current) =>
       findingsOf([
-        ...lookAtLogin(engine, () => read(current), call.signal),
+        ...lookAtLogin(call, engine, current),
         {
           what: "The superuser may make a second user like the first, or change its password.",
-          look: async () => {
-            const login = read(current);
-            // Such as a rotation makes, so that the target's rules for passwords are tried too.
-            const password = await call.secrets.getRandomPassword(engine.passwords);
-            const other = { ...login, username: otherUser(login.username, engine), password };
-            await using superuser = await openSuperuser(call, engine, parseMembers(current));
-            return await superuser.tryTwin(twinChange(other, login.username, engine));
-          },
+          look: async () =>
+            tryTwin(
+              { call, engine, members: parseMembers(current) },
+              await newPassword(call, current, engine),
+            ),
         },
       ]),
   });
+}
+
+/** The new value must log in, unless the current one is kept out in the same way. */
+async function testTwin(target: Target): Promise<void> {
+  await using access = await authenticate(target, loginFrom(target.members, target.engine));
+  if (access.session !== undefined) {
+    await proveSession(access.session);
+    return;
+  }
+  if (access.isProven) {
+    const before = await loginProblem(target, await currentLogin(target));
+    if (before !== undefined && before.obstacle === access.problem.obstacle) return;
+  }
+  throw notAccepted(access.problem);
+}
+
+async function tryTwin(target: Target, password: string): Promise<readonly string[]> {
+  const { call, engine, members } = target;
+  const login = loginFrom(members, engine);
+  const other = { ...login, username: otherUser(login.username, engine), password };
+  await using superuser = await openSuperuser(call, engine, members);
+  try {
+    return await superuser.tryTwin(twinChange(other, login.username, engine));
+  } catch (error) {
+    const isKeptOut = error instanceof RotationError && error.obstacle !== undefined;
+    if (!isKeptOut || (await loginProblem(target, login)) === undefined) throw error;
+    return [error.message];
+  }
+}
+
+/** Undefined when the login opens a session. */
+async function loginProblem(
+  { call, engine }: Target,
+  login: Login,
+): Promise<RotationError | undefined> {
+  const opened = await logIn(engine, login, call.signal);
+  if (opened instanceof RotationError) return opened;
+  await opened[Symbol.asyncDispose]();
+  return undefined;
+}
+
+async function currentLogin({ call, engine }: Target): Promise<Login> {
+  const value = await call.secrets.getSecretValue(call.secretArn, { versionStage: "AWSCURRENT" });
+  return loginFrom(parseMembers(value ?? ""), engine);
 }
 
 /** `app` and `app_clone` take turns. Throws `misconfigured` for a name that would be cut. */
@@ -68,30 +120,22 @@ function twinChange(
 }
 
 /**
- * The user whose turn it was. Its login has to work: whoever writes a secret could else have the
- * superuser hand out the rights of any user.
+ * The user whose turn it was. Its password must be proven: a principal who may write the secret
+ * could else have the superuser hand out the rights of any user.
  */
-async function provenTwin(
-  { secrets, secretArn, signal }: RotationCall,
-  engine: DatabaseEngine,
-  wanted: Login,
-): Promise<string> {
-  const value = await secrets.getSecretValue(secretArn, { versionStage: "AWSCURRENT" });
-  const current = loginFrom(parseMembers(value ?? ""), engine);
-  const isOther = otherUser(current.username, engine) === wanted.username;
+async function provenTwin(target: Target, wanted: Login): Promise<string> {
+  const current = await currentLogin(target);
+  const isOther = otherUser(current.username, target.engine) === wanted.username;
   if (!isOther || !isSameServer(current, wanted)) {
     throw new RotationError(
       "misconfigured",
       `The pending value is not for the other user of ${shown(current.username)} at its server.`,
     );
   }
-  const session = await logIn(engine, current, signal);
-  if (session instanceof RotationError) {
-    throw new RotationError(
-      "misconfigured",
-      `The current value does not log in, so nobody gets its rights: ${session.message}`,
-    );
-  }
-  await session[Symbol.asyncDispose]();
-  return current.username;
+  await using access = await authenticate(target, current);
+  if (access.problem === undefined || access.isProven) return current.username;
+  throw new RotationError(
+    "misconfigured",
+    `The current value does not log in, so nobody gets its rights: ${access.problem.message}`,
+  );
 }

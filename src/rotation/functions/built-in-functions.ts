@@ -1,6 +1,8 @@
 // The rotation functions that holdfast brings along, by name.
+import type { HostRules } from "../../services/rotation/function-address.ts";
 import { alternatingUsers } from "./alternating-users.ts";
 import { enginesByName } from "./engines/engines-by-name.ts";
+import { oauthFunctionName, oauthRefreshToken } from "./oauth-refresh-token.ts";
 import { randomValue } from "./random-value.ts";
 import type { RotationFunction } from "./rotation-function.ts";
 import { singleUser } from "./single-user.ts";
@@ -17,8 +19,12 @@ const functions: readonly RotationFunction[] = [
 const byName = new Map(functions.map((each) => [each.name, each]));
 
 /** In the order in which a person should read them. */
-export const builtInFunctionNames: readonly string[] = functions.map(({ name }) => name);
+export const builtInFunctionNames: readonly string[] = [...byName.keys(), oauthFunctionName];
 
-export function builtInFunction(name: string): RotationFunction | undefined {
-  return byName.get(name);
+/** `rules`: where a function may send HTTP requests. */
+export function builtInFunction(
+  name: string,
+  rules: HostRules = { plainOnLoopback: false, hosts: undefined },
+): RotationFunction | undefined {
+  return name === oauthFunctionName ? oauthRefreshToken(rules) : byName.get(name);
 }

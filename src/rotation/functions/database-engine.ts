@@ -1,24 +1,25 @@
 // What a kind of database has to offer so that both strategies work with it: one small adapter for
 // each, in engines/.
 import type { Login, LoginRules } from "./login.ts";
-import type { PasswordWish } from "./secrets-port.ts";
 
 export interface DatabaseEngine extends LoginRules {
   /** How a second user is named, after the first. */
   readonly cloneSuffix: string;
-  /** How new passwords are: without what connection strings or tools do not survive. */
-  readonly passwords: PasswordWish;
+  /** Length of new passwords, where the default of 32 is too long. */
+  readonly passwordLength?: number;
+  /** Characters that the database cannot take in a password, whatever the secret allows. */
+  readonly forbiddenCharacters?: string;
   /**
    * A change is several to the target, and may have ended after the first: what a retry finds
    * accepted is set once more.
    */
   readonly changesInParts?: boolean;
-  /** A superuser tries the password of another user on a throw-away login. */
-  readonly triesOnThrowAway?: boolean;
+  /** The former password stays valid, so a half-finished change can be given up safely. */
+  readonly keepsFormerPassword?: boolean;
 
   /**
-   * Logs in. Throws `refused` when the target does not accept this user with this password, and
-   * says so; whatever else stands in the way is `transport` or `misconfigured`.
+   * Logs in. Throws `refused` when the target does not accept this user with this password, and an
+   * error with an `obstacle` when it rejects the login for another reason.
    */
   open(login: Login, signal: AbortSignal): Promise<Session>;
 }
@@ -28,7 +29,19 @@ export interface Session extends AsyncDisposable {
   /** A trivial read: being let in is not yet being served. */
   prove(): Promise<void>;
 
-  /** Sets the password of a user that exists. */
+  /**
+   * Compares a password with the stored hashes: the proof for an account that cannot log in from
+   * here. `some`: only on some of the user's accounts or nodes. Needs a superuser.
+   */
+  holdsPassword?(credential: Credential): Promise<"all" | "some" | "none">;
+
+  /**
+   * Whether the user has several accounts, passwords or nodes, which its own change would not all
+   * reach. Needs a superuser, and is asked only of engines that change in parts.
+   */
+  hasSeveralLogins?(username: string): Promise<boolean>;
+
+  /** Sets the password of a user that exists, on every account and node. */
   setPassword(change: PasswordChange): Promise<void>;
 
   /** Sets the password of a user that can do what `twin` can, creating it if it is not there. */
@@ -48,20 +61,22 @@ export interface TimedOrder {
   readonly untilMs?: number;
 }
 
-export interface PasswordChange extends TimedOrder {
+export interface Credential {
   readonly username: string;
   readonly password: string;
+}
+
+export interface PasswordChange extends Credential, TimedOrder {
   /** The password that worked until now. */
   readonly former: string;
 }
 
-export interface TwinChange extends TimedOrder {
-  readonly username: string;
-  readonly password: string;
+export interface TwinChange extends Credential, TimedOrder {
   readonly twin: string;
   /**
-   * Of a user that is there: the second has those of its twin, also when they were changed since;
-   * the first keeps its own, for people change those.
+   * Operators manage the first user, so rights are copied from it to the clone at every rotation.
+   * `of_twin`: `username` is the clone. `own`: it is the first user, and `twin` the clone. A user
+   * that does not exist yet is created like `twin` in either case.
    */
   readonly rights: "of_twin" | "own";
 }

@@ -20,7 +20,7 @@ export async function* formerLogins(
   call: RotationCall,
   rules: LoginRules,
   wanted: Login,
-): AsyncGenerator<FormerValue> {
+): AsyncGenerator<FormerValue, void> {
   const { secrets, secretArn } = call;
   const tried = new Set([wanted.password]);
   for (const versionStage of ["AWSCURRENT", "AWSPREVIOUS"]) {

@@ -11,8 +11,10 @@ import { withinLimit } from "./time-limit.ts";
 
 /** What differs from one kind of credential to the next. Values are the text of a version. */
 export interface CredentialKind {
-  /** Makes the value that follows `current`. Touches nothing outside. */
+  /** Makes the value that follows `current`. Only a target that issues it is called for that. */
   next(call: RotationCall, current: string): Promise<string>;
+  /** In place of `storePending`. */
+  readonly store?: typeof storePending;
   set(call: RotationCall, pending: string): Promise<void>;
   test(call: RotationCall, pending: string): Promise<void>;
   check?(call: CheckCall, current: string): Promise<readonly Finding[]>;
@@ -29,7 +31,7 @@ export function inFourSteps(name: string, kind: CredentialKind): RotationFunctio
       unlessFinished(call, async (step) => {
         if ((await pendingValue(step)) !== undefined) return;
         const next = await kind.next(step, await currentValue(step));
-        await step.secrets.putSecretValue(step.clientRequestToken, next, ["AWSPENDING"]);
+        await (kind.store ?? storePending)(step, next);
       }),
     setSecret: (call) =>
       unlessFinished(call, async (step) => kind.set(step, await requirePendingValue(step))),
@@ -40,6 +42,10 @@ export function inFourSteps(name: string, kind: CredentialKind): RotationFunctio
       check: (call) => inTime(call, async (step) => check(step, await currentValue(step))),
     }),
   };
+}
+
+export async function storePending(call: RotationCall, value: string): Promise<void> {
+  await call.secrets.putSecretValue(call.clientRequestToken, value, ["AWSPENDING"]);
 }
 
 /** The text that is current. Every function begins from it: there has to be one. */

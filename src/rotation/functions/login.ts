@@ -15,13 +15,15 @@ export interface Login {
   readonly tls: "verified" | "off";
   /** PEM of the authority that signs for this target, instead of those the system trusts. */
   readonly authority: string | undefined;
+  /** Other Redis nodes that have the user, and may be sent this login's password. */
+  readonly nodes?: readonly Address[];
 }
 
 /** What a login has to fit. */
 export interface LoginRules {
   /** For people: "PostgreSQL". */
   readonly title: string;
-  /** What `engine` may say. */
+  /** What `engine` may say, in lower case. Editions such as `oracle-ee` count as their product. */
   readonly engines: readonly string[];
   readonly port: number;
   readonly longestNameBytes: number;
@@ -33,17 +35,22 @@ export interface LoginRules {
 export type SecretMembers = Readonly<Record<string, unknown>>;
 
 export function parseMembers(text: string): SecretMembers {
-  const parsed = parseJson(text);
-  if (typeof parsed === "object" && parsed !== null && !Array.isArray(parsed)) {
-    return parsed as SecretMembers;
-  }
+  const members = membersIfAny(text);
+  if (members !== undefined) return members;
   throw misconfigured("The secret's text is not a JSON object with host, username and password.");
+}
+
+/** Undefined unless the text is a JSON object. An editor may have put a byte order mark first. */
+export function membersIfAny(text: string): SecretMembers | undefined {
+  const parsed = parseJson(text.replace(/^\uFEFF/, ""));
+  const isObject = typeof parsed === "object" && parsed !== null && !Array.isArray(parsed);
+  return isObject ? (parsed as SecretMembers) : undefined;
 }
 
 /** Throws `misconfigured`, in AWS's words where it has some. */
 export function loginFrom(members: SecretMembers, rules: LoginRules): Login {
-  const engine = requireText(members, "engine");
-  if (!rules.engines.includes(engine)) {
+  const engine = requireText(members, "engine").trim().toLowerCase();
+  if (!rules.engines.some((known) => engine === known || engine.startsWith(`${known}-`))) {
     throw misconfigured(`The secret's engine must be ${rules.engines.join(" or ")}.`);
   }
   return {
@@ -51,15 +58,35 @@ export function loginFrom(members: SecretMembers, rules: LoginRules): Login {
     port: portFrom(members["port"] ?? rules.port),
     username: fittingName(userFrom(members, rules), rules),
     password: requireText(members, "password"),
-    dbname: textAt(members, "dbname"),
+    dbname: databaseOf(members),
     tls: isOff(members["ssl"]) ? "off" : "verified",
     authority: textAt(members, "sslrootcert"),
+    nodes: nodesFrom(members["nodes"] ?? []),
   };
+}
+
+/** MongoDB keeps a user in `authSource`, which need not be the database that it works in. */
+export function databaseOf(members: SecretMembers): string | undefined {
+  return textAt(members, "authSource") ?? textAt(members, "dbname");
+}
+
+export type Address = Pick<Login, "host" | "port">;
+
+/** Reads `host:port`. An IPv6 address may be in brackets. Throws `misconfigured`. */
+export function addressFrom(text: string): Address {
+  const [, host = "", port] = /^\[?(.*?)\]?:(\d+)$/.exec(text) ?? [];
+  if (port === undefined) throw misconfigured(`${shown(text.slice(0, 100))} is not a host:port.`);
+  return { host: hostFrom(host), port: portFrom(port) };
+}
+
+function nodesFrom(value: unknown): readonly Address[] {
+  if (Array.isArray(value)) return value.map((node) => addressFrom(String(node)));
+  throw misconfigured(`The secret's nodes must be a list such as ["10.0.0.2:6379"].`);
 }
 
 /** What a login proves at one port of a host says nothing of who listens at another. */
 export function isSameServer(one: Login, other: Login): boolean {
-  return one.host === other.host && one.port === other.port;
+  return one.host.toLowerCase() === other.host.toLowerCase() && one.port === other.port;
 }
 
 /** Whom to believe about the target's certificate, as an option of TLS. */
@@ -83,10 +110,12 @@ function userFrom(members: SecretMembers, { namesAre }: LoginRules): string {
   return namesAre === "upper_case" ? username.toUpperCase() : username;
 }
 
-function requireText(members: SecretMembers, key: string): string {
+export function requireText(members: SecretMembers, key: string): string {
   const text = textAt(members, key);
-  if (text === undefined) throw misconfigured(`${key} key is missing from secret JSON`);
-  return text;
+  if (text !== undefined) return text;
+  const similar = Object.keys(members).find((each) => each !== key && each.toLowerCase() === key);
+  const hint = similar === undefined ? "" : `: rename ${shown(similar)}, keys are case-sensitive`;
+  throw misconfigured(`${key} key is missing from secret JSON${hint}`);
 }
 
 /** Undefined for what is not there, or empty. */

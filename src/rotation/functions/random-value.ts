@@ -2,13 +2,13 @@
 // target. Of a JSON object only `password` changes.
 import { inFourSteps } from "./four-steps.ts";
 import { withMembers } from "./json-members.ts";
-
-const excludeCharacters = "/@\"'\\:";
+import { membersIfAny } from "./login.ts";
+import { newPassword } from "./new-password.ts";
 
 export const randomValue = inFourSteps("random-value", {
-  async next({ secrets }, current) {
-    const password = await secrets.getRandomPassword({ passwordLength: 32, excludeCharacters });
-    return hasPassword(current)
+  async next(call, current) {
+    const password = await newPassword(call, current);
+    return "password" in (membersIfAny(current) ?? {})
       ? withMembers(current, new Map([["password", password]]))
       : password;
   },
@@ -19,13 +19,3 @@ export const randomValue = inFourSteps("random-value", {
     // There is nowhere to log in.
   },
 });
-
-/** Whether it is a JSON object with a `password`. */
-function hasPassword(text: string): boolean {
-  try {
-    const parsed: unknown = JSON.parse(text);
-    return typeof parsed === "object" && parsed !== null && "password" in parsed;
-  } catch {
-    return false;
-  }
-}

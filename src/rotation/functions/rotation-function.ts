@@ -7,7 +7,7 @@ import type { SecretsPort } from "./secrets-port.ts";
 export interface RotationFunction {
   readonly name: string;
 
-  /** Puts the next value under AWSPENDING, unless it is there. Touches nothing outside. */
+  /** Puts the next value under AWSPENDING, unless it is there. */
   createSecret(call: RotationCall): Promise<void>;
 
   /** Teaches the credential's home to accept the pending value. */
@@ -32,6 +32,8 @@ export interface CheckCall {
   /** Ends the step. Each step also has an end of its own, 30 seconds after it began. */
   readonly signal: AbortSignal;
   readonly secrets: SecretsPort;
+  /** AWS: ExternalSecretRotationMetadata. Settings for a secret whose value has no fields. */
+  readonly metadata?: readonly { readonly key: string; readonly value: string }[] | undefined;
 }
 
 export interface RotationCall extends CheckCall {
@@ -43,6 +45,11 @@ export interface RotationCall extends CheckCall {
    * value that it has already, which is never too late.
    */
   readonly confirm?: ((change?: "again") => Promise<void>) | undefined;
+  /**
+   * No earlier attempt has sent this version to the target. A function then need not try the
+   * pending password first: that failed login would count toward the account's lockout.
+   */
+  readonly isTargetUntouched?: boolean | undefined;
   /** AWS: RotationToken. Functions elsewhere hand it on with PutSecretValue. */
   readonly rotationToken?: string | undefined;
 }
@@ -66,13 +73,40 @@ export interface Finding {
  */
 export type RotationFailure = "transport" | "refused" | "misconfigured" | "kept";
 
+/**
+ * Why a login failed, when the password was not the cause.
+ *
+ * - `blocked`: the server verified the password and then denied the session (locked, at its limit).
+ * - `barred`: the server did not get as far as the password (a host rule, a lockout).
+ */
+export type LoginObstacle = "blocked" | "barred";
+
 /** Why a step failed. The message is for people and logs, and never holds a password. */
 export class RotationError extends Error {
   override readonly name = "RotationError";
   readonly failure: RotationFailure;
+  readonly obstacle: LoginObstacle | undefined;
 
-  constructor(failure: RotationFailure, message: string) {
+  constructor(failure: RotationFailure, message: string, obstacle?: LoginObstacle) {
     super(message);
     this.failure = failure;
+    this.obstacle = obstacle;
   }
+}
+
+/** Whether repeating the same request cannot help. */
+export function isLasting(error: unknown): error is RotationError {
+  return error instanceof RotationError && error.failure === "misconfigured";
+}
+
+/** Whether the server turned a login down, as opposed to being unreachable or unusable. */
+export function isLoginRejection(error: unknown): error is RotationError {
+  if (!(error instanceof RotationError)) return false;
+  return error.failure === "refused" || error.obstacle !== undefined;
+}
+
+/** For `catch`, where the account may lack a privilege that is not essential. */
+export function ignoreLasting(error: unknown): undefined {
+  if (!isLasting(error)) throw error;
+  return undefined;
 }

@@ -2,15 +2,25 @@
 // then stands in no statement, no log and no statistics (RFC 5803, SCRAM-SHA-256; before it, MD5).
 import { createHash, createHmac, pbkdf2Sync } from "node:crypto";
 
-const rounds = 4096;
+export interface ScramParameters {
+  readonly salt: Uint8Array;
+  readonly rounds: number;
+}
 
-export function scramVerifier(password: string, salt: Uint8Array): string {
+export function scramVerifier(password: string, { salt, rounds }: ScramParameters): string {
   const salted = pbkdf2Sync(prepared(password), salt, rounds, 32, "sha256");
   const clientKey = createHmac("sha256", salted).update("Client Key").digest();
   const storedKey = createHash("sha256").update(clientKey).digest("base64");
   const serverKey = createHmac("sha256", salted).update("Server Key").digest("base64");
   const shownSalt = Buffer.from(salt).toString("base64");
   return `SCRAM-SHA-256$${rounds}:${shownSalt}$${storedKey}:${serverKey}`;
+}
+
+/** Undefined for anything but a SCRAM-SHA-256 verifier. */
+export function scramParametersOf(verifier: string): ScramParameters | undefined {
+  const [, rounds, salt] = /^SCRAM-SHA-256\$(\d+):([^$]+)\$/.exec(verifier) ?? [];
+  if (salt === undefined) return undefined;
+  return { salt: Buffer.from(salt, "base64"), rounds: Number(rounds) };
 }
 
 /** In hexadecimal, so nothing in it ends a text. */

@@ -42,4 +42,8 @@ export interface StageChange {
 export interface PasswordWish {
   readonly passwordLength: number;
   readonly excludeCharacters: string;
+  readonly excludeLowercase?: boolean;
+  readonly excludeUppercase?: boolean;
+  readonly excludeNumbers?: boolean;
+  readonly excludePunctuation?: boolean;
 }

@@ -1,123 +1,179 @@
 // The strategy "single user": a user changes its own password (AWS: "Rotation strategies"). From
 // then until the secret says so too, who still has the old value is turned away.
 import type { DatabaseEngine, Session } from "./database-engine.ts";
-import { formerLogins } from "./former-logins.ts";
+import { formerLogins, type FormerValue } from "./former-logins.ts";
 import { inFourSteps } from "./four-steps.ts";
 import { withMembers } from "./json-members.ts";
-import { logIn, lookAtLogin, proveLogin } from "./log-in.ts";
-import { loginFrom, parseMembers, shown, textAt, type Login, type SecretMembers } from "./login.ts";
-import { findingsOf } from "./preflight.ts";
 import {
+  authenticate,
+  lookAtLogin,
+  notAccepted,
+  proveSession,
+  type Access,
+  type Target,
+} from "./log-in.ts";
+import { loginFrom, parseMembers, shown, type Login } from "./login.ts";
+import { newPassword } from "./new-password.ts";
+import { findingsOf, notUndoable } from "./preflight.ts";
+import {
+  isLasting,
   RotationError,
-  type CheckCall,
   type RotationCall,
   type RotationFunction,
 } from "./rotation-function.ts";
-import { openSuperuser } from "./superuser.ts";
-import { teachTarget } from "./teach-target.ts";
+import { askSuperuser, hasSuperuser, openSuperuser } from "./superuser.ts";
+import { completeChange, confirmOf, type Confirm } from "./teach-target.ts";
 import { withoutThrowAway } from "./throw-away-login.ts";
 
 export function singleUser(name: string, engine: DatabaseEngine): RotationFunction {
-  const read = (text: string): Login => loginFrom(parseMembers(text), engine);
   return inFourSteps(name, {
-    async next({ secrets }, current) {
-      read(current);
-      const password = await secrets.getRandomPassword(engine.passwords);
-      return withMembers(current, new Map([["password", password]]));
+    async next(call, current) {
+      loginFrom(parseMembers(current), engine);
+      return withMembers(
+        current,
+        new Map([["password", await newPassword(call, current, engine)]]),
+      );
     },
 
-    set(call, pending) {
-      const wanted = read(pending);
-      return teachTarget(call, engine, wanted, async (confirm) => {
-        const { session, former } = await openFormer(call, engine, wanted);
-        await using own = session;
-        const { username, password } = wanted;
-        await byUserOrSuperuser(
-          call,
-          engine,
-          { own, members: parseMembers(pending) },
-          async (session) =>
-            session.setPassword({ username, password, former, ...(await confirm()) }),
-        );
-      });
-    },
+    set: (call, pending) => setPassword(call, { call, engine, members: parseMembers(pending) }),
 
-    test: ({ signal }, pending) => proveLogin(engine, read(pending), signal),
+    test: (call, pending) => testPassword({ call, engine, members: parseMembers(pending) }),
 
     check: (call, current) =>
       findingsOf([
-        ...lookAtLogin(engine, () => read(current), call.signal),
+        ...lookAtLogin(call, engine, current),
         {
           what: "The user may change its password, or the superuser in masterarn may.",
-          look: () => tryChange(call, engine, parseMembers(current)),
+          look: async () =>
+            tryChange(
+              { call, engine, members: parseMembers(current) },
+              await newPassword(call, current, engine),
+            ),
         },
       ]),
   });
 }
 
-/** Answers what could not be tried. */
-async function tryChange(
-  call: CheckCall,
-  engine: DatabaseEngine,
-  members: SecretMembers,
-): Promise<readonly string[]> {
-  const login = loginFrom(members, engine);
-  const { username, password } = login;
-  if (engine.triesOnThrowAway !== true || textAt(members, "masterarn") === undefined) {
-    await using own = await engine.open(login, call.signal);
-    return await byUserOrSuperuser(call, engine, { own, members }, (session) =>
-      session.tryPassword({ username, password, former: password }),
-    );
-  }
-  const opened = await openSuperuser(call, engine, members).catch(withoutThrowAway);
-  if (!("tryPassword" in opened)) return opened;
-  await using superuser = opened;
-  // Such as a rotation makes, so that the target's rules for passwords are tried too.
-  const fresh = () => call.secrets.getRandomPassword(engine.passwords);
-  return await superuser.tryPassword({ username, password: await fresh(), former: await fresh() });
-}
-
-interface FormerLogin {
-  readonly session: Session;
-  /** The password it was opened with. */
-  readonly former: string;
-}
-
-/** Logs in with whichever value of the secret the target knows. */
-async function openFormer(
-  call: RotationCall,
-  engine: DatabaseEngine,
-  wanted: Login,
-): Promise<FormerLogin> {
-  const reasons: string[] = [];
-  for await (const { from, login } of formerLogins(call, engine, wanted)) {
-    const session = await logIn(engine, login, call.signal);
-    if (!(session instanceof RotationError)) return { session, former: login.password };
-    reasons.push(`${from}: ${session.message}`);
+/**
+ * Some value of the secret must be the account's password. Without that proof, a principal who may
+ * write the secret could have the superuser hand over any account.
+ */
+async function setPassword(call: RotationCall, target: Target): Promise<void> {
+  const wanted = loginFrom(target.members, target.engine);
+  const { username, password } = wanted;
+  const problems: string[] = [];
+  for await (const { from, login, former } of candidates(call, target.engine, wanted)) {
+    await using access = await authenticate(target, login);
+    if (access.problem !== undefined && !access.isProven) {
+      if (login !== wanted) problems.push(`${from}: ${access.problem.message}`);
+      continue;
+    }
+    const change = (confirm: Confirm): Promise<void> =>
+      byUserOrSuperuser(target, access, async (session) =>
+        session.setPassword({ username, password, former, ...(await confirm()) }),
+      );
+    if (login !== wanted) {
+      await change(confirmOf(call));
+      return;
+    }
+    // An account that accepts any password has not been given this one.
+    if (access.session !== undefined) await proveSession(access.session);
+    await completeChange(call, target.engine, change);
+    return;
   }
   throw new RotationError(
     "misconfigured",
-    `No value of the secret logs in as ${shown(wanted.username)}, so none can set the next. ` +
-      reasons.join(" "),
+    `No value of the secret logs in as ${shown(username)}, so none can set the next. ` +
+      problems.join(" "),
   );
 }
 
+/** The most likely password first, because wrong ones count toward the account's lockout. */
+async function* candidates(
+  call: RotationCall,
+  engine: DatabaseEngine,
+  wanted: Login,
+): AsyncGenerator<FormerValue & { readonly former: string }> {
+  let isFirst = true;
+  for await (const value of formerLogins(call, engine, wanted)) {
+    const former = value.login.password;
+    const pending = { from: "AWSPENDING", login: wanted, former };
+    if (isFirst && call.isTargetUntouched !== true) yield pending;
+    yield { ...value, former };
+    if (isFirst && call.isTargetUntouched === true) yield pending;
+    isFirst = false;
+  }
+}
+
+async function testPassword(target: Target): Promise<void> {
+  const { call, engine, members } = target;
+  const login = loginFrom(members, engine);
+  const { username, password } = login;
+  await using access = await authenticate(target, login);
+  if (access.session !== undefined) await proveSession(access.session);
+  else if (!access.isProven) throw notAccepted(access.problem);
+  if (engine.changesInParts !== true) return;
+  const held = await askSuperuser(call, engine, members, async (superuser) =>
+    (await superuser.hasSeveralLogins?.(username)) === true
+      ? superuser.holdsPassword?.({ username, password })
+      : "all",
+  );
+  if (held !== "some") return;
+  throw new RotationError(
+    "misconfigured",
+    `Only some accounts or nodes of ${shown(username)} have the new password.`,
+  );
+}
+
+/** Returns what could not be tried. */
+async function tryChange(target: Target, password: string): Promise<readonly string[]> {
+  const { call, engine, members } = target;
+  const login = loginFrom(members, engine);
+  const change = { username: login.username, password, former: login.password };
+  await using access = await authenticate(target, login);
+  const [untried, by] = await byUserOrSuperuser(
+    target,
+    access,
+    async (session) => [await session.tryPassword(change), session] as const,
+  );
+  if (untried.length === 0 || by !== access.session || !hasSuperuser(members)) return untried;
+  // A superuser can try more than the user, on a throw-away login for example.
+  const opened = await openSuperuser(call, engine, members).catch(withoutThrowAway);
+  if (!("tryPassword" in opened)) return untried.includes(notUndoable) ? opened : untried;
+  await using superuser = opened;
+  return await superuser.tryPassword(change);
+}
+
 /**
- * Has the user do it, or the superuser whose secret `masterarn` names: some databases let no user
- * change its own password.
+ * Has the user make the change. The superuser in `masterarn` does it when the user cannot, or
+ * would reach only one of several logins.
  */
 async function byUserOrSuperuser<Answer>(
-  call: CheckCall,
-  engine: DatabaseEngine,
-  { own, members }: { readonly own: Session; readonly members: SecretMembers },
+  { call, engine, members }: Target,
+  access: Access,
   change: (session: Session) => Promise<Answer>,
 ): Promise<Answer> {
-  try {
-    return await change(own);
-  } catch (error) {
-    const isLasting = error instanceof RotationError && error.failure === "misconfigured";
-    if (!isLasting || textAt(members, "masterarn") === undefined) throw error;
-    await using superuser = await openSuperuser(call, engine, members);
-    return await change(superuser);
+  if (!hasSuperuser(members)) {
+    if (access.session === undefined) throw access.problem;
+    return await change(access.session);
   }
+  if (access.session !== undefined && !(await hasSeveralLogins({ call, engine, members }))) {
+    try {
+      return await change(access.session);
+    } catch (error) {
+      const isBlocked = error instanceof RotationError && error.obstacle === "blocked";
+      if (!isLasting(error) && !isBlocked) throw error;
+    }
+  }
+  await using superuser = await openSuperuser(call, engine, members);
+  return await change(superuser);
+}
+
+async function hasSeveralLogins({ call, engine, members }: Target): Promise<boolean> {
+  if (engine.changesInParts !== true) return false;
+  const { username } = loginFrom(members, engine);
+  const answer = await askSuperuser(call, engine, members, (superuser) =>
+    superuser.hasSeveralLogins?.(username),
+  );
+  return answer === true;
 }

@@ -4,9 +4,21 @@
 import { inRegion, regionOf, storedSecretArn } from "../../base/arn.ts";
 import { RefusedError } from "../../base/errors.ts";
 import type { DatabaseEngine, Session } from "./database-engine.ts";
-import { logIn } from "./log-in.ts";
-import { isSameServer, loginFrom, parseMembers, textAt, type SecretMembers } from "./login.ts";
-import { RotationError, type CheckCall } from "./rotation-function.ts";
+import {
+  databaseOf,
+  isSameServer,
+  loginFrom,
+  parseMembers,
+  textAt,
+  type Login,
+  type SecretMembers,
+} from "./login.ts";
+import {
+  ignoreLasting,
+  isLoginRejection,
+  RotationError,
+  type CheckCall,
+} from "./rotation-function.ts";
 
 /** Logs in to the database of the secret whose `members` are given. Throws `misconfigured`. */
 export async function openSuperuser(
@@ -17,22 +29,61 @@ export async function openSuperuser(
   const written = textAt(members, "masterarn");
   if (written === undefined) throw misconfigured("masterarn key is missing from secret JSON");
   const arn = arnHere(written, call);
-  const own = parseMembers(await readSecret(call, arn));
+  const logInWith = (text: string): Promise<Session> =>
+    engine.open(superuserLogin(parseMembers(text), { members, engine, arn }), call.signal);
+  const current = await readSecret(call, arn);
+  try {
+    return await logInWith(current);
+  } catch (error) {
+    if (!isLoginRejection(error) || error.failure === "transport") throw error;
+    // The superuser's own rotation may be between setSecret and finishSecret.
+    const pending = await call.secrets
+      .getSecretValue(arn, { versionStage: "AWSPENDING" })
+      .catch(() => undefined);
+    const session =
+      pending !== undefined &&
+      pending !== current &&
+      (await logInWith(pending).catch(() => undefined));
+    if (session) return session;
+    throw misconfigured(`The superuser in masterarn cannot log in: ${error.message}`);
+  }
+}
+
+function superuserLogin(
+  own: SecretMembers,
+  { members, engine, arn }: { members: SecretMembers; engine: DatabaseEngine; arn: string },
+): Login {
   if (textAt(own, "host") === undefined) {
     throw misconfigured(`The secret in masterarn has no host, which its password is for: ${arn}`);
   }
   // The database is the user's, on the superuser's server.
-  const { engine: kind, dbname } = members;
-  const userDatabase = textAt(own, "dbname") ?? "admin";
-  const login = { ...loginFrom({ engine: kind, ...own, dbname }, engine), userDatabase };
-  if (!isSameServer(login, loginFrom(members, engine))) {
-    throw misconfigured(
-      `The secret in masterarn is for another host or port than the user's: ${arn}`,
-    );
+  const database = { dbname: databaseOf(members), authSource: undefined };
+  const login = loginFrom({ engine: members["engine"], ...own, ...database }, engine);
+  if (isSameServer(login, loginFrom(members, engine))) {
+    return { ...login, userDatabase: databaseOf(own) ?? "admin" };
   }
-  const session = await logIn(engine, login, call.signal);
-  if (!(session instanceof RotationError)) return session;
-  throw misconfigured(`The superuser in masterarn cannot log in: ${session.message}`);
+  throw misconfigured(
+    `The secret in masterarn is for another host or port than the user's: ${arn}`,
+  );
+}
+
+export function hasSuperuser(members: SecretMembers): boolean {
+  return textAt(members, "masterarn") !== undefined;
+}
+
+/**
+ * Asks the superuser for something that a rotation can do without. Undefined when the secret names
+ * none, or one that lacks the rights.
+ */
+export async function askSuperuser<Answer>(
+  call: CheckCall,
+  engine: DatabaseEngine,
+  members: SecretMembers,
+  ask: (superuser: Session) => Promise<Answer> | undefined,
+): Promise<Answer | undefined> {
+  if (!hasSuperuser(members)) return undefined;
+  await using superuser = await openSuperuser(call, engine, members).catch(ignoreLasting);
+  return superuser && (await ask(superuser)?.catch(ignoreLasting));
 }
 
 /**

@@ -2,10 +2,25 @@
 // target may be hostile, and may say back the password it was sent.
 import { beginningOf } from "../../base/fitting-text.ts";
 import type { Login } from "./login.ts";
-import { RotationError, type RotationFailure } from "./rotation-function.ts";
+import { RotationError, type LoginObstacle, type RotationFailure } from "./rotation-function.ts";
 
-/** What an engine's own error stands for, by its code or its text; undefined when it is no such. */
-type FailureOf = (code: string, said: string) => RotationFailure | undefined;
+const meanings = {
+  transport: ["transport"],
+  refused: ["refused"],
+  misconfigured: ["misconfigured"],
+  barred: ["misconfigured", "barred"],
+  blocked: ["misconfigured", "blocked"],
+  /** Blocked until other sessions end. */
+  busy: ["transport", "blocked"],
+} as const satisfies Record<string, readonly [RotationFailure, LoginObstacle?]>;
+
+export type Meaning = keyof typeof meanings;
+
+/**
+ * What an error means, by its code or its text. An error that the server sent and the engine does
+ * not know is `misconfigured`, and so not retried. Undefined when the server did not send it.
+ */
+type FailureOf = (code: string, said: string) => Meaning | undefined;
 
 const shownBytes = 300;
 
@@ -13,8 +28,8 @@ const shownBytes = 300;
 const tlsFault = /CERT|SIGNATURE|ERR_TLS|ERR_SSL|EPROTO|certificate/;
 
 /**
- * The error of a step, from what a driver threw. What is in no table may be a moment's trouble, and
- * the value may have been taken: `transport`.
+ * The error of a step, from what a driver threw. What the server did not send is a lost
+ * connection, and the value may have been taken: `transport`.
  */
 export function failureFrom(
   error: unknown,
@@ -24,9 +39,10 @@ export function failureFrom(
   const code = codeOf(error);
   const said = error instanceof Error ? error.message : "no reason given";
   const isTlsFault = tlsFault.test(code) || tlsFault.test(said);
-  const failure = failureOf(code, said) ?? (isTlsFault ? "misconfigured" : "transport");
+  const meaning = failureOf(code, said) ?? (isTlsFault ? "misconfigured" : "transport");
+  const [failure, obstacle]: readonly [RotationFailure, LoginObstacle?] = meanings[meaning];
   const place = `${login.host}:${login.port}`;
-  return new RotationError(failure, `${place} answers: ${shownText(said, secrets)}`);
+  return new RotationError(failure, `${place} answers: ${shownText(said, secrets)}`, obstacle);
 }
 
 export interface FailureContext {
@@ -50,7 +66,8 @@ export function codeOf(error: unknown): string {
   return typeof error.code === "string" || typeof error.code === "number" ? `${error.code}` : "";
 }
 
-function shownText(said: string, secrets: readonly string[]): string {
+/** A peer's words, on one line, cut short and without the secrets. */
+export function shownText(said: string, secrets: readonly string[]): string {
   const hidden = secrets.reduce((text, secret) => text.replaceAll(secret, "[password]"), said);
   return beginningOf(hidden.replaceAll(/[\p{C}\s]+/gu, " ").trim(), shownBytes);
 }

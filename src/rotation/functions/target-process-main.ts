@@ -34,14 +34,14 @@ process.on("message", (order: TargetOrder) => {
 
 async function answerTo(order: TargetOrder): Promise<TargetAnswer> {
   try {
-    return { untried: await carryOut(order) };
+    return { result: await carryOut(order) };
   } catch (error) {
     if (!(error instanceof RotationError)) throw error;
-    return { failure: error.failure, problem: error.message };
+    return { failure: error.failure, problem: error.message, obstacle: error.obstacle };
   }
 }
 
-async function carryOut(order: TargetOrder): Promise<readonly string[]> {
+async function carryOut(order: TargetOrder): Promise<unknown> {
   if (order.kind === "open") {
     const engine = enginesByName.get(order.engine);
     assert(engine !== undefined, "the node names engines of its own release");
@@ -50,6 +50,20 @@ async function carryOut(order: TargetOrder): Promise<readonly string[]> {
     return [];
   }
   assert(session !== undefined, "whoever asks has logged in");
+  // Not every engine can read stored passwords, or has several logins for a user.
+  if (order.kind === "holdsPassword") {
+    return (await session.holdsPassword?.(order.credential)) ?? "none";
+  }
+  if (order.kind === "hasSeveralLogins") {
+    return (await session.hasSeveralLogins?.(order.username)) ?? false;
+  }
+  return await callSession(session, order);
+}
+
+async function callSession(
+  session: Session,
+  order: Exclude<TargetOrder, { kind: "open" | "holdsPassword" | "hasSeveralLogins" }>,
+): Promise<unknown> {
   switch (order.kind) {
     case "prove":
       await session.prove();

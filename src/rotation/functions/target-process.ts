@@ -2,21 +2,33 @@
 // a driver for good, end it, or have it take all the memory there is. That must not be the node's.
 import { fork, type ChildProcess } from "node:child_process";
 import { compiledProgram } from "../../base/package-folder.ts";
-import type { DatabaseEngine, PasswordChange, Session, TwinChange } from "./database-engine.ts";
+import type {
+  Credential,
+  DatabaseEngine,
+  PasswordChange,
+  Session,
+  TwinChange,
+} from "./database-engine.ts";
 import type { Login } from "./login.ts";
-import { RotationError, type RotationFailure } from "./rotation-function.ts";
+import { RotationError, type LoginObstacle, type RotationFailure } from "./rotation-function.ts";
 
 /** What the process is told: one thing at a time, and each has one answer. */
 export type TargetOrder =
   | { readonly kind: "open"; readonly engine: string; readonly login: Login }
   | { readonly kind: "prove" | "close" }
+  | { readonly kind: "holdsPassword"; readonly credential: Credential }
+  | { readonly kind: "hasSeveralLogins"; readonly username: string }
   | { readonly kind: "setPassword" | "tryPassword"; readonly change: PasswordChange }
   | { readonly kind: "setTwin" | "tryTwin"; readonly change: TwinChange };
 
 export type TargetAnswer =
-  /** Sentences on what could not be tried. */
-  | { readonly untried: readonly string[] }
-  | { readonly failure: RotationFailure; readonly problem: string };
+  /** What the session's method returned. */
+  | { readonly result: unknown }
+  | {
+      readonly failure: RotationFailure;
+      readonly problem: string;
+      readonly obstacle: LoginObstacle | undefined;
+    };
 
 const program = compiledProgram("rotation/functions/target-process-main");
 
@@ -52,6 +64,8 @@ export function inOwnProcess(engineName: string, engine: DatabaseEngine): Databa
 
 function sessionIn(target: TargetProcess): Session {
   return {
+    holdsPassword: (credential) => target.ask({ kind: "holdsPassword", credential }),
+    hasSeveralLogins: (username) => target.ask({ kind: "hasSeveralLogins", username }),
     async prove() {
       await target.ask({ kind: "prove" });
     },
@@ -78,7 +92,7 @@ function sessionIn(target: TargetProcess): Session {
 }
 
 interface Asked {
-  readonly resolve: (untried: readonly string[]) => void;
+  readonly resolve: (result: unknown) => void;
   readonly reject: (problem: RotationError) => void;
 }
 
@@ -149,8 +163,8 @@ class TargetProcess {
   }
 
   /** Throws what the session would. */
-  ask(order: TargetOrder): Promise<readonly string[]> {
-    return new Promise((resolve, reject) => {
+  ask<Result>(order: TargetOrder): Promise<Result> {
+    return new Promise<unknown>((resolve, reject) => {
       if (this.#problem !== undefined) {
         reject(this.#problem);
         return;
@@ -158,14 +172,15 @@ class TargetProcess {
       this.#asked = { resolve, reject };
       // One that has ended meanwhile says so itself.
       this.#child.send(order, () => undefined);
-    });
+    }) as Promise<Result>;
   }
 
   #hear(answer: TargetAnswer): void {
     const asked = this.#asked;
     this.#asked = undefined;
-    if ("untried" in answer) asked?.resolve(answer.untried);
-    else asked?.reject(new RotationError(answer.failure, answer.problem));
+    if ("failure" in answer) {
+      asked?.reject(new RotationError(answer.failure, answer.problem, answer.obstacle));
+    } else asked?.resolve(answer.result);
   }
 
   #lose(reason: string): void {

@@ -1,9 +1,6 @@
-// Having a target take a value of which nobody knows whether it has it: an earlier attempt may have
-// set it, or have broken off while it did.
+// When a target may be changed, and what becomes of a change that an earlier attempt began.
 import { sharedMonotonicMs } from "../../base/clock.ts";
 import type { DatabaseEngine, TimedOrder } from "./database-engine.ts";
-import { logIn } from "./log-in.ts";
-import type { Login } from "./login.ts";
 import { RotationError, type RotationCall } from "./rotation-function.ts";
 
 /**
@@ -14,30 +11,26 @@ export type Confirm = () => Promise<Required<TimedOrder>>;
 
 const orderMs = 2_000;
 
-/** Has `change` done unless the target accepts `wanted`, and all that belongs to it is done. */
-export async function teachTarget(
-  call: RotationCall,
-  engine: DatabaseEngine,
-  wanted: Login,
-  change: (confirm: Confirm) => Promise<void>,
-): Promise<void> {
-  const confirmed = async (how?: "again"): ReturnType<Confirm> => {
+export function confirmOf(call: RotationCall, how?: "again"): Confirm {
+  return async () => {
     const untilMs = sharedMonotonicMs() + orderMs;
     await call.confirm?.(how);
     return { untilMs };
   };
-  const session = await logIn(engine, wanted, call.signal);
-  if (session instanceof RotationError) {
-    await change(() => confirmed());
-    return;
-  }
-  await using accepted = session;
+}
+
+/** The target accepts the value already. Repeats a change that may have stopped halfway. */
+export async function completeChange(
+  call: RotationCall,
+  engine: DatabaseEngine,
+  change: (confirm: Confirm) => Promise<void>,
+): Promise<void> {
   if (engine.changesInParts !== true) return;
   try {
-    await accepted.prove();
-    await change(() => confirmed("again"));
+    await change(confirmOf(call, "again"));
   } catch (error) {
-    // It has the value: what cannot be set once more must not keep the secret from saying so.
     if (!(error instanceof RotationError) || error.failure === "transport") throw error;
+    if (engine.keepsFormerPassword === true) throw new RotationError("kept", error.message);
+    // Only the new value works now, so the secret must get it. testSecret has the last word.
   }
 }

@@ -1,43 +1,77 @@
-// A change of password that cannot be undone is tried on a user like the real one, whom the
-// superuser makes for the purpose and removes again.
+// A check rehearses what cannot be undone on a temporary user like the real one, which the
+// superuser creates and drops again.
 import { systemEntropy } from "../../base/entropy.ts";
-import type { PasswordChange, Session } from "./database-engine.ts";
+import type { Credential, PasswordChange, Session, TwinChange } from "./database-engine.ts";
+import { shown } from "./login.ts";
 import { notUndoable } from "./preflight.ts";
-import { RotationError } from "./rotation-function.ts";
+import { isLasting, isLoginRejection, RotationError } from "./rotation-function.ts";
 
-interface ThrowAwayMeans {
+export interface ThrowAwayMeans {
   readonly superuser: Session;
-  readonly logIn: (username: string, password: string) => Promise<Session>;
-  /** Does nothing where there is no such user. */
-  readonly drop: (username: string) => Promise<void>;
+  readonly logIn: (credential: Credential) => Promise<Session>;
+  readonly exists: (username: string) => Promise<boolean>;
+  readonly drop: (username: string) => Promise<unknown>;
+}
+
+export function throwAwayName(): string {
+  return `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
 }
 
 /**
- * The user is made with `former`, and comes to `password` as in a rotation: by itself, or else by
- * the superuser. Answers and throws as `Session.tryPassword` does.
+ * Rehearses a single user's rotation: login, change by the user or else the superuser, login with
+ * the new password. Returns and throws as `Session.tryPassword` does.
  */
-export async function tryOnThrowAway(
-  { superuser, logIn, drop }: ThrowAwayMeans,
-  { username: twin, password, former }: PasswordChange,
+export async function tryPasswordOnThrowAway(
+  means: ThrowAwayMeans,
+  { username: twin, password }: PasswordChange,
 ): Promise<readonly string[]> {
-  const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
+  const { superuser } = means;
+  const username = throwAwayName();
+  // Another password that meets the same rules.
+  const former = Array.from(password).reverse().join("");
+  const change = { username, password, former };
   try {
     await superuser.setTwin({ username, password: former, twin, rights: "own" });
   } catch (error) {
     // It may be half made; who may make no user may not drop one either.
-    await drop(username).catch(withoutThrowAway);
+    await dropIfThere(means, username).catch(withoutThrowAway);
     return withoutThrowAway(error);
   }
   try {
-    await using own = await logIn(username, former);
-    const change = { username, password, former };
-    await own.setPassword(change).catch(async (error: unknown) => {
-      if (!isLasting(error)) throw error;
+    await changeOwnPassword(means, change).catch(async (error: unknown) => {
+      if (!isLasting(error) && !isLoginRejection(error)) throw error;
       await superuser.setPassword(change);
     });
-    return [];
+    const problem = await loginProblem(means, change);
+    if (problem === undefined || problem.obstacle === "blocked") return [];
+    if ((await superuser.holdsPassword?.(change)) === "all") return [];
+    throw problem;
   } finally {
-    await drop(username);
+    await dropIfThere(means, username);
+  }
+}
+
+/**
+ * Rehearses the rotation of alternating users. Throws an error with an `obstacle` when the user was
+ * created and cannot log in.
+ */
+export async function tryTwinOnThrowAway(
+  means: ThrowAwayMeans,
+  change: TwinChange,
+): Promise<readonly string[]> {
+  const isToFirst = change.rights === "own" && (await means.exists(change.username));
+  const twin = isToFirst ? change.username : change.twin;
+  const credential = { username: throwAwayName(), password: change.password };
+  // A retry begins with this: the server must reject an unknown user in a way that we recognize.
+  await loginProblem(means, credential);
+  try {
+    await means.superuser.setTwin({ ...credential, twin, rights: "own" });
+    const problem = await loginProblem(means, credential);
+    if (problem === undefined) return [];
+    const message = `A user like ${shown(twin)} cannot log in: ${problem.message}`;
+    throw new RotationError("misconfigured", message, problem.obstacle ?? "barred");
+  } finally {
+    await dropIfThere(means, credential.username);
   }
 }
 
@@ -50,6 +84,25 @@ export function withoutThrowAway(error: unknown): readonly string[] {
   return [notUndoable, `There was no throw-away login to try it on: ${error.message}`];
 }
 
-function isLasting(error: unknown): error is RotationError {
-  return error instanceof RotationError && error.failure === "misconfigured";
+async function changeOwnPassword({ logIn }: ThrowAwayMeans, change: PasswordChange): Promise<void> {
+  await using own = await logIn({ username: change.username, password: change.former });
+  await own.setPassword(change);
+}
+
+async function loginProblem(
+  { logIn }: ThrowAwayMeans,
+  { username, password }: Credential,
+): Promise<RotationError | undefined> {
+  try {
+    await using session = await logIn({ username, password });
+    await session.prove();
+    return undefined;
+  } catch (error) {
+    if (isLoginRejection(error)) return error;
+    throw error;
+  }
+}
+
+async function dropIfThere({ exists, drop }: ThrowAwayMeans, username: string): Promise<void> {
+  if (await exists(username)) await drop(username);
 }

@@ -12,6 +12,8 @@ export interface FunctionRules {
   readonly hosts: readonly string[] | undefined;
 }
 
+export type HostRules = Omit<FunctionRules, "builtIn">;
+
 export interface FunctionAddress {
   readonly host: string;
   readonly port: number;
@@ -21,7 +23,7 @@ export interface FunctionAddress {
 /** The address of a function elsewhere, or one sentence on why it may not be called there. */
 export function functionAddress(
   { url, grpc, name }: Pick<FunctionPlace, "url" | "grpc" | "name">,
-  rules: FunctionRules,
+  rules: HostRules,
 ): FunctionAddress | string {
   const address = url === undefined ? grpcAddress(grpc ?? "", rules) : urlAddress(url);
   if (address === undefined) {
@@ -47,10 +49,7 @@ function urlAddress(text: string): FunctionAddress | undefined {
 }
 
 /** On this machine a function may do without TLS where the configuration says so: then it does. */
-function grpcAddress(
-  text: string,
-  { plainOnLoopback }: FunctionRules,
-): FunctionAddress | undefined {
+function grpcAddress(text: string, { plainOnLoopback }: HostRules): FunctionAddress | undefined {
   const [, name, port] = /^([a-zA-Z0-9.-]+|\[[0-9a-fA-F:.]+\]):([0-9]{1,5})$/.exec(text) ?? [];
   if (name === undefined || Number(port) < 1 || Number(port) > 65_535) return undefined;
   const host = withoutBrackets(name);
@@ -83,7 +82,7 @@ ownLink.addSubnet("fe80::", 10, "ipv6");
 export function mayBeAt(
   address: string,
   host: string,
-  { plainOnLoopback, hosts = [] }: FunctionRules,
+  { plainOnLoopback, hosts = [] }: HostRules,
 ): boolean {
   if (hosts.includes(host)) return true;
   const family = isIP(address) === 6 ? "ipv6" : "ipv4";

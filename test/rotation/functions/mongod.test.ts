@@ -1,7 +1,7 @@
 // Against MongoDB itself: its own rules on who may change what, its own proofs of a password.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { mongodServer, type MongodServer } from "../../support/mongod-server.ts";
+import { mongodReplicaSet, mongodServer, type MongodServer } from "../../support/mongod-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 
 let server: MongodServer;
@@ -102,6 +102,63 @@ describe("a user of a real MongoDB", () => {
 
     assert.deepEqual(new Set(findings.map(({ verdict }) => verdict)), new Set(["works"]));
     assert.deepEqual(await usersAsTheyAre(), before);
+  });
+
+  it("that may not change its password, and has no superuser, fails the check", async () => {
+    await userSecret("single-user", "alone");
+    const login = { username: "alone", password: "first" };
+    const secret = new RotatedSecret("mongodb-single-user", { ...server.place, ...login });
+
+    assert.match((await secret.problem()) ?? "", /lacks the action changeOwnPassword/);
+  });
+
+  it("that may not log in from here is rotated by the superuser, and keeps its mechanism", async () => {
+    await userSecret("single-user", "far");
+    const [authenticationRestrictions, mechanisms] = [
+      [{ clientSource: ["10.0.0.7"] }],
+      ["SCRAM-SHA-256"],
+    ];
+    await server.as(server.superuser, {
+      updateUser: "far",
+      authenticationRestrictions,
+      mechanisms,
+    });
+    const login = {
+      username: "far",
+      password: "first",
+      dbname: "shop",
+      authSource: "admin",
+      masterarn: "superuser",
+    };
+    const secret = new RotatedSecret("mongodb-single-user", { ...server.place, ...login });
+    secret.secrets.others.set(
+      "superuser",
+      JSON.stringify({ ...server.place, ...server.superuser }),
+    );
+
+    await secret.checkAndRotate();
+
+    await server.as(server.superuser, { updateUser: "far", authenticationRestrictions: [] });
+    const { users } = await server.as(secret.valueAt("AWSCURRENT"), { usersInfo: "far" });
+    assert.deepEqual((users as Record<string, unknown>[])[0]?.["mechanisms"], mechanisms);
+  });
+
+  it("of a replica set is changed at the primary when the secret names a secondary", async function () {
+    this.timeout(120_000);
+    await using set = await mongodReplicaSet(this);
+    await set.as(set.superuser, {
+      createUser: "app",
+      pwd: "first",
+      roles: ["read"],
+      writeConcern: { w: 2 },
+    });
+    const login = { username: "app", password: "first", masterarn: "superuser" };
+    const secret = new RotatedSecret("mongodb-alternating-users", { ...set.place, ...login });
+    secret.secrets.others.set("superuser", JSON.stringify({ ...set.place, ...set.superuser }));
+
+    await secret.checkAndRotate();
+
+    await set.as(secret.valueAt("AWSCURRENT"), { ping: 1 });
   });
 
   it("whose password nobody knows any more needs a person", async () => {

@@ -1,10 +1,14 @@
 // There is no Oracle to be had, and its protocol is too large to play: here is what the driver is
 // asked for.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import { createServer } from "node:tls";
 import { describe, it } from "mocha";
 import type { Connection } from "oracledb";
 import { oracleSession } from "../../../src/rotation/functions/engines/oracle.ts";
 import type { Login } from "../../../src/rotation/functions/login.ts";
+import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { RotatedSecret } from "./rotated-secret.ts";
 
 const login: Login = {
@@ -61,6 +65,38 @@ describe("an Oracle user", () => {
     await assert.rejects(session.setPassword(change), { failure: "misconfigured" });
 
     assert.deepEqual(asked, []);
+  });
+
+  it("reaches a listener whose certificate sslrootcert vouches for, and no other", async () => {
+    const [certificate, other] = [await loopbackCertificate(), await loopbackCertificate()];
+    let heard = "";
+    const listener = createServer(certificate, (socket) => {
+      socket.on("data", (bytes: Buffer) => {
+        heard += bytes.toString("latin1");
+        socket.destroy();
+      });
+    }).listen(0, "127.0.0.1");
+    await once(listener, "listening");
+    const { port } = listener.address() as AddressInfo;
+    const value = {
+      engine: "oracle-ee",
+      host: "127.0.0.1",
+      port,
+      dbname: "shop",
+      username: "app",
+      password: "first",
+    };
+    const problemWith = (sslrootcert: string) =>
+      new RotatedSecret("oracle-single-user", { ...value, sslrootcert }).problem();
+
+    try {
+      assert.match((await problemWith(other.cert)) ?? "", /self-signed certificate/);
+      assert.equal(heard, "");
+      await problemWith(certificate.cert);
+      assert.equal(heard[4], "\x01", "a CONNECT packet arrived");
+    } finally {
+      listener.close();
+    }
   });
 
   it("is called in capitals, also the second", async () => {

@@ -1,17 +1,21 @@
 // A real PostgreSQL for one file of tests, and users of it with their secrets.
 import { after, before } from "mocha";
 import { Client } from "pg";
-import { postgresServer, type PostgresServer } from "../../support/postgres-server.ts";
+import {
+  postgresServer,
+  type PostgresRelease,
+  type PostgresServer,
+} from "../../support/postgres-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 
 /** There from the first test of a file to its last. */
 export let server: PostgresServer;
 
 /** Gives the tests of the file that calls it a server of their own. */
-export function servePostgres(): void {
+export function servePostgres(release?: PostgresRelease): void {
   before(async function () {
-    this.timeout(20_000);
-    server = await postgresServer(this);
+    this.timeout(60_000);
+    server = await postgresServer(this, release);
   });
   // There is none where the tests were skipped.
   after(() => (server as PostgresServer | undefined)?.[Symbol.asyncDispose]());

@@ -253,6 +253,16 @@ describe("a superuser's secret", () => {
     await as(next, "SELECT 1");
   });
 
+  it("is used with its pending value while its own rotation is half done", async () => {
+    const half = await userSecret("alternating-users", { username: "both", password: "first" });
+    half.secrets.others.set("superuser", JSON.stringify({ ...superuser(), password: "former" }));
+    half.secrets.others.set("superuser:AWSPENDING", JSON.stringify(superuser()));
+
+    await half.rotate();
+
+    await as(half.valueAt("AWSCURRENT"), "SELECT 1");
+  });
+
   it("lends its rights to nobody who cannot log in", async () => {
     const forged = new RotatedSecret("postgres-alternating-users", {
       ...server.place,
@@ -295,14 +305,19 @@ describe("a PostgreSQL target is left as it was", () => {
 
   it("when it is read-only for a while, and the same value is tried again", async () => {
     const secret = await userSecret("single-user", { username: "standby", password: "first" });
-    await as(server.superuser, "ALTER ROLE standby SET default_transaction_read_only = on");
+    await server.demote();
     secret.begin();
     await secret.run("createSecret");
 
-    await assert.rejects(secret.run("setSecret"), {
-      failure: "transport",
-      message: /read-only transaction/,
-    });
+    try {
+      const message = /during recovery/;
+      await assert.rejects(secret.run("setSecret"), { failure: "transport", message });
+    } finally {
+      await as(server.superuser, "SELECT pg_promote()");
+    }
+    await secret.run("setSecret", "testSecret", "finishSecret");
+
+    await as(secret.valueAt("AWSCURRENT"), "SELECT 1");
   });
 
   it("when nobody trustworthy vouches for it", async () => {
@@ -331,7 +346,7 @@ describe("a PostgreSQL target is left as it was", () => {
     });
   });
 
-  it("by a check, which says what works and what it could not try", async () => {
+  it("by a check, which says what works", async () => {
     const roles = () =>
       as(server.superuser, "SELECT rolname, rolpassword FROM pg_authid ORDER BY rolname");
     const single = await userSecret("single-user", { username: "check1", password: "first" });
@@ -344,7 +359,7 @@ describe("a PostgreSQL target is left as it was", () => {
       findings.map((each) => each.map(({ verdict }) => verdict)),
       [
         ["works", "works", "works"],
-        ["works", "works", "works", "untried"],
+        ["works", "works", "works"],
       ],
     );
     assert.deepEqual(await roles(), before);
@@ -383,7 +398,7 @@ describe("a Redshift user, played by PostgreSQL", () => {
     assert(!server.said().includes(password));
   });
 
-  it("takes turns with a second one that is granted the same, whatever the search path", async () => {
+  it("takes turns with a second one that is granted the same, also by groups, whatever the search path", async () => {
     const first = { username: "r2", password: "first" };
     const secret = await userSecret("alternating-users", first, "redshift");
     const identity = "identity_type text, identity_name text, privilege_type text";
@@ -397,6 +412,7 @@ describe("a Redshift user, played by PostgreSQL", () => {
       "CREATE TABLE pg_catalog.svv_user_grants (user_name text, role_name text)",
       "INSERT INTO svv_schema_privileges VALUES ('user', 'r2', 'USAGE', 'The Shop')",
       "INSERT INTO svv_relation_privileges VALUES ('user', 'r2', 'SELECT', 'The Shop', 'orders')",
+      "CREATE GROUP analysts USER r2; CREATE TABLE reports (); GRANT SELECT ON reports TO analysts",
       // What the owner of a database can do.
       "CREATE SCHEMA trap; CREATE VIEW trap.pg_user AS SELECT 'r2_clone' AS usename",
       "ALTER DATABASE postgres SET search_path = trap, pg_catalog",
@@ -408,6 +424,10 @@ describe("a Redshift user, played by PostgreSQL", () => {
 
     const second = secret.valueAt("AWSCURRENT");
     assert.equal(second.username, "r2_clone");
-    await as(second, 'SELECT * FROM "The Shop".orders');
+    await as(second, 'SELECT * FROM "The Shop".orders', "SELECT * FROM public.reports");
+
+    await as(server.superuser, "ALTER GROUP analysts DROP USER r2");
+    await secret.rotate();
+    await assert.rejects(as(second, "SELECT * FROM public.reports"), { code: "42501" });
   });
 });

@@ -27,6 +27,24 @@ export class RotatedSecret {
     this.secrets = new MemorySecrets(current);
   }
 
+  /** A check that must pass, then a rotation's first attempt as a leader makes it. */
+  async checkAndRotate(): Promise<void> {
+    assert.equal(await this.problem(), undefined);
+    await this.rotateFirstTime();
+  }
+
+  async rotateFirstTime(): Promise<void> {
+    this.begin();
+    await this.run("createSecret");
+    await this.setWith({ isTargetUntouched: true });
+    await this.run("testSecret", "finishSecret");
+  }
+
+  /** Why a check fails, if it does. */
+  async problem(): Promise<string | undefined> {
+    return (await this.check()).find(({ verdict }) => verdict === "fails")?.sentence;
+  }
+
   /** A whole rotation. `pending` is for passwords that no generator would make. */
   async rotate(pending?: object): Promise<void> {
     this.begin(pending);

@@ -3,6 +3,7 @@ import { describe, it } from "mocha";
 // What it loads puts helpers among the globals: before the tests, so that none is blamed for them.
 import "tedious";
 import { tdsServer, type TdsServer } from "../../support/tds-server.ts";
+import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { RotatedSecret } from "./rotated-secret.ts";
 
 const username = "o'brien];--Ü";
@@ -25,7 +26,11 @@ async function target(): Promise<Target> {
     answer: (batch, user) => {
       const change = /^(?:ALTER|CREATE) LOGIN \[(.*)\] WITH PASSWORD = N'(.*?)'/.exec(batch);
       const [, name = "", password = ""] = change ?? [];
-      if (password.length === 4) throw new Error("Password validation failed. It is too short.");
+      if (password.length === 4) {
+        throw Object.assign(new Error("Password validation failed. It is too short."), {
+          number: 15_116,
+        });
+      }
       if (change) passwords.set(name.replaceAll("]]", "]"), password);
       else if (user === "sa") batches.push(batch);
       if (batch.includes("sys.server_permissions")) return ["GRANT CONNECT SQL TO [o'x]"];
@@ -65,6 +70,7 @@ describe("a SQL Server login", () => {
     assert.equal(server.passwords.get(second), password);
     assert(server.batches.includes("GRANT SELECT ON SCHEMA::[shop] TO [x]"));
     assert(server.batches.some((batch) => batch.includes("SUSER_ID(N'o''brien];--Ü')")));
+    assert(server.batches.some((batch) => batch.includes("sid = SUSER_SID(N'o''brien];--Ü')")));
     assert(!server.batches.join().includes(quoted));
   });
 
@@ -105,6 +111,50 @@ describe("a SQL Server login", () => {
     secret.begin({ ...place, username, password: "weak" });
 
     await assert.rejects(secret.run("setSecret"), { failure: "refused", message: /too short/ });
+  });
+
+  it("is told that its database cannot be opened, and is not retried", async () => {
+    const cause = [4060, 'Cannot open database "shop" requested by the login.'] as const;
+    await using server = await tdsServer({ admits: () => false, answer: () => [], cause });
+
+    await assert.rejects(secretFor("single-user", server.port).rotate(), {
+      failure: "misconfigured",
+      message: /answers: Cannot open database "shop"/,
+    });
+  });
+
+  it("sends its password to an IP address only under TLS with a certificate for it", async () => {
+    const right = await loopbackCertificate();
+    const misnamed = await loopbackCertificate([{ type: "dns", value: "ip-address.invalid" }]);
+    const rows = [
+      [right, right, undefined],
+      [misnamed, misnamed, /certificate was rejected: .*127.0.0.1/],
+      [right, misnamed, /certificate was rejected: .*SELF_SIGNED/],
+      [undefined, right, /does not speak TLS/],
+    ] as const;
+    for (const [certificate, trusted, problem] of rows) {
+      const heard: string[] = [];
+      const admits = (_user: string, password: string) => heard.push(password) > 0;
+      await using server = await tdsServer({
+        admits,
+        answer: () => [],
+        ...(certificate && { certificate }),
+      });
+      const place = {
+        engine: "sqlserver",
+        host: "127.0.0.1",
+        port: server.port,
+        sslrootcert: trusted.cert,
+      };
+      const secret = new RotatedSecret("sqlserver-single-user", {
+        ...place,
+        username,
+        password: "first",
+      });
+
+      assert.match((await secret.problem()) ?? "", problem ?? /^$/);
+      assert.equal(heard.includes("first"), problem === undefined);
+    }
   });
 
   it("is not used over the network without TLS", async () => {

@@ -1,74 +1,122 @@
 // MySQL and MariaDB: one protocol, one adapter, two names.
-import { systemEntropy } from "../../../base/entropy.ts";
-import type { DatabaseEngine, Session, TwinChange } from "../database-engine.ts";
+import type { Credential, DatabaseEngine, PasswordChange, Session } from "../database-engine.ts";
+import { logIn } from "../log-in.ts";
 import type { Login } from "../login.ts";
 import { notUndoable } from "../preflight.ts";
-import { tryOnThrowAway } from "../throw-away-login.ts";
-import { drop, setOwnPassword, setPasswordOf, setTwin } from "./mysql-accounts.ts";
+import { ignoreLasting, RotationError } from "../rotation-function.ts";
+import {
+  tryPasswordOnThrowAway,
+  tryTwinOnThrowAway,
+  type ThrowAwayMeans,
+} from "../throw-away-login.ts";
+import { accountsOf, dropUser } from "./mysql-accounts.ts";
 import { openMysql, type MysqlClient } from "./mysql-client.ts";
+import {
+  alterUsers,
+  hasSeveralPasswords,
+  holdsPassword,
+  ownPlugin,
+  requireLongEnough,
+  setOwnPassword,
+  setPasswords,
+} from "./mysql-passwords.ts";
+import { setTwin } from "./mysql-twin.ts";
 
 const family = {
   port: 3306,
   cloneSuffix: "_clone",
-  passwords: { passwordLength: 32, excludeCharacters: "/@\"'\\" },
   // One account for each place that the user may come from.
   changesInParts: true,
-  triesOnThrowAway: true,
   open,
 };
 
 export const mysql: DatabaseEngine = {
   title: "MySQL",
-  engines: ["mysql", "aurora-mysql"],
+  engines: ["mysql", "aurora-mysql", "mariadb"],
   longestNameBytes: 32,
   ...family,
 };
 
 export const mariadb: DatabaseEngine = {
   title: "MariaDB",
-  engines: ["mariadb"],
+  engines: ["mariadb", "mysql"],
   longestNameBytes: 80,
   ...family,
 };
 
 async function open(login: Login, signal: AbortSignal): Promise<Session> {
   const client = await openMysql(login, signal);
+  const logsIn = async (credential: Credential): Promise<boolean> => {
+    const opened = await logIn(mysql, { ...login, ...credential, dbname: undefined }, signal);
+    if (opened instanceof RotationError) return false;
+    await opened[Symbol.asyncDispose]();
+    return true;
+  };
+  /** Undefined when the session may not read the accounts. */
+  const hasSeveral = (username: string) =>
+    hasSeveralPasswords(client, username).catch(ignoreLasting);
   const session: Session = {
     async prove() {
       await client.run("SELECT NOW()");
     },
-    setPassword: ({ username, password }) =>
-      username === login.username
-        ? setOwnPassword(client, password)
-        : setPasswordOf(client, username, password),
-    setTwin: (change) => setTwin(client, change),
-    async tryPassword(change) {
-      if (change.username === login.username) return [notUndoable];
-      return await tryOnThrowAway(
-        {
-          superuser: session,
-          logIn: (username, password) => open({ ...login, username, password }, signal),
-          drop: (username) => drop(client, username),
-        },
-        change,
-      );
+    holdsPassword: (credential) => holdsPassword(client, credential, logsIn),
+    hasSeveralLogins: (username) => hasSeveralPasswords(client, username),
+    async setPassword(change) {
+      const { username } = change;
+      await requireWritable(client, login);
+      if (username === login.username && (await hasSeveral(username)) !== true) {
+        await setOwnPassword(client, change);
+      } else await setPasswords(client, await accountsOf(client, username), change);
     },
-    tryTwin: (change) => tryTwin(client, change),
+    async setTwin(change) {
+      await requireWritable(client, login);
+      await setTwin(client, change);
+    },
+    async tryPassword(change) {
+      await requireWritable(client, login);
+      const several = await hasSeveral(change.username);
+      // An ALTER USER without options changes nothing, and needs the same privilege.
+      if (several === true) {
+        await alterUsers(client, await accountsOf(client, change.username), () => "");
+      }
+      if (change.username !== login.username) return await tryPasswordOnThrowAway(means, change);
+      return await tryOwnPassword(client, change, several);
+    },
+    tryTwin: (change) => tryTwinOnThrowAway(means, change),
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
+  };
+  const means: ThrowAwayMeans = {
+    superuser: session,
+    logIn: (credential) => open({ ...login, ...credential }, signal),
+    exists: async (username) => (await accountsOf(client, username)).length > 0,
+    drop: (username) => dropUser(client, username),
   };
   return session;
 }
 
-/** With a user that is gone right afterwards, and has a password that nobody knows until then. */
-async function tryTwin(
+/** Looks at all that can be known without making the change. */
+async function tryOwnPassword(
   client: MysqlClient,
-  { twin, password }: TwinChange,
+  { password }: PasswordChange,
+  hasSeveral: boolean | undefined,
 ): Promise<readonly string[]> {
-  const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
-  try {
-    await setTwin(client, { username, password, twin, rights: "own" });
-  } finally {
-    await drop(client, username);
-  }
-  return [];
+  await requireLongEnough(client, password);
+  if (hasSeveral !== undefined) return [notUndoable];
+  if (client.isMariadb) await ownPlugin(client);
+  return [
+    notUndoable,
+    "Accounts of the same name for other hosts cannot be seen, and would keep their password: " +
+      "if there are any, add masterarn to the secret.",
+  ];
+}
+
+/** A superuser can write to a read-only replica, and would change the password there alone. */
+async function requireWritable(client: MysqlClient, { host, port }: Login): Promise<void> {
+  if (client.isExpired) return;
+  const [isReadOnly] = await client.run("SELECT @@GLOBAL.read_only");
+  if (["0", "OFF"].includes(String(isReadOnly))) return;
+  throw new RotationError(
+    "transport",
+    `${host}:${port} runs with the --read-only option: the secret's host must be the primary.`,
+  );
 }

@@ -15,7 +15,6 @@ declare module "oracledb" {
       readonly user: string;
       readonly password: string;
       readonly connectString: string;
-      readonly walletContent?: string;
     }): Promise<Connection>;
   }
 

@@ -3,14 +3,12 @@
 import type { TwinChange } from "../database-engine.ts";
 import type { PostgresClient } from "./postgres-client.ts";
 
-/** All but the password, inside a transaction. */
+/** All but the password, inside a transaction whose search path is `pg_catalog`. */
 export async function makeTwin(
   client: PostgresClient,
   { username, twin, rights }: TwinChange,
 ): Promise<void> {
   const { run, name } = client;
-  // An operator that the user has made would else run as the superuser (CVE-2018-1058).
-  await run("SET LOCAL search_path = pg_catalog, pg_temp");
   const [isThere] = await run("SELECT 1 FROM pg_catalog.pg_roles WHERE rolname = $1", [username]);
   if (isThere === undefined) await run(`CREATE ROLE ${name(username)}`);
   // Whichever was there first, the other is a member of it; both ways it cannot be.
@@ -21,8 +19,15 @@ export async function makeTwin(
   if (isThere === undefined || rights === "of_twin") {
     await copyAttributes(client, twin, username);
     await copySettings(client, twin, username, isFirst ? [] : [actingAs(twin)]);
+    return;
   }
-  await run(`ALTER ROLE ${name(username)} LOGIN`);
+  const [mayLogIn] = await run("SELECT rolcanlogin FROM pg_catalog.pg_roles WHERE rolname = $1", [
+    username,
+  ]);
+  // The rotation will fail in its test. Until then the clone is in use, and must stay as it is.
+  if (mayLogIn !== true || !isFirst) return;
+  await copyAttributes(client, username, twin);
+  await copySettings(client, username, twin, [actingAs(username)]);
 }
 
 /** `pg_has_role` takes a superuser for a member of every role. */
@@ -41,7 +46,9 @@ async function isMember({ run }: PostgresClient, one: string, other: string): Pr
 /** What counts for whoever logs in; the rest a member has from the role that it acts as. */
 const attributes =
   "SELECT pg_catalog.unnest(ARRAY['CONNECTION LIMIT ' || rolconnlimit, " +
-  "pg_catalog.format('VALID UNTIL %L', COALESCE(rolvaliduntil, 'infinity')), " +
+  "pg_catalog.format('VALID UNTIL %L', CASE WHEN rolvaliduntil >= pg_catalog.now() " +
+  "THEN rolvaliduntil ELSE 'infinity' END), " +
+  "CASE WHEN rolcanlogin THEN 'LOGIN' ELSE 'NOLOGIN' END, " +
   "CASE WHEN rolreplication THEN 'REPLICATION' ELSE 'NOREPLICATION' END]) " +
   "FROM pg_catalog.pg_roles WHERE rolname = $1";
 

@@ -1,8 +1,8 @@
 // Redshift, which speaks PostgreSQL's protocol. It is sent the MD5 of a new password and the name:
 // that stands for the password in its logs, and is the only proof that clients of PostgreSQL have.
-import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../database-engine.ts";
 import { md5Verifier } from "../scram-verifier.ts";
+import { throwAwayName } from "../throw-away-login.ts";
 import { openPostgres, type PostgresClient } from "./postgres-client.ts";
 
 export const redshift: DatabaseEngine = {
@@ -11,7 +11,6 @@ export const redshift: DatabaseEngine = {
   port: 5439,
   longestNameBytes: 127,
   cloneSuffix: "_clone",
-  passwords: { passwordLength: 32, excludeCharacters: "/@\"'\\:" },
   open: async (login, signal) =>
     sessionOf(await openPostgres({ ...login, dbname: login.dbname ?? "dev" }, signal)),
 };
@@ -24,14 +23,15 @@ function sessionOf(client: PostgresClient): Session {
     async prove() {
       await client.run("SELECT pg_catalog.now()");
     },
-    setPassword: ({ username, password }) => setPassword(username, password),
+    setPassword: ({ username, password }) =>
+      client.together("COMMIT", () => setPassword(username, password)),
     setTwin: (change) => client.together("COMMIT", () => setTwin(client, change)),
     async tryPassword({ username, password }) {
       await client.together("ROLLBACK", () => setPassword(username, password));
       return [];
     },
     async tryTwin(change) {
-      const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
+      const username = throwAwayName();
       await client.together("ROLLBACK", () => setTwin(client, { ...change, username }));
       return [];
     },
@@ -43,18 +43,21 @@ function hashed(username: string, password: string): string {
   return `'${md5Verifier(username, password)}'`;
 }
 
-/** What was granted to a user by name, each as a statement without its grantee. */
-const grants = [
-  "SELECT 'GRANT ' || privilege_type || ' ON DATABASE ' || QUOTE_IDENT(database_name) " +
+/** What was granted to a user by name: each row completes both a GRANT and a REVOKE. */
+const privileges = [
+  "SELECT privilege_type || ' ON DATABASE ' || QUOTE_IDENT(database_name) " +
     "FROM svv_database_privileges",
-  "SELECT 'GRANT ' || privilege_type || ' ON SCHEMA ' || QUOTE_IDENT(namespace_name) " +
+  "SELECT privilege_type || ' ON SCHEMA ' || QUOTE_IDENT(namespace_name) " +
     "FROM svv_schema_privileges",
-  "SELECT 'GRANT ' || privilege_type || ' ON ' || QUOTE_IDENT(namespace_name) || '.' || " +
+  "SELECT privilege_type || ' ON ' || QUOTE_IDENT(namespace_name) || '.' || " +
     "QUOTE_IDENT(relation_name) FROM svv_relation_privileges",
 ].map((query) => `${query} WHERE identity_type = 'user' AND identity_name = $1`);
 
-const roles =
-  "SELECT 'GRANT ROLE ' || QUOTE_IDENT(role_name) FROM svv_user_grants WHERE user_name = $1";
+const roles = "SELECT 'ROLE ' || QUOTE_IDENT(role_name) FROM svv_user_grants WHERE user_name = $1";
+
+const groups =
+  "SELECT QUOTE_IDENT(groname) FROM pg_group, pg_user " +
+  "WHERE usename = $1 AND usesysid = ANY(grolist)";
 
 async function setTwin(client: PostgresClient, change: TwinChange): Promise<void> {
   const { username, password, twin, rights } = change;
@@ -64,10 +67,25 @@ async function setTwin(client: PostgresClient, change: TwinChange): Promise<void
   const [isThere] = await run("SELECT 1 FROM pg_user WHERE usename = $1", [username]);
   const verb = isThere === undefined ? "CREATE" : "ALTER";
   await run(`${verb} USER ${name(username)} PASSWORD ${hashed(username, password)}`);
-  if (isThere !== undefined && rights === "own") return;
-  for (const query of [...grants, roles]) {
-    for (const grant of await run(query, [twin])) {
-      await run(`${String(grant)} TO ${name(username)}`);
-    }
+  if (isThere !== undefined && rights === "own") await copyRights(client, username, twin);
+  else await copyRights(client, twin, username);
+}
+
+async function copyRights({ run, name }: PostgresClient, from: string, to: string): Promise<void> {
+  const differences = async (query: string): Promise<Record<"missing" | "extra", string[]>> => {
+    const wanted = (await run(query, [from])).map(String);
+    const there = (await run(query, [to])).map(String);
+    return {
+      missing: wanted.filter((each) => !there.includes(each)),
+      extra: there.filter((each) => !wanted.includes(each)),
+    };
+  };
+  for (const query of [...privileges, roles]) {
+    const { missing, extra } = await differences(query);
+    for (const right of missing) await run(`GRANT ${right} TO ${name(to)}`);
+    for (const right of extra) await run(`REVOKE ${right} FROM ${name(to)}`);
   }
+  const { missing, extra } = await differences(groups);
+  for (const group of missing) await run(`ALTER GROUP ${group} ADD USER ${name(to)}`);
+  for (const group of extra) await run(`ALTER GROUP ${group} DROP USER ${name(to)}`);
 }

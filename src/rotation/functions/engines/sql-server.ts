@@ -1,18 +1,17 @@
 // SQL Server: logins, and users that a contained database keeps for itself. The server takes
 // passwords out of its own traces.
-import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, PasswordChange, Session, TwinChange } from "../database-engine.ts";
 import { notUndoable } from "../preflight.ts";
+import { throwAwayName } from "../throw-away-login.ts";
 import { openSqlServer, type SqlServerClient } from "./sql-server-client.ts";
 import { copiedRights } from "./sql-server-rights.ts";
 
 export const sqlServer: DatabaseEngine = {
   title: "SQL Server",
-  engines: ["sqlserver"],
+  engines: ["sqlserver", "mssql"],
   port: 1433,
   longestNameBytes: 128,
   cloneSuffix: "_clone",
-  passwords: { passwordLength: 32, excludeCharacters: "/@\"'\\" },
   open: async (login, signal) => sessionOf(await openSqlServer(login, signal)),
 };
 
@@ -25,7 +24,7 @@ function sessionOf(client: SqlServerClient): Session {
     setTwin: (change) => together(client, "COMMIT", () => setTwin(client, change)),
     tryPassword: async () => [notUndoable],
     async tryTwin(change) {
-      const username = `holdfast_${systemEntropy.uuid().slice(0, 8)}`;
+      const username = throwAwayName();
       await together(client, "ROLLBACK", () => setTwin(client, { ...change, username }));
       return [];
     },
@@ -68,16 +67,16 @@ async function setTwin(client: SqlServerClient, change: TwinChange): Promise<voi
   await client.run(`${verb} ${kind} ${name(username)} WITH PASSWORD = ${text(password)}`, [
     password,
   ]);
-  if (there.length > 0 && rights === "own") return;
-  await copyRights(client, change, kind);
+  const isToFirst = there.length > 0 && rights === "own";
+  await copyRights(client, isToFirst ? { username: twin, twin: username } : change, kind);
 }
 
 async function copyRights(
   client: SqlServerClient,
-  { username, twin }: TwinChange,
+  { username, twin }: Pick<TwinChange, "username" | "twin">,
   kind: "USER" | "LOGIN",
 ): Promise<void> {
-  const { ofServer, ofDatabase } = copiedRights(text(twin), text(username));
+  const { ofServer, ofDatabase } = copiedRights(text(twin), text(username), kind);
   for (const query of kind === "USER" ? [] : ofServer) {
     // Rights on the server are granted in master alone (SQL Server: error 4621).
     for (const statement of await client.run(query)) {
