@@ -92,7 +92,7 @@ export const rateGroupOf: Readonly<Record<RatedCall, RateGroup>> = {
   RemoveMember: "cluster",
   TransferLeadership: "cluster",
   ListAuditHeads: "cluster",
-  RecreateSecret: "createSecret",
+  RecreateSecret: "cluster",
   ResumeCluster: "cluster",
   WhoAmI: "access",
   CreatePrincipal: "access",

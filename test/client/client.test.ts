@@ -71,7 +71,7 @@ describe("HoldfastClient", () => {
     assert.deepEqual(called, methods);
     const services = ["SecretsManager", "Cluster", "Rotation"] as const;
     const operations = services.flatMap((name) => Object.keys(publicService(name)));
-    assert.deepEqual([...seen, "Status"].sort(), operations.sort());
+    assert.deepEqual([...seen, "Status"].sort(), [...operations, "RecreateSecret"].sort());
   });
 
   for (const [method, service] of Object.entries(namedByOperation)) {

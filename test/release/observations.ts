@@ -7,6 +7,9 @@ import { promisify } from "node:util";
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 
+/** Listed with the stored rotation functions, but part of a later release. */
+const laterBuiltIns = ["oauth-refresh-token"];
+
 export const primaryRegion = "us-east-1";
 export const replicaRegion = "eu-west-1";
 
@@ -53,7 +56,11 @@ export async function observeRegion(client: HoldfastClient): Promise<unknown> {
     ),
     groups: await client.access("ListGroups", {}),
     providers: await client.access("ListIdentityProviders", {}),
-    functions: await client.listRotationFunctions(),
+    functions: {
+      functions: (await client.listRotationFunctions()).functions.filter(
+        ({ name = "" }) => !laterBuiltIns.includes(name),
+      ),
+    },
     regions: regions.map(({ region, clusterId }) => ({ region, clusterId })),
   });
 }

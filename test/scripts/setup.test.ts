@@ -244,7 +244,7 @@ describe("run.mjs", () => {
     assert.equal(
       stderr,
       'There is no command "begin". There are: ' +
-        "setup, start, stop, status, test, bench, conformance, policies, model, simulate, fuzz, " +
+        "setup, start, stop, status, test, bench, docs, conformance, policies, model, simulate, fuzz, " +
         "rotation, regions, nemesis, check-history.\n",
     );
   });

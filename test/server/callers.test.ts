@@ -71,6 +71,12 @@ let node: WholeNode;
 let client: HoldfastClient;
 let callers: CallerMaker;
 
+/** Operations that do what another one does, and so need its action too. */
+const alsoNeeded: Partial<Record<AskedName, readonly string[]>> = {
+  RecreateSecret: ["secretsmanager:CreateSecret"],
+  CheckReadiness: ["secretsmanager:ListSecrets"],
+};
+
 describe("callers of a real node", function () {
   this.timeout(120_000);
 
@@ -203,7 +209,8 @@ describe("callers of a real node", function () {
     for (const name of methodNames) {
       const [action, about] = askedActions[name];
       if (about === "anybody") continue;
-      const Action = [action, ...Object.values(furtherActions), "holdfast:PutPolicy"];
+      const further = [...Object.values(furtherActions), ...(alsoNeeded[name] ?? [])];
+      const Action = [action, ...further, "holdfast:PutPolicy"];
       for (const [statement, wanted] of [
         [{ ...everything, Action }, "allowed"],
         [{ Effect: "Allow", NotAction: action, Resource: "*" }, "access_denied"],

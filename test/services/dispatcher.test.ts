@@ -45,7 +45,10 @@ describe("Dispatcher.call", () => {
   });
 
   it("answers every operation of Secrets Manager, and refuses what it was given no handler for", async () => {
-    assert.deepEqual(Object.keys(secretHandlers).sort(), [...secretOperationNames].sort());
+    assert.deepEqual(
+      Object.keys(secretHandlers).sort(),
+      [...secretOperationNames, "RecreateSecret"].sort(),
+    );
     const { GetSecretValue } = secretHandlers;
     const lacking = new Dispatcher(node.parts, { GetSecretValue });
 

@@ -16,6 +16,7 @@ import type { Caller } from "../../src/services/caller.ts";
 import {
   accessOperationNames,
   keyOperationNames,
+  backupOperationNames,
   regionOperationNames,
   rotationOperationNames,
   secretOperationNames,
@@ -152,7 +153,10 @@ export async function serveRegion(
     keys: operationHandlers(keyOperationNames, call as CallOperation, parts),
     cluster: clusterHandlers(readStatus, call as CallOperation, parts),
     regions: operationHandlers(regionOperationNames, call as CallOperation, parts),
-    backup: backupHandlers(backup, parts),
+    backup: {
+      ...backupHandlers(backup, parts),
+      ...operationHandlers(backupOperationNames, call as CallOperation, parts),
+    },
     watch: watchHandlers(watch, parts),
     reflection,
     calls: parts,
