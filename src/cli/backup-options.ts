@@ -18,14 +18,27 @@ export function withUnsealOptions(
     .addOption(
       new Option("--root-key-file <file>", "the same as --unseal-file").conflicts("unsealFile"),
     )
+    .addOption(
+      new Option("--key-file <file>", "the same as --unseal-file").conflicts([
+        "unsealFile",
+        "rootKeyFile",
+      ]),
+    )
     .option("--unseal", "ask for the passphrase or the shares")
     .option("--key-program <command>", "the key program, with its arguments", words)
     .option("--config <file>", configHelp);
 }
 
 export function unsealChoiceOf(
-  options: UnsealChoice & { readonly unsealFile?: string },
+  options: UnsealChoice & { readonly unsealFile?: string; readonly keyFile?: string },
 ): UnsealChoice {
-  const { unsealFile, rootKeyFile = unsealFile, unseal, keyProgram, config } = options;
+  const {
+    unsealFile,
+    keyFile = unsealFile,
+    rootKeyFile = keyFile,
+    unseal,
+    keyProgram,
+    config,
+  } = options;
   return { rootKeyFile, unseal, keyProgram, config };
 }

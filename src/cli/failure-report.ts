@@ -30,6 +30,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   policy_too_broad: '"holdfast secret policy validate" shows what is wrong with a policy',
   rotation_not_configured: '"holdfast secret rotate ID --function ARN" configures it',
   rotation_unfinished: '"holdfast secret versions ID" shows which version is AWSPENDING',
+  region_unknown: '"holdfast region invite" and "holdfast region join" link two regions',
   unknown_node: '"holdfast cluster members" shows the members there are',
   node_id_used:
     '"holdfast cluster members" shows the ids in use; those of removed nodes are used up',
@@ -82,6 +83,9 @@ function reportOnThisMachine(error: unknown): FailureReport | undefined {
 
 function hintFor({ code, decisionId }: HoldfastError, command: Command): string {
   if (decisionId !== undefined) return `"holdfast access explain ${decisionId}" tells why`;
+  if (code === "policy_malformed" && command.parent?.parent?.name() === "access") {
+    return '"holdfast access policy lint FILE" shows what is wrong with a policy';
+  }
   if (code !== "outcome_unknown") return hints[code] ?? showsMore(command);
   return command.parent?.name() === "cluster"
     ? '"holdfast cluster members" shows what came of it'

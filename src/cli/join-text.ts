@@ -21,7 +21,8 @@ export function joinText(invitation: InviteMemberResponse): string {
     return (
       `${nodeId} may join${end}, once. Run this on its machine, with --advertise set to the ` +
       `address at which the others reach it:\n\n  ${joinCommand(token, "/var/lib/holdfast")}\n\n` +
-      "The token gives access to the region's keys. Handle it like a password.\n"
+      "The token gives access to the region's keys. Handle it like a password. It replaces any " +
+      `earlier token for ${nodeId}.\n`
     );
   }
   return [

@@ -65,7 +65,9 @@ function openKeyFile(path: string): number {
 function faultOf(stats: Stats): string | undefined {
   if (!stats.isFile()) return "it is not a regular file";
   const fault = privateFileFault(stats);
-  if (fault === "owner") return "it belongs to another user than this process";
+  if (fault === "owner") {
+    return "it belongs to another user than this process; run this as its owner, or use a copy";
+  }
   if (fault === "mode") {
     return `its mode is ${(stats.mode & 0o777).toString(8)}, which lets others use it; chmod it to 600, or mount it with mode 440`;
   }

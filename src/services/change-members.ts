@@ -109,16 +109,28 @@ const replaceMember: Handler<"ReplaceMember"> = async (
   const { membership } = call.parts;
   const { deadlineMs } = call.caller;
   const { members } = membership.members();
-  needMember(members, replaced);
-  const { standing } = needMember(members, replacementId);
-  if (standing === "learner") {
+  const [old, replacement] = [needMember(members, replaced), needMember(members, replacementId)];
+  if (replacement.standing === "learner") {
     const replacing = nodeId(replaced);
     await membership.promote(nodeId(replacementId), { deadlineMs, replacing });
   } else {
+    requireNotSwapped(old, replacement);
     await membership.remove(nodeId(replaced), { deadlineMs, safety: "kept" });
   }
   return {};
 };
+
+/** With the two IDs in the wrong order, the new node would be removed and the dead one kept. */
+function requireNotSwapped(old: Member, replacement: Member): void {
+  const isOldJoining = old.standing === "learner" && old.progress?.isActive === true;
+  if (!isOldJoining && replacement.progress?.isActive !== false) return;
+  const problem = isOldJoining
+    ? `${old.nodeId} is a running learner and ${replacement.nodeId} already votes`
+    : `the replacement ${replacement.nodeId} does not respond`;
+  throw refuseCall("membership_change_impossible", {
+    reason: `${problem}; name the node that goes first and the new node second`,
+  });
+}
 
 const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: removed, force }) => {
   await requireAllowedNow(call, "RemoveMember", undefined);

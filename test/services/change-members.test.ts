@@ -120,6 +120,18 @@ describe("the operations on members", () => {
     assert.deepEqual(node.membership.asked, [["remove", "n2", { deadlineMs, safety: "kept" }]]);
   });
 
+  it("replace nobody when the two IDs seem to be swapped", async () => {
+    const progress = { matchIndex: logIndex(0), isActive: false, mode: "probe" };
+    const dead = { ...member("n5", "voter"), progress };
+    node.membership.list = [...region, member("n4", "learner"), dead];
+    const replace = (old: string, replacementId: string) =>
+      node.call("ReplaceMember", { nodeId: old, replacementId });
+
+    await assert.rejects(replace("n4", "n1"), /n4 is a running learner and n1 already votes/);
+    await assert.rejects(replace("n1", "n5"), /the replacement n5 does not respond/);
+    assert.deepEqual(node.membership.asked, []);
+  });
+
   it("replace nobody by itself, and neither replace nor promise what is not there", async () => {
     const replace = (old: string, replacementId: string) =>
       node.call("ReplaceMember", { nodeId: old, replacementId });

@@ -51,7 +51,9 @@ function addFollow(identities: Command): void {
         kind: "message",
         name: "FollowIdentitiesResponse",
         message: await client.regions("FollowIdentities", { region, force }),
-        text: `${region} decides from now on.\n`,
+        text:
+          `${region} manages identities from now on. If that is another region, only its ` +
+          "credentials work here: use them with this region's endpoint and CA.\n",
       }));
     });
 }

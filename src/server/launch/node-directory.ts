@@ -8,6 +8,7 @@ import { defaultBasePort, type HostAndBasePort, type NodeFlags } from "../../bas
 import { writeDurableFile } from "../../base/whole-file.ts";
 import {
   checkConfiguration,
+  ConfigurationError,
   parseAddress,
   readConfigurationFile,
   type ConfigurationFile,
@@ -158,8 +159,12 @@ function unsealOf({ keyFile, keyProgram }: NodeFlags): ConfigurationFile["unseal
 
 function backupOf({ backup }: ConfigurationFile, flags: NodeFlags): ConfigurationFile["backup"] {
   const changes = given({ to: flags.backupTo, every: flags.backupEvery, keep: flags.backupKeep });
-  // An interval without a destination is rejected with the rest of the configuration.
-  return Object.keys(changes).length === 0 ? backup : { to: "", ...backup, ...changes };
+  if (Object.keys(changes).length === 0) return backup;
+  const to = changes.to ?? backup?.to;
+  if (to === undefined) {
+    throw new ConfigurationError("--backup-every and --backup-keep need --backup-to");
+  }
+  return { ...backup, ...changes, to };
 }
 
 /** Without the properties that are undefined, so that spreading it overwrites nothing. */
