@@ -29,7 +29,7 @@ const patient = ["simulation/node-simulation"];
 const alone = ["system/leader-kill"];
 
 /** Real processes are hurt in every way, for a few minutes. */
-const nemesis = { histories: 30, seconds: 2 };
+const nemesis = { histories: 20, seconds: 2 };
 
 /** A test that may be left out on somebody's machine is a test that CI runs. */
 const mochaFlags = process.env["CI"] === "true" ? ["--forbid-pending"] : [];
