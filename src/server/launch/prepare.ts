@@ -46,6 +46,8 @@ const foundWithinMs = 3_600_000;
 const devSettings = {
   logLevel: "warn",
   reflection: true,
+  // Even a sole voter waits for one election timeout at each start.
+  raft: { tickMs: 25 },
   rotation: { plainOnLoopback: true },
   disk: { reserveMiB: 4, lowSpaceMiB: 64 },
 } as const;
