@@ -276,8 +276,9 @@ async function untilComplete<Answer extends Moved>(
 
 function movedText({ dryRun }: MoveFlags, answer: Moved, to: string): string {
   const { secrets = 0, complete } = answer;
-  if (secrets === 0 && complete === true)
+  if (secrets === 0 && complete === true) {
     return "Nothing to do: the secrets have already moved, or none matches.\n";
+  }
   if (dryRun === true) return `Secrets that would get ${to} for their home: ${secrets}\n`;
   const waiting = "waiting" in answer ? answer.waiting : [];
   const left = waiting.map((name) => `Its copy has yet to hear: ${name}\n`).join("");
