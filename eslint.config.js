@@ -119,7 +119,7 @@ export default defineConfig(
     rules: { "no-console": "off" },
   },
   {
-    files: ["src/cli/**/*.ts", "src/server/offline/**/*.ts"],
+    files: ["src/cli/**/*.ts", "src/node/offline/**/*.ts"],
     rules: {
       "no-restricted-syntax": [
         "error",

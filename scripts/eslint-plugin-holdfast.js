@@ -9,19 +9,24 @@ const layers = [
   ["base"],
   // Code made from proto/: types of the public contract, codecs of the internal one.
   ["generated"],
+  ["contract"],
   ["raft", "secrets", "access", "keys", "crypto", "audit", "observability"],
   ["machine", "http2"],
   ["storage"],
   ["consensus"],
   ["services"],
   ["rotation", "replication"],
+  ["api"],
+  ["transport"],
+  ["node"],
+  // Only the entry point that installed service units name.
   ["server"],
 ];
 
 /** What runs on a caller's machine knows nothing of how holdfast works inside. */
 const outside = new Map([
-  ["client", ["base", "generated"]],
-  ["cli", ["base", "generated", "client"]],
+  ["client", ["base", "generated", "contract"]],
+  ["cli", ["base", "generated", "contract", "client"]],
   ["console", []],
 ]);
 

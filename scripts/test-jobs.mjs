@@ -11,7 +11,15 @@ import { join, relative, sep } from "node:path";
 const folders = ["system", "fuzz", "cluster", "simulation", "cli", "conformance", "model"];
 
 /** Below dist/test: each of them is one job, the longest first. */
-const wholeFolders = ["storage", "services", "consensus", "server", "client", "rotation"];
+const wholeFolders = [
+  "storage",
+  "services",
+  "consensus",
+  "transport",
+  "node",
+  "client",
+  "rotation",
+];
 
 /** They take longest, so they begin first. */
 const longest = [

@@ -1,7 +1,7 @@
 // Limits for nodes that are asked more than AWS would allow: for tests and measurements of anything
 // else than the limits themselves.
 import { mkdirSync, writeFileSync } from "node:fs";
-import type { ConfigurationFile } from "../../src/server/config.ts";
+import type { ConfigurationFile } from "../../src/node/config/config.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
 import { placesOf } from "./places.ts";
 

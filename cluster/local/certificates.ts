@@ -5,7 +5,7 @@ import {
   type Authority,
   type PemPair,
 } from "../../src/crypto/certificate-authority.ts";
-import { peerName } from "../../src/server/offline/new-identity.ts";
+import { peerName } from "../../src/node/offline/new-identity.ts";
 
 export {
   createAuthority,

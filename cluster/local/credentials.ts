@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { mintAccessKey, mintToken } from "../../src/crypto/credential-text.ts";
-import type { Administrator } from "../../src/server/config.ts";
+import type { Administrator } from "../../src/node/config/config.ts";
 import { localAccount } from "./shape.ts";
 
 export interface Credentials {

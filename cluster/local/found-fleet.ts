@@ -3,7 +3,7 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ConfigurationFile } from "../../src/server/config.ts";
+import type { ConfigurationFile } from "../../src/node/config/config.ts";
 import {
   createAuthority,
   issuePeerLeaf,

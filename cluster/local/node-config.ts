@@ -1,7 +1,7 @@
 // A node's config.json as the supervisor keeps it: how the node begins is told once and then taken
 // out again, so that a node whose data is lost cannot begin a second time under its old name.
 import { readFileSync } from "node:fs";
-import type { ConfigurationFile } from "../../src/server/config.ts";
+import type { ConfigurationFile } from "../../src/node/config/config.ts";
 import { writeWholeFile } from "../../src/base/whole-file.ts";
 
 export type NodeStart = NonNullable<ConfigurationFile["start"]>;

@@ -4,9 +4,9 @@
 import { randomUUID } from "node:crypto";
 import { copyFileSync, existsSync } from "node:fs";
 import { UnsealKeyFileError } from "../../src/crypto/unseal-key-file.ts";
-import { forceCluster } from "../../src/server/offline/force-new-cluster.ts";
-import { OfflineRefusal, reportText } from "../../src/server/offline/report.ts";
-import { restoreBackup } from "../../src/server/offline/restore-backup.ts";
+import { forceCluster } from "../../src/node/offline/force-new-cluster.ts";
+import { OfflineRefusal, reportText } from "../../src/node/offline/report.ts";
+import { restoreBackup } from "../../src/node/offline/restore-backup.ts";
 import { CorruptionError } from "../../src/storage/corruption.ts";
 import { DataAtRestError, summarizeData } from "../../src/storage/data-at-rest.ts";
 import {

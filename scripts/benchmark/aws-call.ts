@@ -8,7 +8,7 @@ import {
   signingKey,
   stringToSign,
   type Scope,
-} from "../../src/server/http/signature.ts";
+} from "../../src/api/auth/signature.ts";
 import { HttpsConnection, type HttpAnswer } from "./https-connection.ts";
 
 export interface AwsAccess {

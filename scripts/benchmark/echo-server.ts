@@ -8,9 +8,9 @@ import {
 import { fromJSON } from "@grpc/proto-loader";
 import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
-import { openFrontEnd, type GrpcServer } from "../../src/server/grpc/front-end.ts";
-import { listenTls } from "../../src/server/grpc/tls-listener.ts";
-import { defaultConnectionLimits } from "../../src/server/tls-connections.ts";
+import { openFrontEnd, type GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import { listenTls } from "../../src/transport/grpc/tls-listener.ts";
+import { defaultConnectionLimits } from "../../src/transport/tls-connections.ts";
 
 const [keyFile = "", certificateFile = "", frontEnd] = process.argv.slice(2);
 

@@ -16,7 +16,7 @@ import { votersOnly } from "../../src/raft/configuration.ts";
 import type { Entry } from "../../src/raft/input.ts";
 import type { CreateSecret } from "../../src/secrets/commands/create-secret.ts";
 import { defaultSecretLimits } from "../../src/secrets/limits.ts";
-import { loadConfiguration, type Configuration } from "../../src/server/config.ts";
+import { loadConfiguration, type Configuration } from "../../src/node/config/config.ts";
 import { applyEntry } from "../../src/storage/state/apply-entry.ts";
 import { encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";

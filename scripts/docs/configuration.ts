@@ -1,6 +1,6 @@
 // The reference of configuration keys, from the schema that a node parses its file with.
 import { z } from "zod";
-import { configurationSchema } from "../../src/server/config.ts";
+import { configurationSchema } from "../../src/node/config/config.ts";
 import { code, table } from "./pages.ts";
 
 type Schema = z.core.JSONSchema.JSONSchema;

@@ -5,12 +5,12 @@ import { operatorNames } from "../../src/access/policy-condition.ts";
 import { keysOfSecret, secretActions } from "../../src/access/secret-actions.ts";
 import { kmsReaders, roleKeyReaders, secretTagReaders } from "../../src/access/secret-keys.ts";
 import { NodeMetrics } from "../../src/observability/node-metrics.ts";
-import { backupFigures, type BackupStatusDeps } from "../../src/server/backups/backup-status.ts";
-import { limitsSection } from "../../src/server/limits-section.ts";
-import { addNodeFigures, type FiguredNode } from "../../src/server/metrics/node-figures.ts";
-import { wireStatus } from "../../src/server/wire-status.ts";
-import { knownActions } from "../../src/services/operations/known-actions.ts";
-import { operations, publicOperationNames } from "../../src/services/operations/operations.ts";
+import { backupFigures, type BackupStatusDeps } from "../../src/node/backups/backup-status.ts";
+import { limitsSection } from "../../src/node/config/limits-section.ts";
+import { addNodeFigures, type FiguredNode } from "../../src/node/metrics/node-figures.ts";
+import { wireStatus } from "../../src/api/wire-status.ts";
+import { knownActions } from "../../src/contract/known-actions.ts";
+import { operations, publicOperationNames } from "../../src/contract/operations.ts";
 import { defaultRequestRates, rateGroupOf } from "../../src/services/rate-limits.ts";
 import { code, table } from "./pages.ts";
 

@@ -29,7 +29,7 @@ export interface Finding {
 
 export type Problem = Omit<Finding, "check">;
 
-/** The output of server/doctor/main.ts. */
+/** The output of node/doctor/main.ts. */
 export interface NodeDiagnosis {
   readonly findings: readonly Finding[];
   /** Absent when the configuration cannot be loaded. */

@@ -1,5 +1,5 @@
 // Everything holdfast refuses to do: one code, one set of facts and one sentence for each refusal.
-// Codes reach the wire in one place only: server/wire-status.ts. Where AWS has a sentence that
+// Codes reach the wire in one place only: api/wire-status.ts. Where AWS has a sentence that
 // clients match on, ours is that sentence to the letter.
 import type { FullPart, RateGroup } from "./crowding.ts";
 import {

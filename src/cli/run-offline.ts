@@ -23,7 +23,7 @@ export class OfflineFailure extends Error {
   }
 }
 
-const program = compiledProgram("server/offline/main");
+const program = compiledProgram("node/offline/main");
 
 /** Resolves when it is done; it speaks to the terminal itself. Throws `OfflineFailure`. */
 export async function runOffline(command: Command, order: OfflineOrder): Promise<void> {

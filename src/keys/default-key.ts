@@ -1,8 +1,8 @@
 // The region's default key as a key among others. It is there from the beginning and for good: it
 // can be rotated, and nothing else can be done to it.
+import { rotationPeriodDays } from "../contract/limits.ts";
 import type { RegionIdentity } from "../base/arn.ts";
 import type { Key } from "../generated/record-types.ts";
-import { rotationPeriodDays } from "./key-rotation.ts";
 import { defaultKeyAlias, type KeyringRecord } from "./keyring-record.ts";
 
 /** What it is until it was rotated for the first time, and has a record of its own. */

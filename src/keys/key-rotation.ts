@@ -3,9 +3,6 @@ import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { Key, KeyVersion } from "../generated/record-types.ts";
 import { mayDo } from "./key-states.ts";
 
-/** AWS: EnableKeyRotation, RotationPeriodInDays. */
-export const rotationPeriodDays = { least: 90, most: 2_560, standard: 365 } as const;
-
 /** Versions that one key may have at a time. */
 export const keyVersionsMax = 100;
 

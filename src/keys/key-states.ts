@@ -35,9 +35,6 @@ export function moved(
   return accept({ ...key, state, deletion: undefined }, undefined);
 }
 
-/** AWS: ScheduleKeyDeletion, PendingWindowInDays. */
-export const pendingWindowDays = { least: 7, most: 30, standard: 30 } as const;
-
 const dayMs = 24 * 3_600_000;
 
 /** Refuses `kms_key_state`. */

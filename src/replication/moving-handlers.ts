@@ -7,7 +7,7 @@ import { homeRegionOf, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { readRecord } from "../services/change-records.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "../services/operation-call.ts";
-import type { RequestOf } from "../services/operations/operations.ts";
+import type { RequestOf } from "../contract/operations.ts";
 import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { sharedSecrets } from "./document-digests.ts";

@@ -21,7 +21,7 @@ import {
   type Handler,
   type OperationCall,
 } from "../services/operation-call.ts";
-import type { ResponseOf } from "../services/operations/operations.ts";
+import type { ResponseOf } from "../contract/operations.ts";
 import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import { internal } from "../storage/codecs/internal-codec.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";

@@ -11,9 +11,6 @@ export const defaultSecretLimits: SecretLimits = { versions: 100, labels: 20, ta
 /** AWS quota: secrets in one Region of one account. */
 export const defaultRegionSecretLimit = 500_000;
 
-/** AWS quota: the length of a secret value. */
-export const valueLimitBytes = 65_536;
-
 /** A younger version is never pruned, however many there are. */
 export const pruneAgeMs: number = 24 * hourMs;
 

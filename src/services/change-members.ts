@@ -11,7 +11,7 @@ import { isUsed } from "../machine/membership.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { readRecord } from "./change-records.ts";
-import type { ResponseOf } from "./operations/operations.ts";
+import type { ResponseOf } from "../contract/operations.ts";
 import { readAuthority } from "./region-authority.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "./operation-call.ts";
 import type { Handlers } from "./secrets/secret-handlers.ts";

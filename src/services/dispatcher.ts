@@ -9,12 +9,7 @@ import type { Caller } from "./caller.ts";
 import { IndexNotingGroup, type NotedIndex } from "./noted-index.ts";
 import { withKeyArn } from "./keys/find-key.ts";
 import type { Handler, OperationCall } from "./operation-call.ts";
-import {
-  decodeRequest,
-  decodeResponse,
-  encodeRequest,
-  encodeResponse,
-} from "./operations/codec.ts";
+import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from "../contract/codec.ts";
 import {
   isSecretOperation,
   operationKind,
@@ -22,9 +17,9 @@ import {
   type DraftOf,
   type OperationName,
   type ResponseOf,
-} from "./operations/operations.ts";
-import { policyAction } from "./operations/policy-action.ts";
-import { validateRequest } from "./operations/validate-request.ts";
+} from "../contract/operations.ts";
+import { policyAction } from "../contract/policy-action.ts";
+import { validateRequest } from "../contract/validate-request.ts";
 import type { ServiceParts } from "./parts.ts";
 import { decodeOrigin, decodePrincipal, encodePrincipal } from "./principal-codec.ts";
 import { provenByEntry } from "./proof-by-entry.ts";

@@ -3,7 +3,7 @@
 import type { AuditFields } from "../audit/audit-event.ts";
 import type { ServiceEventMembers, ServiceEventName } from "../audit/service-event.ts";
 import type { Caller } from "./caller.ts";
-import type { DraftOf, PublicOperationName, ResponseOf } from "./operations/operations.ts";
+import type { DraftOf, PublicOperationName, ResponseOf } from "../contract/operations.ts";
 
 export interface NodeTrail {
   /** Nobody waits for it. */

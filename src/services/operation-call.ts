@@ -7,8 +7,8 @@ import type { Command, ReplyTo } from "../machine/command.ts";
 import { isKnownToAll } from "../machine/feature-level.ts";
 import type { Asker, Resource } from "./authorization.ts";
 import type { Caller } from "./caller.ts";
-import type { OperationName, RequestOf, ResponseOf } from "./operations/operations.ts";
-import { policyAction } from "./operations/policy-action.ts";
+import type { OperationName, RequestOf, ResponseOf } from "../contract/operations.ts";
+import { policyAction } from "../contract/policy-action.ts";
 import type { ServiceParts } from "./parts.ts";
 
 export interface OperationCall {

@@ -5,7 +5,7 @@ import { refuseCall } from "../base/errors.ts";
 import { digestOf } from "../crypto/digest.ts";
 import { OpenError } from "../crypto/open-error.ts";
 import type { OperationCall } from "./operation-call.ts";
-import type { OperationName } from "./operations/operations.ts";
+import type { OperationName } from "../contract/operations.ts";
 
 /** A listing: everything that decides what its pages hold. The size of a page does not. */
 export interface Listing {

@@ -6,7 +6,7 @@ import type { Clock } from "../base/clock.ts";
 import { RefusedError, type Refusal } from "../base/errors.ts";
 import type { RateGroup } from "../base/crowding.ts";
 import type { Caller } from "./caller.ts";
-import type { OperationName } from "./operations/operations.ts";
+import type { OperationName } from "../contract/operations.ts";
 
 /** What is counted: the operations, and what is answered besides them. */
 export type RatedCall = OperationName | "Watch" | "CreateBackup" | "Status";

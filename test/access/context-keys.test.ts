@@ -7,7 +7,7 @@ import {
   secretOperationNames,
   type RequestOf,
   type SecretOperationName,
-} from "../../src/services/operations/operations.ts";
+} from "../../src/contract/operations.ts";
 import { account, alice, secret } from "./example-access.ts";
 
 const time = Date.parse("2026-08-22T10:20:30.400Z");

@@ -7,7 +7,7 @@ import { CollectorSink, type CollectorParts } from "../../src/audit/collector-si
 import { httpsPost } from "../../src/audit/https-post.ts";
 import { streamSink } from "../../src/audit/stream-sink.ts";
 import { textOf, utf8 } from "../../src/base/bytes.ts";
-import { warnOfDrops } from "../../src/server/audit/drop-warnings.ts";
+import { warnOfDrops } from "../../src/node/audit/drop-warnings.ts";
 import { SetClock } from "../support/set-clock.ts";
 import { SetTimers } from "../support/set-timers.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";

@@ -6,7 +6,7 @@ import { refuseCall, type RefusalCode, type RefusalFacts } from "../../src/base/
 import { realWorld, type World } from "../../src/client/client-calls.ts";
 import { HoldfastClient, HoldfastError, type WatchOptions } from "../../src/client/client.ts";
 import type { WatchRequest, WatchResponse } from "../../src/generated/public-contract.ts";
-import type { WatchSecrets } from "../../src/server/grpc/watch-handlers.ts";
+import type { WatchSecrets } from "../../src/transport/grpc/watch-handlers.ts";
 import type { Caller } from "../../src/services/caller.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 

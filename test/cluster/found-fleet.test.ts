@@ -11,7 +11,11 @@ import { readClusterFile } from "../../cluster/local/cluster-file.ts";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
 import { foundFleet, layOutNode, renewCertificates } from "../../cluster/local/found-fleet.ts";
 import { nodePlaces, placesOf, regionPlaces } from "../../cluster/local/places.ts";
-import { loadAdministrator, loadConfiguration, loadFirstStart } from "../../src/server/config.ts";
+import {
+  loadAdministrator,
+  loadConfiguration,
+  loadFirstStart,
+} from "../../src/node/config/config.ts";
 
 describe("foundFleet", () => {
   let home: string;

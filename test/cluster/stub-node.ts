@@ -12,12 +12,19 @@ import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
-import { loadAdministrator, loadConfiguration, parseAddress } from "../../src/server/config.ts";
-import { administratorCredentials } from "../../src/server/credential-store.ts";
-import { clusterHandlers } from "../../src/server/grpc/cluster-handlers.ts";
-import { listenGrpc } from "../../src/server/grpc/listen.ts";
-import { operationHandlers, type CallOperation } from "../../src/server/grpc/operation-handlers.ts";
-import { regionOperationNames } from "../../src/services/operations/operations.ts";
+import {
+  loadAdministrator,
+  loadConfiguration,
+  parseAddress,
+} from "../../src/node/config/config.ts";
+import { administratorCredentials } from "../../src/api/auth/credential-store.ts";
+import { clusterHandlers } from "../../src/transport/grpc/cluster-handlers.ts";
+import { listenGrpc } from "../../src/transport/grpc/listen.ts";
+import {
+  operationHandlers,
+  type CallOperation,
+} from "../../src/transport/grpc/operation-handlers.ts";
+import { regionOperationNames } from "../../src/contract/operations.ts";
 
 const { values } = parseArgs({ options: { config: { type: "string" } } });
 const configuration = loadConfiguration(values.config ?? "");

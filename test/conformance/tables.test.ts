@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { operations, secretOperationNames } from "../../src/services/operations/operations.ts";
+import { operations, secretOperationNames } from "../../src/contract/operations.ts";
 import { allCases } from "./all-cases.ts";
 import { toldElsewhere } from "./told-elsewhere.ts";
 

@@ -10,7 +10,7 @@ import {
   ownFeatureLevel,
   selfCheckingFeatureLevel,
 } from "../../src/machine/feature-level.ts";
-import { exitCodeFor } from "../../src/server/exit.ts";
+import { exitCodeFor } from "../../src/node/exit.ts";
 import { checkBackup } from "../../src/storage/backups/backup-reader.ts";
 import { summarizeData } from "../../src/storage/data-at-rest.ts";
 import { bytesAsFile, bytesOfBackup } from "../storage/backups/backup-bytes.ts";

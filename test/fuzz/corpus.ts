@@ -1,6 +1,6 @@
 // Valid requests of all operations: where every changed one begins. Values carry a mark that must
 // never be met in a refusal.
-import type { SecretOperationName } from "../../src/services/operations/operations.ts";
+import type { SecretOperationName } from "../../src/contract/operations.ts";
 import type { Json } from "./json-mutator.ts";
 
 /** In every value that is written, and nowhere else. */

@@ -2,7 +2,7 @@
 // real keys, and with the secrets that the corpus speaks of.
 import { memberHandlers } from "../../src/services/change-members.ts";
 import { Dispatcher } from "../../src/services/dispatcher.ts";
-import type { DraftOf, SecretOperationName } from "../../src/services/operations/operations.ts";
+import type { DraftOf, SecretOperationName } from "../../src/contract/operations.ts";
 import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
 import { callerOf, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
 import { Chance } from "./chance.ts";

@@ -7,7 +7,7 @@ import { batch, describeFailure, describeSummary, runFuzz, shrink } from "./run-
 import type { Target } from "./target.ts";
 import { runWatched } from "./watched-fuzz.ts";
 import { inputsFor, targets } from "./targets.ts";
-import { secretOperationNames } from "../../src/services/operations/operations.ts";
+import { secretOperationNames } from "../../src/contract/operations.ts";
 import { RefusedError, refuseCall } from "../../src/base/errors.ts";
 
 /** Of all targets together; `npm run fuzz` runs more, from other seeds. */

@@ -1,14 +1,14 @@
 // Bodies of requests, from their bytes to the answer: what the AWS endpoint does once a signature
 // is verified. The targets differ in where they begin.
 import { isDeepStrictEqual } from "node:util";
-import { bodyLimitBytes } from "../../src/server/http/aws-gateway.ts";
+import { bodyLimitBytes } from "../../src/transport/https/aws-gateway.ts";
 import {
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
-} from "../../src/services/operations/codec.ts";
-import type { DraftOf, SecretOperationName } from "../../src/services/operations/operations.ts";
+} from "../../src/contract/codec.ts";
+import type { DraftOf, SecretOperationName } from "../../src/contract/operations.ts";
 import { mutateBytes, type Bytes } from "./byte-mutator.ts";
 import type { Chance } from "./chance.ts";
 import { corpus, policies, seedsOf, words, type Seed } from "./corpus.ts";

@@ -4,9 +4,9 @@ import { epochMs } from "../../src/base/ids.ts";
 import {
   administratorCredentials,
   type CredentialStore,
-} from "../../src/server/credential-store.ts";
-import { readSignatureClaim, verifySignature } from "../../src/server/http/sigv4.ts";
-import { readHeaders } from "../../src/server/http/wire-headers.ts";
+} from "../../src/api/auth/credential-store.ts";
+import { readSignatureClaim, verifySignature } from "../../src/api/auth/sigv4.ts";
+import { readHeaders } from "../../src/api/auth/wire-headers.ts";
 import {
   accessKeyId,
   administrator,
@@ -15,7 +15,7 @@ import {
   secretAccessKey,
   signedRequest,
   type RawRequest,
-} from "../server/http/signed-request.ts";
+} from "../transport/https/signed-request.ts";
 import { join, mutateBytes, type Bytes } from "./byte-mutator.ts";
 import { corpus } from "./corpus.ts";
 import { Finding, verdictOfError, type Verdict } from "./finding.ts";

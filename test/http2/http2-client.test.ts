@@ -5,7 +5,7 @@ import { errorCode, firstWindow, frameType } from "../../src/http2/frames.ts";
 import { withHead } from "../../src/http2/message-reader.ts";
 import { join, type Bytes } from "../fuzz/byte-mutator.ts";
 import { frame, literal } from "../fuzz/wire-inputs.ts";
-import { number32 } from "../server/http2/far-end.ts";
+import { number32 } from "../transport/http2/far-end.ts";
 import { answered, noSettings, ScriptedServer } from "./scripted-server.ts";
 
 const { body, headers, reset, settings, pushPromise, ping, goAway, windowUpdate } = frameType;

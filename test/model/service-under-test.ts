@@ -3,9 +3,9 @@ import { describeRefusal, RefusedError } from "../../src/base/errors.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import type { Caller } from "../../src/services/caller.ts";
 import type { Dispatcher } from "../../src/services/dispatcher.ts";
-import { decodeRequest, encodeResponse } from "../../src/services/operations/codec.ts";
-import { operationNamed } from "../../src/services/operations/operations.ts";
-import { wireStatus } from "../../src/server/wire-status.ts";
+import { decodeRequest, encodeResponse } from "../../src/contract/codec.ts";
+import { operationNamed } from "../../src/contract/operations.ts";
+import { wireStatus } from "../../src/api/wire-status.ts";
 import type { AwsAnswer, AwsReply } from "../conformance/aws-answer.ts";
 import type { ModelLimits } from "./model-state.ts";
 

@@ -23,7 +23,7 @@ export interface NemesisNodeParts {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** Exit codes (src/server/exit.ts) that a fault explains. */
+/** Exit codes (src/node/exit.ts) that a fault explains. */
 export type Excuse = "disk_failed" | "data_damaged";
 const excusedCodes: Readonly<Record<Excuse, number>> = { disk_failed: 74, data_damaged: 65 };
 

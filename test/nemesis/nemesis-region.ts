@@ -10,7 +10,7 @@ import { writeStart } from "../../cluster/local/node-config.ts";
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
 import { inviteNode } from "../../cluster/local/region-calls.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import type { ConfigurationFile } from "../../src/server/config.ts";
+import type { ConfigurationFile } from "../../src/node/config/config.ts";
 import { LinkProxy, type Chance } from "./link-proxy.ts";
 import { isEnclosed, Namespaces } from "./namespaces.ts";
 import { NemesisNode } from "./nemesis-node.ts";

@@ -13,7 +13,7 @@ import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
-import { loadConfiguration } from "../../src/server/config.ts";
+import { loadConfiguration } from "../../src/node/config/config.ts";
 import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../system/test-region.ts";

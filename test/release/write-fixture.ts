@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { optionsFromEnvironment } from "../../src/client/client.ts";
-import type { loadConfiguration } from "../../src/server/config.ts";
+import type { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../system/test-region.ts";
 import {

@@ -44,11 +44,7 @@ import { Dispatcher } from "../../src/services/dispatcher.ts";
 import { keyHandlers } from "../../src/services/keys/key-handlers.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
 import { nodeCaller } from "../../src/services/upkeep/node-caller.ts";
-import type {
-  DraftOf,
-  OperationName,
-  ResponseOf,
-} from "../../src/services/operations/operations.ts";
+import type { DraftOf, OperationName, ResponseOf } from "../../src/contract/operations.ts";
 import { requireNotOnHold } from "../../src/services/recovery-hold.ts";
 import { resumeCluster } from "../../src/services/resume-cluster.ts";
 import { rotationHandlers } from "../../src/services/rotation/rotation-handlers.ts";

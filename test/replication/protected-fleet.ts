@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import type { Principal } from "../../src/access/principal.ts";
 import { RefusedError } from "../../src/base/errors.ts";
-import type { DraftOf } from "../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../src/contract/operations.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
 

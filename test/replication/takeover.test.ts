@@ -4,7 +4,7 @@ import { documentDigests } from "../../src/replication/document-digests.ts";
 import { repairCopies } from "../../src/replication/sending/repair-copies.ts";
 import type { RowChange } from "../../src/machine/state-view.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
-import { regionOperationNames } from "../../src/services/operations/operations.ts";
+import { regionOperationNames } from "../../src/contract/operations.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
 import { addUser, changeUser } from "../services/access/known-user.ts";
 import { assertRefused, stranger } from "../services/service-node.ts";

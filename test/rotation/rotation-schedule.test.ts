@@ -5,7 +5,7 @@ import {
   RotationError,
   type RotationFunction,
 } from "../../src/rotation/functions/rotation-function.ts";
-import type { DraftOf } from "../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../src/contract/operations.ts";
 import { token, type ServiceNode } from "../services/service-node.ts";
 import { points, RotatingNode, rotatingNode, ScriptedTarget } from "./scripted-rotation.ts";
 

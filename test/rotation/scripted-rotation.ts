@@ -6,7 +6,7 @@ import type { RotationFunction } from "../../src/rotation/functions/rotation-fun
 import { RotationUpkeep } from "../../src/rotation/rotation-upkeep.ts";
 import type { RotationEvent, RotationHost } from "../../src/rotation/run-rotation.ts";
 import type { RotationRun, RotationStep } from "../../src/secrets/rotation.ts";
-import type { DraftOf } from "../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../src/contract/operations.ts";
 import { nodeCaller } from "../../src/services/upkeep/node-caller.ts";
 import { assertRefused, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
 import { SetTimers } from "../support/set-timers.ts";

@@ -10,7 +10,7 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 const pluginFile = join(packageFolder(), "scripts/eslint-plugin-holdfast.js");
 const plugin = (await import(pathToFileURL(pluginFile).href)) as { default: ESLint.Plugin };
 
-function complaintsAbout(code: string, file = "server/credentials.ts"): number {
+function complaintsAbout(code: string, file = "api/credentials.ts"): number {
   const filename = join(packageFolder(), "src", file);
   const linter = new Linter({ cwd: packageFolder() });
   const rules = { "holdfast/secret-comparison": "error" } as const;

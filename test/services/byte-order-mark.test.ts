@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { textOf, utf8 } from "../../src/base/bytes.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
-import { decodeRequest, encodeResponse } from "../../src/services/operations/codec.ts";
+import { decodeRequest, encodeResponse } from "../../src/contract/codec.ts";
 import { serveRegion, token as bearer } from "../support/grpc-region.ts";
 import { serviceNode, token, type ServiceNode } from "./service-node.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { inspect } from "node:util";
 import { describe, it } from "mocha";
 import { utf8 } from "../../src/base/bytes.ts";
-import type { DraftOf, OperationName } from "../../src/services/operations/operations.ts";
+import type { DraftOf, OperationName } from "../../src/contract/operations.ts";
 import { serviceNode, stranger, token, type ServiceNode } from "./service-node.ts";
 
 const canary = "canary-7c1f0b9e";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { logIndex, nodeId } from "../../src/base/ids.ts";
 import type { Member, MemberStanding } from "../../src/consensus/membership/region-membership.ts";
-import type { OperationName } from "../../src/services/operations/operations.ts";
+import type { OperationName } from "../../src/contract/operations.ts";
 import { assertRefused, serviceNode, stranger, type ServiceNode } from "./service-node.ts";
 
 function member(id: string, standing: MemberStanding): Member {

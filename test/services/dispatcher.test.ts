@@ -6,12 +6,12 @@ import { nodeId } from "../../src/base/ids.ts";
 import type { ReceivedRequest } from "../../src/consensus/raft-group.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import { Dispatcher } from "../../src/services/dispatcher.ts";
-import { decodeRequest, encodeRequest } from "../../src/services/operations/codec.ts";
+import { decodeRequest, encodeRequest } from "../../src/contract/codec.ts";
 import {
   secretOperationNames,
   type DraftOf,
   type OperationName,
-} from "../../src/services/operations/operations.ts";
+} from "../../src/contract/operations.ts";
 import { encodePrincipal } from "../../src/services/principal-codec.ts";
 import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
 import { nodeCaller } from "../../src/services/upkeep/node-caller.ts";

@@ -2,7 +2,7 @@
 // for the secret, and whether it is deleted, before it compares parameters or asks for a key.
 import { beforeEach, describe, it } from "mocha";
 import type { RefusalCode } from "../../src/base/errors.ts";
-import type { DraftOf } from "../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../src/contract/operations.ts";
 import {
   assertRefused,
   serviceNode,

@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "mocha";
 import { administrator, assertRefused, callerOf, serviceNode, token } from "./service-node.ts";
 import { Dispatcher } from "../../src/services/dispatcher.ts";
 import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
-import type { OperationName } from "../../src/services/operations/operations.ts";
+import type { OperationName } from "../../src/contract/operations.ts";
 import {
   defaultRequestRates,
   rateGroupOf,

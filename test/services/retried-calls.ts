@@ -2,7 +2,7 @@
 // what may not be sent under the same token.
 import assert from "node:assert/strict";
 import type { RefusalCode } from "../../src/base/errors.ts";
-import type { DraftOf, ResponseOf } from "../../src/services/operations/operations.ts";
+import type { DraftOf, ResponseOf } from "../../src/contract/operations.ts";
 import { token } from "./service-node.ts";
 
 /** How a request gets to a region. */

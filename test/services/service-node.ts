@@ -8,11 +8,7 @@ import { accessOn } from "../../src/services/authorization.ts";
 import type { Caller } from "../../src/services/caller.ts";
 import { Dispatcher } from "../../src/services/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
-import type {
-  DraftOf,
-  OperationName,
-  ResponseOf,
-} from "../../src/services/operations/operations.ts";
+import type { DraftOf, OperationName, ResponseOf } from "../../src/contract/operations.ts";
 import type { ServiceParts } from "../../src/services/parts.ts";
 import { memberHandlers } from "../../src/services/change-members.ts";
 import { keyHandlers } from "../../src/services/keys/key-handlers.ts";

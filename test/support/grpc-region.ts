@@ -4,14 +4,17 @@ import type { Principal } from "../../src/access/principal.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import type { StatusResponse } from "../../src/generated/public-contract.ts";
-import { backupHandlers, type CreateBackup } from "../../src/server/grpc/backup-handlers.ts";
-import { clusterHandlers, type ReadStatus } from "../../src/server/grpc/cluster-handlers.ts";
-import { grpcServers, type GrpcServer } from "../../src/server/grpc/front-end.ts";
-import { listenGrpc, type GrpcListener } from "../../src/server/grpc/listen.ts";
-import { operationHandlers, type CallOperation } from "../../src/server/grpc/operation-handlers.ts";
-import type { FailedCall, UnaryParts } from "../../src/server/grpc/unary.ts";
-import { watchHandlers, type WatchSecrets } from "../../src/server/grpc/watch-handlers.ts";
-import type { ConnectionLimits } from "../../src/server/tls-connections.ts";
+import { backupHandlers, type CreateBackup } from "../../src/transport/grpc/backup-handlers.ts";
+import { clusterHandlers, type ReadStatus } from "../../src/transport/grpc/cluster-handlers.ts";
+import { grpcServers, type GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import { listenGrpc, type GrpcListener } from "../../src/transport/grpc/listen.ts";
+import {
+  operationHandlers,
+  type CallOperation,
+} from "../../src/transport/grpc/operation-handlers.ts";
+import type { FailedCall, UnaryParts } from "../../src/transport/grpc/unary.ts";
+import { watchHandlers, type WatchSecrets } from "../../src/transport/grpc/watch-handlers.ts";
+import type { ConnectionLimits } from "../../src/transport/tls-connections.ts";
 import type { Caller } from "../../src/services/caller.ts";
 import {
   accessOperationNames,
@@ -20,7 +23,7 @@ import {
   regionOperationNames,
   rotationOperationNames,
   secretOperationNames,
-} from "../../src/services/operations/operations.ts";
+} from "../../src/contract/operations.ts";
 import { loopbackCertificate, type TestCertificate } from "./test-certificates.ts";
 
 export const token = "hft_for-tests-only";

@@ -3,11 +3,7 @@ import type { AuditFields } from "../../src/audit/audit-event.ts";
 import type { ServiceEventName } from "../../src/audit/service-event.ts";
 import type { Caller } from "../../src/services/caller.ts";
 import type { NodeTrail } from "../../src/services/node-trail.ts";
-import type {
-  DraftOf,
-  PublicOperationName,
-  ResponseOf,
-} from "../../src/services/operations/operations.ts";
+import type { DraftOf, PublicOperationName, ResponseOf } from "../../src/contract/operations.ts";
 
 export class ToldTrail implements NodeTrail {
   readonly told: (readonly [ServiceEventName, AuditFields | undefined])[] = [];

@@ -6,7 +6,7 @@ import {
   SecretsManagerClient,
 } from "@aws-sdk/client-secrets-manager";
 import { after, before, describe, it } from "mocha";
-import { secretOperationNames } from "../../src/services/operations/operations.ts";
+import { secretOperationNames } from "../../src/contract/operations.ts";
 import type { AwsAnswer, AwsReply, Face } from "../conformance/aws-answer.ts";
 import type { Expected, Step } from "../conformance/conformance-case.ts";
 import { home } from "../conformance/one-node-region.ts";

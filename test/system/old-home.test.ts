@@ -7,7 +7,7 @@ import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import { loadConfiguration } from "../../src/server/config.ts";
+import { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { PlainClient, projectFolder } from "./plain-client.ts";
 import { regionName } from "./test-region.ts";

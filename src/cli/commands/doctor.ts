@@ -59,7 +59,7 @@ export function addDoctor(program: Command): void {
 }
 
 async function diagnoseNode(file: string, command: Command): Promise<Finding[]> {
-  const child = spawn(process.execPath, [compiledProgram("server/doctor/main"), file], {
+  const child = spawn(process.execPath, [compiledProgram("node/doctor/main"), file], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   const [output] = await Promise.all([text(child.stdout), once(child, "close")]);

@@ -11,7 +11,7 @@ import {
   type Handler,
   type OperationCall,
 } from "../../services/operation-call.ts";
-import type { RequestOf, ResponseOf } from "../../services/operations/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { requireDistinctKeys } from "../../services/secrets/request-tags.ts";
 import type { Handlers } from "../../services/secrets/secret-handlers.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";

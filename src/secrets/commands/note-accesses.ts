@@ -20,9 +20,6 @@ export interface SecretRead extends SecretTarget {
 
 export type NoteAccessesReply = Record<string, never>;
 
-/** What a proposer puts into one command; apply takes any number. */
-export const noteAccessesMax = 500;
-
 /**
  * A day moves on and never back, and that is no change of the secret: `changedAt` stays. Nothing
  * for a secret that is gone, and for days that are known.

@@ -1,5 +1,5 @@
 // What answers each operation on who may do what.
-import type { AccessOperationName } from "../operations/operations.ts";
+import type { AccessOperationName } from "../../contract/operations.ts";
 import type { Handlers } from "../secrets/secret-handlers.ts";
 import { explainDecisionById, testAccess } from "./explain-access.ts";
 import {

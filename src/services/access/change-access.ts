@@ -5,7 +5,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import type { Resource } from "../authorization.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
-import type { AccessOperationName } from "../operations/operations.ts";
+import type { AccessOperationName } from "../../contract/operations.ts";
 import { denyCall } from "./deny-call.ts";
 import { requireDecidesHere } from "./identity-home.ts";
 import { administratorReplaced } from "./known-principals.ts";

@@ -5,7 +5,7 @@ import { describeExplanation } from "../../access/decision-sentences.ts";
 import { explainDecision, type Explanation } from "../../access/explain-decision.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { requireAllowed, type Handler } from "../operation-call.ts";
-import type { RequestOf } from "../operations/operations.ts";
+import type { RequestOf } from "../../contract/operations.ts";
 import { requireAccess } from "./change-access.ts";
 import { entityArn, entityId, parseEntity } from "./names.ts";
 import { questionOf } from "./deciding-region.ts";

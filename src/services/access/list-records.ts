@@ -1,7 +1,7 @@
 // A page of one table, by the ids of its records.
 import type { RecordTable } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../operation-call.ts";
-import type { AccessOperationName } from "../operations/operations.ts";
+import type { AccessOperationName } from "../../contract/operations.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 
 export interface PageRequest {

@@ -4,7 +4,7 @@ import { epochMs } from "../../base/ids.ts";
 import type { Group } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler } from "../operation-call.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";

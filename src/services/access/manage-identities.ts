@@ -5,7 +5,7 @@ import type { BoundIdentity, IdentityProvider } from "../../generated/record-typ
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import { completeTags, requireDistinctKeys } from "../secrets/request-tags.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";

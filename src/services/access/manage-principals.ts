@@ -5,7 +5,7 @@ import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { readRecord, type PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import { completeTags, requireDistinctKeys } from "../secrets/request-tags.ts";
 import { boundaryOfCaller, changeAccess, requireAccess } from "./change-access.ts";
 import { denyCall } from "./deny-call.ts";

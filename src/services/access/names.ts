@@ -1,11 +1,10 @@
 // How principals, groups and shared policies are called: by a short id such as `user/alice`, or by
 // the ARN that AWS would give them.
+import { entityNamePattern } from "../../contract/limits.ts";
 import { refuseCall } from "../../base/errors.ts";
 
 export type EntityKind = "user" | "role" | "group" | "policy" | "provider";
 
-/** As AWS, but that letters count as they are written: `Alice` is somebody else than `alice`. */
-export const entityNamePattern = "[\\w+=,.@-]{1,128}";
 const idForm = new RegExp(`^(user|role|group|policy|provider)/(${entityNamePattern})$`);
 
 export interface EntityName {

@@ -5,7 +5,7 @@ import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { hasSecretKey, signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 import { isLoopback, type FunctionRules } from "../rotation/function-address.ts";
-import type { RequestOf } from "../operations/operations.ts";
+import type { RequestOf } from "../../contract/operations.ts";
 
 type ProviderRequest = RequestOf<"PutIdentityProvider">;
 type Described = Pick<

@@ -13,7 +13,7 @@ import { isKnownToAll } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
-import type { KeyOperationName } from "../operations/operations.ts";
+import type { KeyOperationName } from "../../contract/operations.ts";
 import { stateTime } from "../state-time.ts";
 import { requireDecidesHere } from "../access/identity-home.ts";
 import { findKey, keyResource, keySearch, type KeySearch } from "./find-key.ts";

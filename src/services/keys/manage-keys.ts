@@ -13,7 +13,7 @@ import {
   type Handler,
   type OperationCall,
 } from "../operation-call.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../secrets/request-tags.ts";
 import {

@@ -1,15 +1,11 @@
 // New material for a key. It seals from the moment the rotation is applied; what was sealed under
 // the versions before still opens, and its data keys are sealed again in the background.
+import { rotationPeriodDays } from "../../contract/limits.ts";
 import { refuseCall } from "../../base/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import { keyArn } from "../../keys/key-name.ts";
-import {
-  keyVersionsMax,
-  newestVersion,
-  nextVersionNumber,
-  rotationPeriodDays,
-} from "../../keys/key-rotation.ts";
+import { keyVersionsMax, newestVersion, nextVersionNumber } from "../../keys/key-rotation.ts";
 import { mayDo } from "../../keys/key-states.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler } from "../operation-call.ts";

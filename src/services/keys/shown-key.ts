@@ -5,7 +5,7 @@ import { keyArn } from "../../keys/key-name.ts";
 import { nextRotationAt } from "../../keys/key-rotation.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import type { KeySearch } from "./find-key.ts";
 
 type KeyMetadata = NonNullable<ResponseOf<"DescribeKey">["keyMetadata"]>;

@@ -12,7 +12,7 @@ import {
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { functionAddress, type FunctionRules } from "./function-address.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
-import type { RequestOf } from "../operations/operations.ts";
+import type { RequestOf } from "../../contract/operations.ts";
 import { rotationFunctionArn } from "./rotation-functions.ts";
 import { stateTime } from "../state-time.ts";
 

@@ -8,7 +8,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { readRecord } from "../change-records.ts";
 import { findSecret } from "../secrets/find-secret.ts";
 import { requireAllowedNow, type Handler } from "../operation-call.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { withEndByHand } from "./rotation-history.ts";
 

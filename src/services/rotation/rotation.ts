@@ -30,7 +30,7 @@ import {
 import { changeRotation, type PlannedRotation } from "./change-rotation.ts";
 import { findOwnSecret } from "../secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import type { RequestOf } from "../operations/operations.ts";
+import type { RequestOf } from "../../contract/operations.ts";
 import { encodePrincipal } from "../principal-codec.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { requireRotatable } from "../keys/key-of-secret.ts";

@@ -4,8 +4,8 @@ import { describeRefusal, refuseCall, RefusedError, type RefusalCode } from "../
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { lookUpBehindBarrier } from "./find-secret.ts";
 import { callWith, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
-import { AnswerRoom } from "../operations/answer-room.ts";
-import type { RequestOf, ResponseOf } from "../operations/operations.ts";
+import { AnswerRoom } from "../../contract/answer-room.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../page-token.ts";
 import { readVersion } from "./read-version.ts";
 import { completeFilters } from "./request-filters.ts";

@@ -8,7 +8,7 @@ import { recoveryWindowDays } from "../../secrets/limits.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import { explicitCopies } from "../../secrets/rule-replicas.ts";
 import { pendingLabel, type SecretChange, type SecretRecord } from "../../secrets/secret.ts";
-import type { RequestOf, ResponseOf } from "../operations/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
 import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { requireRotatable, rotatedLabels } from "../keys/key-of-secret.ts";

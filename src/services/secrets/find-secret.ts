@@ -14,7 +14,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
 import type { Resource } from "../authorization.ts";
 import type { ServiceParts } from "../parts.ts";
-import type { OperationName } from "../operations/operations.ts";
+import type { OperationName } from "../../contract/operations.ts";
 import { addressedRegion, isVisible } from "../stand-in.ts";
 
 /** AWS's validator takes `!` too, which managed secrets have in their names. */

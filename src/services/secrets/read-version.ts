@@ -9,7 +9,7 @@ import { chooseVersion, type VersionChoice } from "../../secrets/queries/get-sec
 import { openingMaterial } from "../keys/key-of-secret.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { OperationCall } from "../operation-call.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 
 /**
  * Reads in one turn, so that the record and the value it names are of one state: hand in a record

@@ -23,7 +23,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
 import { requireOpening } from "../keys/key-of-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import type { RequestOf, ResponseOf } from "../operations/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { encodePrincipal } from "../principal-codec.ts";
 import { placeSecrets } from "./place-secrets.ts";
 import { shownDay } from "./shown-secret.ts";

@@ -1,7 +1,7 @@
 // The filters in a request, each complete.
 import { refuseCall } from "../../base/errors.ts";
 import type { SecretFilter } from "../../secrets/queries/list-secrets.ts";
-import type { RequestOf } from "../operations/operations.ts";
+import type { RequestOf } from "../../contract/operations.ts";
 
 type RequestFilter = NonNullable<RequestOf<"ListSecrets">["filters"]>[number];
 

@@ -5,7 +5,7 @@ import { deleteSecret, restoreSecret, tagResource } from "./change-secret.ts";
 import { untagResource, updateSecretVersionStage } from "./change-secret.ts";
 import { listSecrets, listSecretVersionIds } from "./list-secrets.ts";
 import type { Handler } from "../operation-call.ts";
-import type { OperationName, SecretOperationName } from "../operations/operations.ts";
+import type { OperationName, SecretOperationName } from "../../contract/operations.ts";
 import { describeSecret, getRandomPassword, getSecretValue } from "./read-secret.ts";
 import { recreateSecret } from "./recreate-secret.ts";
 import {

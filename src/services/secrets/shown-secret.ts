@@ -4,7 +4,7 @@ import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import type { SecretDescription } from "../../secrets/queries/describe-secret.ts";
 import { nextRotationDate, type SecretRotation } from "../../secrets/rotation.ts";
-import type { ResponseOf } from "../operations/operations.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 
 /** What both answers show alike. An absent member is left out on the wire. */
 export function describedMembers(

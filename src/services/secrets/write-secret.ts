@@ -22,7 +22,7 @@ import {
   type Handler,
   type OperationCall,
 } from "../operation-call.ts";
-import type { RequestOf, ResponseOf } from "../operations/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { tellGivenUp } from "../rotation/tell-given-up.ts";
 import { completeTags, requireDistinctKeys } from "./request-tags.ts";

@@ -4,7 +4,7 @@ import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
 import { RefusedError } from "../../../src/base/errors.ts";
 import { readToken } from "../../../src/crypto/credential-text.ts";
-import type { OperationName } from "../../../src/services/operations/operations.ts";
+import type { OperationName } from "../../../src/contract/operations.ts";
 import { policyText } from "../../access/example-policy.ts";
 import {
   assertRefused,

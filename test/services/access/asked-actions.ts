@@ -1,7 +1,7 @@
 // What policies are asked about when somebody calls an operation, written down by hand: a rule that
 // was read from the code would agree with it whatever it does. An operation without a row does not
 // compile.
-import type { PublicOperationName } from "../../../src/services/operations/operations.ts";
+import type { PublicOperationName } from "../../../src/contract/operations.ts";
 
 /** Those with a service of their own come besides. */
 export type AskedName = PublicOperationName | "Create" | "Status" | "Watch";

@@ -1,6 +1,6 @@
 // What every operation that callers have is asked in the matrices of callers. An operation without
 // a row does not compile.
-import type { DraftOf, PublicOperationName } from "../../../src/services/operations/operations.ts";
+import type { DraftOf, PublicOperationName } from "../../../src/contract/operations.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { token } from "../service-node.ts";
 import { someKeys } from "./known-identity.ts";

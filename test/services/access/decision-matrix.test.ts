@@ -1,5 +1,5 @@
 // Every operation that callers have, asked by every kind of caller, with the decision that is
-// expected. Who does not come this far is asked in server/callers.test.ts.
+// expected. Who does not come this far is asked in api/callers.test.ts.
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
@@ -13,7 +13,7 @@ import {
   rotationOperationNames,
   secretOperationNames,
   type PublicOperationName,
-} from "../../../src/services/operations/operations.ts";
+} from "../../../src/contract/operations.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { administrator, serviceNode, stranger, token, type ServiceNode } from "../service-node.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
-import type { DraftOf } from "../../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../../src/contract/operations.ts";
 import { peerAuthority } from "../../support/peer-certificates.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { assertRefused, serviceNode, withSecret, type ServiceNode } from "../service-node.ts";

@@ -4,7 +4,7 @@ import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
 import { KnownPrincipals } from "../../../src/services/access/known-principals.ts";
 import { openSession, sessionPrincipal } from "../../../src/services/access/session-credentials.ts";
-import type { DraftOf, ResponseOf } from "../../../src/services/operations/operations.ts";
+import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
 import { requireKeyring } from "../../../src/services/require-keyring.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { administrator, assertRefused, serviceNode, withSecret } from "../service-node.ts";

@@ -1,7 +1,7 @@
 // A node with keys of its own, and secrets under them.
 import assert from "node:assert/strict";
 import type { Key } from "../../../src/generated/record-types.ts";
-import type { RequestOf } from "../../../src/services/operations/operations.ts";
+import type { RequestOf } from "../../../src/contract/operations.ts";
 import { readRecord } from "../../../src/services/change-records.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { token, type ServiceNode } from "../service-node.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { nodeId } from "../../../src/base/ids.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
-import type { RequestOf } from "../../../src/services/operations/operations.ts";
+import type { RequestOf } from "../../../src/contract/operations.ts";
 import { assertRefused, serviceNode, stranger, type ServiceNode } from "../service-node.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { addUser } from "../access/known-user.ts";

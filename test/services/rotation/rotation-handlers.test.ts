@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import type { DraftOf } from "../../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../../src/contract/operations.ts";
 import {
   assertRefused,
   serviceNode,

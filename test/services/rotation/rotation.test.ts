@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { RefusalCode } from "../../../src/base/errors.ts";
-import type { DraftOf } from "../../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../../src/contract/operations.ts";
 import {
   assertRefused,
   serviceNode,

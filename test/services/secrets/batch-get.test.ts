@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { describeRefusal, type RefusalCode } from "../../../src/base/errors.ts";
 import { refuse } from "../../../src/base/outcome.ts";
-import { wireStatus } from "../../../src/server/wire-status.ts";
+import { wireStatus } from "../../../src/api/wire-status.ts";
 import type { SecretRecord } from "../../../src/secrets/secret.ts";
 import type { Authorize } from "../../../src/services/authorization.ts";
 import { errorCodes } from "../../../src/services/secrets/batch-get.ts";
 import { Dispatcher } from "../../../src/services/dispatcher.ts";
-import { encodeResponse } from "../../../src/services/operations/codec.ts";
-import type { DraftOf, ResponseOf } from "../../../src/services/operations/operations.ts";
+import { encodeResponse } from "../../../src/contract/codec.ts";
+import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
 import { secretHandlers } from "../../../src/services/secrets/secret-handlers.ts";
 import {
   assertRefused,

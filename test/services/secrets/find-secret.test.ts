@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import type { DraftOf, OperationName } from "../../../src/services/operations/operations.ts";
+import type { DraftOf, OperationName } from "../../../src/contract/operations.ts";
 import { secretHandlers } from "../../../src/services/secrets/secret-handlers.ts";
 import {
   assertRefused,

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
-import { encodeResponse } from "../../../src/services/operations/codec.ts";
-import type { DraftOf } from "../../../src/services/operations/operations.ts";
+import { encodeResponse } from "../../../src/contract/codec.ts";
+import type { DraftOf } from "../../../src/contract/operations.ts";
 import {
   administrator,
   assertRefused,

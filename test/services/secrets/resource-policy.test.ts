@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { Dispatcher } from "../../../src/services/dispatcher.ts";
-import type { DraftOf } from "../../../src/services/operations/operations.ts";
+import type { DraftOf } from "../../../src/contract/operations.ts";
 import { secretHandlers } from "../../../src/services/secrets/secret-handlers.ts";
 import { policyText, statement } from "../../access/example-policy.ts";
 import {

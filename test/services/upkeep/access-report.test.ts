@@ -7,7 +7,7 @@ import { dayMs } from "../../../src/secrets/limits.ts";
 import type { NotedReads } from "../../../src/services/upkeep/access-notes.ts";
 import { AccessReport } from "../../../src/services/upkeep/access-report.ts";
 import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
-import { secretOperationNamed } from "../../../src/services/operations/operations.ts";
+import { secretOperationNamed } from "../../../src/contract/operations.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import {
   administrator,

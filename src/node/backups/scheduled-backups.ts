@@ -1,0 +1,218 @@
+// The leader takes one backup in each interval. Intervals are counted from the Unix epoch, and the
+// progress is a replicated record, so any leader continues where the last one stopped:
+//
+//   record the file's name → write → read back and verify → record success → apply retention
+//
+// A leader that finds a recorded name verifies that file before it writes another. A change of
+// leader therefore neither skips an interval nor takes a second backup in it.
+import { setTimeout as pause } from "node:timers/promises";
+import { backoffMs } from "../../base/backoff.ts";
+import { RefusedError } from "../../base/errors.ts";
+import type { BackupSchedule } from "../../generated/record-types.ts";
+import { isKnownToAll } from "../../machine/feature-level.ts";
+import type { Log } from "../../observability/log.ts";
+import type { Caller } from "../../services/caller.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import type { BackupService } from "../../services/create-backup.ts";
+import type { ServiceParts } from "../../services/parts.ts";
+import { LeaderRounds, lookMs, restMs } from "../../services/upkeep/leader-rounds.ts";
+import { nodeCaller } from "../../services/upkeep/node-caller.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import type { NodeIdentity } from "../../storage/recovery.ts";
+import { durationMs, type BackupSettings } from "../config/backup-section.ts";
+import { scheduleId, scheduleOf } from "./backup-status.ts";
+import { backupName, parseBackupName, StoreError, type BackupStore } from "./backup-store.ts";
+import { checkChunks, type CheckedBytes } from "./open-store.ts";
+
+export interface ScheduledBackupsDeps {
+  readonly settings: BackupSettings;
+  readonly identity: NodeIdentity;
+  readonly services: ServiceParts;
+  /** Makes a backup for the node itself. */
+  readonly backups: Pick<BackupService, "create">;
+  readonly openStore: (settings: BackupSettings, signal: AbortSignal) => Promise<BackupStore>;
+  readonly log: Pick<Log, "notice" | "warn" | "error">;
+  readonly later: (ms: number, callback: () => void) => () => void;
+  readonly onFatal: (error: unknown) => void;
+}
+
+interface StoredBackup extends CheckedBytes {
+  readonly name: string;
+}
+
+const retry = { firstMs: 5_000, mostMs: 300_000 };
+const proposalTimeoutMs = 10_000;
+/** A dead network mount never returns: a node that is stopping waits this long for it. */
+const closeTimeoutMs = 3_000;
+
+export class ScheduledBackups {
+  readonly #deps: ScheduledBackupsDeps;
+  readonly #rounds: LeaderRounds;
+  /** Aborts the attempt in progress when this node stops leading. */
+  #attempt: AbortController | undefined;
+
+  constructor(deps: ScheduledBackupsDeps) {
+    this.#deps = deps;
+    this.#rounds = new LeaderRounds({ ...deps, round: () => this.#round() });
+  }
+
+  /** Called when leadership may have changed. Cheap. */
+  poll(): void {
+    if (!this.#rounds.mayGoOn()) this.#attempt?.abort();
+    this.#rounds.poll();
+  }
+
+  async close(): Promise<void> {
+    this.#attempt?.abort();
+    await Promise.race([this.#rounds.close(), pause(closeTimeoutMs, undefined, { ref: false })]);
+  }
+
+  /** Returns the milliseconds until the next round. */
+  async #round(): Promise<number> {
+    const { services, settings } = this.#deps;
+    const { view } = services.group;
+    if (view.keyring() === undefined || !isKnownToAll("change_records", view)) return restMs;
+    try {
+      await services.group.readBarrier(this.#caller());
+      const waitMs = dueInMs(this.#schedule(), durationMs(settings.every), services.clock.now());
+      if (waitMs > 0) return Math.min(waitMs, lookMs);
+      await this.#attemptBackup();
+      return 0;
+    } catch (error) {
+      // The outcome could not be recorded. The record tells the next round how far this one came.
+      if (error instanceof RefusedError) return restMs;
+      throw error;
+    }
+  }
+
+  async #attemptBackup(): Promise<void> {
+    const { settings, services, openStore, log } = this.#deps;
+    const { signal } = (this.#attempt = new AbortController());
+    let step = `Cannot store a verified backup in ${settings.to}`;
+    try {
+      const store = await openStore(settings, signal);
+      const backup = (await this.#adoptPending(store, signal)) ?? (await this.#take(store, signal));
+      await this.#recordSuccess(store.locationOf(backup.name), backup);
+      step = `The backup is verified, but older ones cannot be removed from ${settings.to}`;
+      await this.#prune(store, backup.name);
+      await this.#clearFailure();
+    } catch (error) {
+      if (signal.aborted || !this.#rounds.mayGoOn()) return;
+      // A destination can fail in any way, and none of them may stop the node.
+      const message = `${step}: ${reasonOf(error)}`.slice(0, 1_000);
+      log.error("A scheduled backup failed", { reason: message });
+      const consecutive = (this.#schedule().failure?.consecutive ?? 0) + 1;
+      await this.#record({ failure: { at: services.clock.now(), message, consecutive } });
+    } finally {
+      this.#attempt = undefined;
+    }
+  }
+
+  /** The file of an interrupted attempt, if it is intact. Otherwise it is removed. */
+  async #adoptPending(store: BackupStore, signal: AbortSignal): Promise<StoredBackup | undefined> {
+    const { pendingName: name } = this.#schedule();
+    if (name === undefined) return undefined;
+    const checked = await checkChunks(store.read(name)).catch(() => undefined);
+    if (checked?.header.clusterId === this.#deps.identity.clusterId) return { ...checked, name };
+    signal.throwIfAborted();
+    // A destination that forbids deletion must still get the next backup.
+    await store.remove(name).catch(() => undefined);
+    return undefined;
+  }
+
+  async #take(store: BackupStore, signal: AbortSignal): Promise<StoredBackup> {
+    const { identity, services, backups } = this.#deps;
+    const sequence = this.#schedule().sequence + 1;
+    const name = backupName(services.clock.now(), { ...identity, sequence });
+    signal.throwIfAborted();
+    await this.#record({ sequence, pendingName: name });
+    const caller = (): Caller => this.#caller();
+    let sha256: string | undefined;
+    async function* pieces(): AsyncGenerator<Uint8Array> {
+      for await (const { content, summary } of backups.create(caller())) {
+        signal.throwIfAborted();
+        if (content !== undefined) yield content;
+        sha256 ??= summary?.sha256;
+      }
+      // A deposed leader must not complete a file that its successor has given up.
+      await services.group.readBarrier(caller());
+      signal.throwIfAborted();
+    }
+    await store.write(name, pieces());
+    const checked = await checkChunks(store.read(name));
+    if (checked.sha256 === sha256) return { ...checked, name };
+    // It is intact, so the next attempt would adopt it.
+    await this.#record({ pendingName: undefined });
+    await store.remove(name);
+    throw new StoreError(`${name} reads back as a different backup`);
+  }
+
+  async #recordSuccess(location: string, backup: StoredBackup): Promise<void> {
+    const { sizeBytes, sha256, header } = backup;
+    const verified = { location, createdAt: header.createdAt, sizeBytes };
+    await this.#record({ pendingName: undefined, verified });
+    this.#deps.services.trail.tell("StoreBackup", { location, sizeBytes, sha256 });
+    this.#deps.log.notice("A scheduled backup is stored and verified", { address: location });
+  }
+
+  /** Removes only files that this cluster named, and that are older than the verified one. */
+  async #prune(store: BackupStore, verified: string): Promise<void> {
+    const { identity, settings, services, log } = this.#deps;
+    const sequenceOf = (name: string): number => {
+      const parsed = parseBackupName(name);
+      const isOwn = parsed?.clusterId === identity.clusterId && parsed.region === identity.region;
+      return isOwn ? parsed.sequence : Infinity;
+    };
+    const isOlder = (name: string): boolean => sequenceOf(name) < sequenceOf(verified);
+    const older = (await store.list()).filter(isOlder);
+    older.sort((one, other) => sequenceOf(other) - sequenceOf(one));
+    for (const name of older.slice(settings.keep - 1).reverse()) {
+      await store.remove(name);
+      services.trail.tell("RemoveBackup", { location: store.locationOf(name) });
+    }
+    await store.removeUnfinished(isOlder).catch((error: unknown) => {
+      log.warn("Cannot clean up after interrupted backups", { reason: reasonOf(error) });
+    });
+  }
+
+  async #clearFailure(): Promise<void> {
+    const { failure } = this.#schedule();
+    if (failure === undefined || failure.consecutive === 0) return;
+    await this.#record({ failure: { ...failure, consecutive: 0 } });
+  }
+
+  #record(change: Partial<BackupSchedule>): Promise<void> {
+    return changeRecords({ parts: this.#deps.services, caller: this.#caller() }, (records) => {
+      // Read through the plan, so that the change applies only to the revision it was made from.
+      records.get(recordTables.backupSchedule, scheduleId);
+      records.put(recordTables.backupSchedule, scheduleId, { ...this.#schedule(), ...change });
+    });
+  }
+
+  #schedule(): BackupSchedule {
+    return scheduleOf(this.#deps.services.group.view, this.#deps.identity.clusterId);
+  }
+
+  #caller(): Caller {
+    const { services, identity } = this.#deps;
+    const deadlineMs = services.clock.monotonicMs() + proposalTimeoutMs;
+    return nodeCaller(services, identity.nodeId, { deadlineMs });
+  }
+}
+
+/** Times far in the future came from a wrong clock, and delay nothing. */
+function dueInMs({ verified, failure }: BackupSchedule, everyMs: number, now: number): number {
+  const nextInterval =
+    verified === undefined || verified.createdAt > now + everyMs
+      ? now
+      : (Math.floor(verified.createdAt / everyMs) + 1) * everyMs;
+  const nextRetry =
+    failure === undefined || failure.consecutive === 0 || failure.at > now + retry.mostMs
+      ? now
+      : failure.at + Math.min(everyMs, backoffMs(retry, failure.consecutive, 1));
+  return Math.max(nextInterval, nextRetry) - now;
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : "unknown error";
+}

@@ -1,0 +1,216 @@
+// Enrollment: a joining node exchanges its join token for certificates, the region's settings and,
+// if the region uses a key file, the unseal key. It calls the region port, where a caller needs no
+// certificate to connect:
+//
+//   POST /authority   the CA's certificate, which the caller checks against its token
+//   POST /enroll      EnrollmentRequest → Enrolled, as JSON, over a connection verified by that CA
+//
+// Any member takes the request and forwards it to the leader.
+import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { z } from "zod";
+import { hasSameBytes, hex, textOf, utf8 } from "../../base/bytes.ts";
+import { refuseCall, RefusedError } from "../../base/errors.ts";
+import type { SealKind } from "../../base/node-order.ts";
+import { tokenDigest } from "../../consensus/membership/join-admission.ts";
+import type { ForwardedAnswer, ForwardedRequest } from "../../consensus/raft-group.ts";
+import { KeyringError } from "../../crypto/keyring-fields.ts";
+import { openRootKey } from "../../crypto/root-seal.ts";
+import { isSameSecret } from "../../crypto/same-secret.ts";
+import { loadUnsealKeyFile, UnsealKeyFileError } from "../../crypto/unseal-key-file.ts";
+import type { KeyringRecord } from "../../keys/keyring-record.ts";
+import type { JoinTokenRecord } from "../../machine/member-record.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import type { LinkCallReceived } from "../../replication/receiving/answer-link.ts";
+import { changeRecords, readRecord } from "../../services/change-records.ts";
+import type { OperationCall } from "../../services/operation-call.ts";
+import type { ServiceParts } from "../../services/parts.ts";
+import { openRegionAuthority, readAuthority } from "../../services/region-authority.ts";
+import { nodeCaller } from "../../services/upkeep/node-caller.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import {
+  configurationSchema,
+  parseAddress,
+  type Configuration,
+  type ConfigurationFile,
+} from "../config/config.ts";
+import { certificateProfiles } from "./managed-certificates.ts";
+
+const requestSchema = z.object({
+  /** The join token without its addresses. */
+  credential: z.string().max(512),
+  peerCsr: z.string().max(4_096),
+  serverCsr: z.string().max(4_096),
+  hostNames: z.array(z.string().regex(/^[A-Za-z0-9.:[\]-]{1,253}$/)).max(64),
+  /** False if the node has its own copy of the key file. */
+  needsUnsealKey: z.boolean(),
+});
+
+export type EnrollmentRequest = z.infer<typeof requestSchema>;
+
+export interface Enrolled {
+  readonly peerCertificate: string;
+  readonly serverCertificate: string;
+  /** The peer addresses of the members. */
+  readonly through: readonly string[];
+  readonly seal: SealKind;
+  /** In hexadecimal. Absent if not requested, or if the leader has no key file that fits. */
+  readonly unsealKey?: string | undefined;
+  /** The new node's identity, and the settings that should be the same on every node. */
+  readonly settings: Pick<ConfigurationFile, "clusterId" | "region" | "account" | "nodeId"> &
+    Pick<ConfigurationFile, "hostNames" | "limits" | "trustedProxies" | "rotation" | "backup">;
+}
+
+const operation = "EnrollNode";
+const maxRequestBytes = 32 * 1_024;
+const timeoutMs = 5_000;
+
+export function isEnrollmentCall({ call }: Pick<LinkCallReceived, "call">): boolean {
+  return call === "authority" || call === "enroll";
+}
+
+/** On the member that the joining node called. Throws `RefusedError`. */
+export async function answerEnrollmentCall(
+  { group, clock, entropy }: ServiceParts,
+  { call, readBody }: LinkCallReceived,
+): Promise<Uint8Array> {
+  using body = await readBody(maxRequestBytes);
+  const authority = readAuthority(group.view);
+  if (authority === undefined) throw rejected("no_authority");
+  if (call === "authority") return utf8(authority.certificate);
+  const answer = await group.forward({
+    operation,
+    body: body.bytes,
+    principal: new Uint8Array(),
+    requestId: entropy.uuid(),
+    deadlineMs: clock.monotonicMs() + timeoutMs,
+  });
+  if (!answer.ok) throw new RefusedError(answer.refusal);
+  return answer.body;
+}
+
+export function isEnrollment(request: Pick<ForwardedRequest, "operation">): boolean {
+  return request.operation === operation;
+}
+
+/** On the leader. Throws `RefusedError`. */
+export async function enrollNode(
+  configuration: Configuration,
+  parts: ServiceParts,
+  forwarded: ForwardedRequest,
+): Promise<ForwardedAnswer> {
+  const { group, keys, membership, trail } = parts;
+  const request = parseRequest(forwarded.body);
+  await group.readBarrier(forwarded);
+  const token = validToken(parts, request.credential);
+  const [record, keyring] = [readAuthority(group.view), group.view.keyring()];
+  if (record === undefined || keyring === undefined) throw rejected("no_authority");
+
+  const { clusterId, region, account } = configuration;
+  const identity = { clusterId, region, account, nodeId: token.nodeId };
+  const hostNames = [...new Set([...request.hostNames, ...sharedHostNames(configuration)])];
+  const profiles = certificateProfiles({ ...identity, hostNames }, configuration.tls);
+  const { signRequest } = await import("../../crypto/certificate-authority.ts");
+  const authority = await openRegionAuthority(keys, record);
+  const peerCertificate = await signRequest(authority, request.peerCsr, profiles.peer);
+  const serverCertificate = await signRequest(authority, request.serverCsr, profiles.server);
+  if (peerCertificate === undefined || serverCertificate === undefined) {
+    throw rejected("malformed_request");
+  }
+
+  await useToken(
+    { parts, caller: nodeCaller(parts, configuration.nodeId, forwarded) },
+    token,
+    request,
+  );
+  const unsealKey = request.needsUnsealKey ? unsealKeyOf(configuration, keyring) : undefined;
+  await trail.tellFirst("EnrollNode", [
+    { nodeId: token.nodeId, hostNames, withUnsealKey: unsealKey !== undefined },
+  ]);
+  const enrolled: Enrolled = {
+    peerCertificate,
+    serverCertificate,
+    through: membership.members().members.flatMap(({ addresses }) => addresses?.peer ?? []),
+    seal: keyring.source?.kind ?? "key_file",
+    unsealKey,
+    settings: { ...identity, hostNames, ...sharedSettings(configuration) },
+  };
+  return { ok: true, body: utf8(JSON.stringify(enrolled)) };
+}
+
+function parseRequest(body: Uint8Array): EnrollmentRequest {
+  try {
+    return requestSchema.parse(JSON.parse(textOf(body) ?? ""));
+  } catch {
+    // The parser's message would quote the token.
+    throw rejected("malformed_request");
+  }
+}
+
+function validToken({ group }: ServiceParts, credential: string): JoinTokenRecord {
+  const digest = tokenDigest(credential);
+  const token = group.view.joinTokens().find((each) => isSameSecret(each.digest, digest));
+  if (token === undefined) throw rejected(wasUsed(group.view, digest) ? "used" : "unknown");
+  if (token.expiresAt <= group.stateTime()) throw rejected("expired");
+  return token;
+}
+
+function wasUsed(view: StateView, digest: Uint8Array): boolean {
+  return readRecord(view, recordTables.enrollment, hex(digest)) !== undefined;
+}
+
+/** Binds the token to one pair of keys, whose owner may retry after a lost response. */
+function useToken(
+  call: Pick<OperationCall, "parts" | "caller">,
+  { digest, nodeId }: JoinTokenRecord,
+  { peerCsr, serverCsr }: EnrollmentRequest,
+): Promise<void> {
+  const requestDigest = hash("sha256", JSON.stringify([peerCsr, serverCsr]), "buffer");
+  return changeRecords(call, (records) => {
+    const earlier = records.get(recordTables.enrollment, hex(digest));
+    if (earlier === undefined) {
+      const enrolledAt = call.parts.group.stateTime();
+      records.put(recordTables.enrollment, hex(digest), { nodeId, requestDigest, enrolledAt });
+    } else if (!hasSameBytes(earlier.requestDigest, requestDigest)) throw rejected("used");
+  });
+}
+
+/** Without sections that are at their defaults, which a later release may then change. */
+function sharedSettings(configuration: Configuration): Partial<Enrolled["settings"]> {
+  const sections = ["limits", "trustedProxies", "rotation", "backup"] as const;
+  const changed = sections.filter(
+    (name) =>
+      !isDeepStrictEqual(configuration[name], configurationSchema.shape[name].parse(undefined)),
+  );
+  return Object.fromEntries(changed.map((name) => [name, configuration[name]]));
+}
+
+/** The names that are not this machine's own, such as a load balancer's. */
+function sharedHostNames({ hostNames, advertise, listen }: Configuration): readonly string[] {
+  const own = parseAddress((advertise ?? listen).grpc)?.host;
+  return hostNames.filter((name) => name !== own && name !== `[${own ?? ""}]`);
+}
+
+/** From the first key file that opens the region's keys: after a rekey, one may be stale. */
+function unsealKeyOf(
+  { unseal, clusterId, region }: Configuration,
+  keyring: KeyringRecord,
+): string | undefined {
+  const home = { clusterId: keyring.sealedIn ?? clusterId, region };
+  for (const source of unseal.filter((each) => each.kind === "key_file")) {
+    try {
+      using unsealKey = loadUnsealKeyFile(source.file);
+      openRootKey(keyring, { home, unsealKey })[Symbol.dispose]();
+      return hex(unsealKey.reveal());
+    } catch (error) {
+      if (!(error instanceof KeyringError || error instanceof UnsealKeyFileError)) throw error;
+    }
+  }
+  return undefined;
+}
+
+function rejected(
+  reason: "unknown" | "expired" | "used" | "malformed_request" | "no_authority",
+): RefusedError {
+  return refuseCall("join_token_refused", { reason });
+}

@@ -1,0 +1,156 @@
+// Issues and renews this node's certificates from the region's own CA. A node signs for itself from
+// its local state and needs neither a leader nor a peer, so it recovers even if its certificates
+// expired while it was down.
+import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
+import { RefusedError } from "../../base/errors.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { nodeUri } from "../../consensus/peers/peer-identity.ts";
+import type { CertificateProfile, PemPair } from "../../crypto/certificate-authority.ts";
+import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
+import type { RegionAuthority } from "../../generated/record-types.ts";
+import { members } from "../../raft/configuration.ts";
+import type { ServiceParts } from "../../services/parts.ts";
+import {
+  createRegionAuthority,
+  openRegionAuthority,
+  readAuthority,
+} from "../../services/region-authority.ts";
+import { nodeCaller } from "../../services/upkeep/node-caller.ts";
+import type { NodeIdentity } from "../../storage/recovery.ts";
+import type { Configuration } from "../config/config.ts";
+import type { Surroundings } from "../node-parts.ts";
+import { validityOf } from "./certificate-check.ts";
+import type { CertificateUse } from "./live-certificates.ts";
+
+const defaultLifetimeSeconds = 90 * 86_400;
+/** While the node is sealed or its region has no CA yet. */
+const waitingMs = 50;
+const maxIntervalMs = 60_000;
+const proposalMs = 10_000;
+
+export type CertificateProfiles = Readonly<Record<CertificateUse, CertificateProfile>>;
+
+/** The certificates of the node `identity`, which clients reach at `hostNames`. */
+export function certificateProfiles(
+  identity: NodeIdentity & Pick<Configuration, "hostNames">,
+  { managedLifetimeSeconds = defaultLifetimeSeconds }: Partial<Configuration["tls"]>,
+): CertificateProfiles {
+  const common = { commonName: identity.nodeId, lifetimeMs: managedLifetimeSeconds * 1_000 };
+  const hostNames = identity.hostNames.map((name) => name.replace(/^\[(.*)\]$/, "$1"));
+  return {
+    peer: { ...common, use: "peer", uri: nodeUri(identity, identity.nodeId) },
+    server: { ...common, use: "server", hostNames },
+  };
+}
+
+/** One file holds both, so that a crash cannot leave a certificate with another one's key. */
+export function writeCertificate(path: string, { cert, key }: PemPair): void {
+  writeDurableFile(path, `${cert}${key}`, "owner");
+}
+
+type Deps = Pick<Surroundings, "configuration" | "certificates" | "clock" | "log"> & {
+  readonly services: ServiceParts;
+};
+
+export class ManagedCertificates {
+  readonly #deps: Deps;
+  readonly #profiles: readonly CertificateProfile[];
+  #timer: NodeJS.Timeout | undefined;
+  #running: Promise<void> | undefined;
+  #isClosed = false;
+  #isCurrent = false;
+
+  constructor(deps: Deps) {
+    const { configuration } = deps;
+    this.#deps = deps;
+    this.#profiles = Object.values(certificateProfiles(configuration, configuration.tls)).filter(
+      ({ use }) => configuration.tls[use].managed === true,
+    );
+    if (this.#profiles.length > 0) this.#schedule(0);
+  }
+
+  /** Whether the certificates in use have been found to be, or replaced by, the region's own. */
+  get isCurrent(): boolean {
+    return this.#isCurrent;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    await this.#running;
+  }
+
+  #schedule(ms: number): void {
+    if (this.#isClosed) return;
+    this.#timer = setTimeout(() => {
+      this.#running = this.#run();
+    }, ms);
+  }
+
+  async #run(): Promise<void> {
+    const intervalMs = Math.min(maxIntervalMs, ...this.#profiles.map((p) => p.lifetimeMs / 10));
+    try {
+      const authority = await this.#authority();
+      if (authority !== undefined) await this.#renew(authority);
+      this.#schedule(authority === undefined ? waitingMs : intervalMs);
+    } catch (error) {
+      // The node lost its leadership or was sealed in between.
+      const isTransient = error instanceof RefusedError;
+      if (!isTransient) this.#deps.log.error("Failed to renew the node's certificates", { error });
+      this.#schedule(isTransient ? waitingMs : intervalMs);
+    }
+  }
+
+  async #authority(): Promise<RegionAuthority | undefined> {
+    const { services, configuration, clock } = this.#deps;
+    const { group, keys } = services;
+    if (keys.keyring() === undefined) return undefined;
+    if (readAuthority(group.view) === undefined && group.leadership().kind === "leader") {
+      // The others would reject a node that changed its CA.
+      if (members(group.view.configuration()).size > 1) {
+        throw new Error("The region has several nodes and no CA of its own: remove tls.*.managed");
+      }
+      const deadlineMs = clock.monotonicMs() + proposalMs;
+      const caller = nodeCaller(services, configuration.nodeId, { deadlineMs });
+      await createRegionAuthority({ parts: services, caller });
+    }
+    return readAuthority(group.view);
+  }
+
+  async #renew(record: RegionAuthority): Promise<void> {
+    const { configuration, certificates, services } = this.#deps;
+    const { tls } = configuration;
+    const due = this.#profiles.filter((profile) => this.#isDue(profile, record));
+    if (due.length > 0) {
+      const { issueCertificate } = await import("../../crypto/certificate-authority.ts");
+      const authority = await openRegionAuthority(services.keys, record);
+      const issued = await Promise.all(
+        due.map(
+          async (profile) => [profile.use, await issueCertificate(authority, profile)] as const,
+        ),
+      );
+      // No await from here on: the periodic reload must not see a new CA with an old certificate.
+      if (tls.peer.managed === true && !certificates.peer.ca.includes(record.certificate)) {
+        writeDurableFile(tls.peer.ca, record.certificate, "everybody");
+      }
+      for (const [use, pair] of issued) writeCertificate(tls[use].cert, pair);
+      certificates.look();
+    }
+    this.#isCurrent = true;
+  }
+
+  #isDue(profile: CertificateProfile, { certificate }: RegionAuthority): boolean {
+    const { configuration, clock } = this.#deps;
+    const [own] = certificatesIn(readFileSync(configuration.tls[profile.use].cert, "utf8"));
+    const [issuer] = certificatesIn(certificate);
+    if (own === undefined || issuer === undefined || !hasIssued(issuer, own)) return true;
+    const { from, until } = validityOf(own);
+    const now = clock.now();
+    if (now < from || until - now < profile.lifetimeMs / 2) return true;
+    if (profile.use === "peer") return own.subjectAltName !== `URI:${profile.uri}`;
+    return profile.hostNames.some(
+      (name) => (isIP(name) === 0 ? own.checkHost(name) : own.checkIP(name)) === undefined,
+    );
+  }
+}

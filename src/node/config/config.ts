@@ -1,0 +1,439 @@
+// One node's configuration file and its administrator's: parsed into values that the rest can
+// trust, or refused in one sentence that names the file and the field.
+import { ConfigurationError } from "../../base/configuration-error.ts";
+import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { z } from "zod";
+import { clusterId, nodeId } from "../../base/ids.ts";
+import { privateFileFault } from "../../base/private-file.ts";
+import { parseJson, parseYaml } from "../../base/structured-text.ts";
+import { maxFileBytes, readFailure, readTextFile, TextError } from "../../base/text-file.ts";
+import type { FirstStart } from "../../services/access/first-start.ts";
+import { fixLetterCase } from "./letter-case.ts";
+import { firstStartSchema } from "./first-start-schema.ts";
+import { auditSection, withSeenPaths } from "./audit-section.ts";
+import { backupSection, withBackupPaths } from "./backup-section.ts";
+import { rotationSection } from "./function-section.ts";
+import { defaultGrpcServer, grpcServers } from "../../transport/grpc/front-end.ts";
+import { limitsSection, wholeNumber } from "./limits-section.ts";
+import { tlsSection } from "./tls-section.ts";
+import { trustedProxiesSection } from "../../api/auth/trusted-proxies.ts";
+import { unsealSection, type UnsealSection } from "./unseal-section.ts";
+import { watchSection } from "./watch-section.ts";
+
+/** What one node is told at its start. Addresses are `host:port`, paths are absolute. */
+export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
+  /** Where the node gets the key that opens the region's keys, in the order they are tried. */
+  readonly unseal: UnsealSection;
+};
+
+/** What the file may say, before anything is filled in. */
+export type ConfigurationFile = z.input<typeof configurationSchema>;
+
+/** The first administrator of a region: what authentication needs to recognise it. */
+export type Administrator = z.infer<typeof administratorSchema>;
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+const identifier = z.string().regex(/^[a-z0-9](?:[a-z0-9-]{0,62}[a-z0-9])?$/, {
+  error: "must be 1 to 64 lower-case letters, digits and inner hyphens",
+});
+
+const address = z.string().refine((text) => parseAddress(text) !== undefined, {
+  error: "must be host:port with a port from 1 to 65535",
+});
+
+const filePath = z.string().min(1, { error: "must not be empty" });
+
+const addresses = z.strictObject({
+  grpc: address.describe("The gRPC API, as `host:port`."),
+  https: address.describe("The AWS-compatible API, health checks and metrics, as `host:port`."),
+  peer: address.describe("Raft traffic within the region, as `host:port`."),
+  region: address
+    .optional()
+    .describe("Traffic from other regions, as `host:port`. Without it they cannot call this node."),
+});
+
+/** How a node whose data directory is empty begins. Data that is there knows better. */
+const start = z.discriminatedUnion("kind", [
+  z.strictObject({
+    kind: z.literal("found").describe("Bootstrap a new region with this node as its only member."),
+    until: z.iso
+      .datetime({ offset: true, error: "must be a time such as 2026-01-31T12:00:00Z" })
+      .optional()
+      .describe("Do not bootstrap after this time (ISO 8601)."),
+  }),
+  z.strictObject({
+    kind: z.literal("join").describe("Join an existing region as a learner."),
+    token: z
+      .string()
+      .min(1, { error: "must not be empty" })
+      .describe("The single-use join token from `holdfast cluster add`."),
+    through: z
+      .array(address)
+      .min(1, { error: "must name at least one member" })
+      .describe("Peer addresses of existing members."),
+  }),
+]);
+
+export const configurationSchema = z.strictObject({
+  clusterId: identifier
+    .transform(clusterId)
+    .describe("The ID of the region's Raft cluster, the same on all its nodes."),
+  region: identifier.describe("The region's name, as it appears in ARNs."),
+  account: z
+    .string()
+    .regex(/^\d{12}$/, { error: "must be twelve digits" })
+    .describe("The 12-digit account ID in ARNs."),
+  nodeId: identifier
+    .transform(nodeId)
+    .describe("This node's ID: lower-case letters, digits and hyphens. IDs are never reused."),
+  dataDir: filePath.describe("The data directory. Created if missing."),
+  listen: addresses.describe("The addresses to bind."),
+  advertise: addresses
+    .optional()
+    .describe("The addresses at which others reach this node, if they differ from `listen`."),
+  start: start
+    .optional()
+    .describe(
+      "What to do if the data directory is empty. Without it, an empty node does not start.",
+    ),
+  lastSeen: z
+    .array(
+      z.strictObject({
+        id: identifier.transform(nodeId).describe("The member's node ID."),
+        peer: address.describe("The member's peer address."),
+      }),
+    )
+    .default([])
+    .describe(
+      "Peer addresses of other members, tried in turn with the stored ones. Needed when all members move at once.",
+    ),
+  members: z
+    .never({ error: "is not used any more: a region knows its members; leave it out" })
+    .optional(),
+  tls: tlsSection,
+  unseal: unsealSection
+    .optional()
+    .describe("Sources of the unseal key, tried in order. Set either this or `rootKeyFile`."),
+  rootKeyFile: filePath
+    .optional()
+    .describe("Shorthand for one `unseal` source of kind `key_file`."),
+  operatorSocket: filePath
+    .optional()
+    .describe(
+      "The Unix socket for `holdfast seal`, `unseal` and `rekey`; in the data directory if unset.",
+    ),
+  administratorFile: filePath
+    .optional()
+    .describe("The bootstrap administrator (mode 0600), who can do everything except read values."),
+  firstStartFile: filePath
+    .optional()
+    .describe(
+      "The bootstrap file (mode 0600): the policies, principals and keys of a new region. Applied once.",
+    ),
+  hostNames: z
+    .array(z.string().regex(/^[\w.:[\]-]+$/, { error: "must be a host name without a port" }))
+    .min(1, { error: "must name at least one host" })
+    .describe("Host names, without a port, accepted in a request's Host header."),
+  trustedProxies: trustedProxiesSection,
+  raft: z
+    .strictObject({
+      tickMs: wholeNumber({ from: 5, to: 10_000 })
+        .default(75)
+        .describe("The length of a Raft tick."),
+      electionTicks: wholeNumber({ from: 3, to: 1_000 })
+        .default(10)
+        .describe("The election timeout, in ticks."),
+    })
+    .prefault({})
+    .describe("Raft timing."),
+  maxFeatureLevel: wholeNumber({ from: 12, to: 1_000 })
+    .optional()
+    .describe(
+      "Holds the region at this feature level during an upgrade, so that a rollback stays possible.",
+    ),
+  promotion: z
+    .strictObject({
+      lagEntries: wholeNumber({ from: 1, to: 1_000_000 })
+        .default(1_000)
+        .describe("How many log entries the learner may be behind."),
+      stableMs: wholeNumber({ from: 0, to: 3_600_000 })
+        .default(10_000)
+        .describe("How long it must stay within that lag."),
+    })
+    .prefault({})
+    .describe("When the leader promotes a learner to voter."),
+  disk: z
+    .strictObject({
+      reserveMiB: wholeNumber({ from: 0, to: 1_048_576 })
+        .default(64)
+        .describe("Space set aside, and released when the disk fills up."),
+      lowSpaceMiB: wholeNumber({ from: 0, to: 1_048_576 })
+        .default(256)
+        .describe("With less free space than this, writes that add data are rejected."),
+    })
+    .prefault({})
+    .describe("Protection against a full disk. Both sizes are reduced on a small disk."),
+  limits: limitsSection
+    .prefault({})
+    .describe("Rate limits and quotas. Use the same values on every node of a region."),
+  watch: watchSection.prefault({}).describe("Limits on Watch streams."),
+  audit: auditSection.prefault({}).describe("The audit log."),
+  backup: backupSection
+    .optional()
+    .describe("Scheduled backups. Give every node the same section; the leader takes them."),
+  rotation: rotationSection
+    .prefault({})
+    .describe("Where external rotation functions may run. Use the same values on every node."),
+  logLevel: z
+    .enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"])
+    .default("info")
+    .describe("The least severe level that is logged."),
+  grpcServer: z
+    .enum(grpcServers)
+    .default(defaultGrpcServer)
+    .describe(
+      "The gRPC server for clients: Holdfast's own (`lean`, less CPU per call) or that of grpc-js.",
+    ),
+  reflection: z.boolean().default(false).describe("Whether to serve gRPC reflection."),
+});
+
+const administratorSchema = z
+  .strictObject({
+    principalArn: z.string().regex(/^arn:aws:iam::\d{12}:user\/[\w+=,.@/-]+$/, {
+      error: "must be arn:aws:iam::<account>:user/<name>",
+    }),
+    /** Of the whole token, `hft_` included, as UTF-8; lower-case hex. */
+    tokenSha256: z.string().regex(/^[0-9a-f]{64}$/, { error: "must be 64 hex digits" }),
+    accessKeyId: z
+      .string()
+      .regex(/^HFKA[A-Z2-7]{16}$/, {
+        error: "must be HFKA and sixteen base32 characters",
+      })
+      .optional(),
+    secretAccessKey: z
+      .string()
+      .regex(/^[A-Za-z0-9+/]{40}$/, { error: "must be 40 characters" })
+      .optional(),
+    /** Good for the beginning of the region only: so no credential of it outlives it. */
+    oneTime: z.boolean().default(true),
+    /** Then until this time at most. */
+    until: z.iso.datetime({ error: "must be a time such as 2026-01-31T12:00:00Z" }).optional(),
+  })
+  .refine(
+    ({ accessKeyId, secretAccessKey }) =>
+      (accessKeyId === undefined) === (secretAccessKey === undefined),
+    {
+      error: "must have both of accessKeyId and secretAccessKey, or neither",
+    },
+  );
+
+/**
+ * Reads a node's configuration. A relative path in it is seen from the folder of the file.
+ *
+ * Every file it names must be there and readable; `dataDir` need not exist yet.
+ */
+export function loadConfiguration(path: string): Configuration {
+  const configuration = parseFile(path, readText(path), configurationSchema);
+  if ((configuration.unseal === undefined) === (configuration.rootKeyFile === undefined)) {
+    throw new ConfigurationError(`${path}: the file must have one of rootKeyFile and unseal.`);
+  }
+  const absolute = withAbsolutePaths(configuration, dirname(resolve(path)));
+  checkFiles(path, absolute);
+  return absolute;
+}
+
+/** A valid configuration file as it was written: no defaults added, no paths resolved. */
+export function readConfigurationFile(path: string): ConfigurationFile {
+  const content = jsonOf(path, readText(path));
+  checkConfiguration(path, content);
+  return content as ConfigurationFile;
+}
+
+/** Throws `ConfigurationError`, which names `source` and the key. */
+export function checkConfiguration(source: string, content: unknown): void {
+  parsedFile(source, content, configurationSchema);
+}
+
+/** Reads an administrator's file, which only its owner may be able to read. */
+export function loadAdministrator(path: string): Administrator {
+  return parseFile(path, readOwnersText(path), administratorSchema);
+}
+
+/** Splits `host:port`; an IPv6 host is written in brackets, and given without them. */
+export function parseAddress(text: string): Address | undefined {
+  const groups = /^(?:\[(?<ipv6>[0-9a-fA-F:.]+)\]|(?<host>[A-Za-z0-9.-]+)):(?<port>\d{1,5})$/.exec(
+    text,
+  )?.groups;
+  const host = groups?.["ipv6"] ?? groups?.["host"];
+  const port = Number(groups?.["port"]);
+  if (host === undefined || port < 1 || port > 65_535) return undefined;
+  return { host, port };
+}
+
+/** Reads what a new region begins with, which only its owner may be able to read. */
+export function loadFirstStart(path: string): FirstStart {
+  return parsedFile(path, yamlOf(path, readOwnersText(path)), firstStartSchema);
+}
+
+function readText(
+  path: string,
+  file: string | number = path,
+  maxBytes = maxFileBytes.settings,
+): string {
+  try {
+    return readTextFile(file, maxBytes);
+  } catch (error) {
+    throw unreadable(path, error);
+  }
+}
+
+/** Checks and reads through one descriptor, so that nobody can put another file in between. */
+function readOwnersText(path: string): string {
+  let descriptor: number;
+  try {
+    descriptor = openSync(path, constants.O_RDONLY);
+  } catch (error) {
+    throw unreadable(path, error);
+  }
+  try {
+    const stats = fstatSync(descriptor);
+    const { mode } = stats;
+    if (stats.isDirectory()) throw new ConfigurationError(`${path} is a directory, not a file.`);
+    const fault = privateFileFault(stats);
+    if (fault === "mode") {
+      throw new ConfigurationError(
+        `${path} can be read by others (mode ${(mode & 0o777).toString(8)}): chmod 600 it.`,
+      );
+    }
+    if (fault === "owner") {
+      throw new ConfigurationError(`${path} belongs to another user than the one who runs this.`);
+    }
+    return readText(path, descriptor, maxFileBytes.bootstrap);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+function unreadable(path: string, error: unknown): ConfigurationError {
+  return new ConfigurationError(`${path} cannot be read (${readFailure(error)}).`);
+}
+
+function parseFile<Schema extends z.ZodType>(
+  path: string,
+  text: string,
+  schema: Schema,
+): z.infer<Schema> {
+  return parsedFile(path, jsonOf(path, text), schema);
+}
+
+function parsedFile<Schema extends z.ZodType>(
+  path: string,
+  content: unknown,
+  schema: Schema,
+): z.infer<Schema> {
+  const parsed = schema.safeParse(content, { error: describeIssue });
+  if (parsed.success) return parsed.data;
+  const fixed = parsed.error.issues.filter((each) => fixLetterCase(content, each));
+  if (fixed.length > 0) return parsedFile(path, content, schema);
+  const issue = parsed.error.issues[0];
+  const field = issue === undefined ? "" : fieldOf(issue.path);
+  throw new ConfigurationError(`${path}: ${field} ${issue?.message ?? "is not valid"}.`);
+}
+
+function jsonOf(path: string, text: string): unknown {
+  return parsedAs(`${path} is not JSON`, () => parseJson(text));
+}
+
+function yamlOf(path: string, text: string): unknown {
+  return parsedAs(`${path} is neither YAML nor JSON`, () => parseYaml(text));
+}
+
+function parsedAs(failure: string, parse: () => unknown): unknown {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    throw new ConfigurationError(`${failure}: ${error.message}.`);
+  }
+}
+
+function fieldOf(path: readonly PropertyKey[]): string {
+  const field = path.map((step) => (typeof step === "number" ? `[${step}]` : `.${String(step)}`));
+  return path.length === 0 ? "the file" : field.join("").replace(/^\./, "");
+}
+
+/** What is wrong with a field, in words that follow its name. Values are never repeated. */
+function describeIssue(issue: z.core.$ZodRawIssue): string {
+  if (issue.code === "unrecognized_keys") {
+    const keys = issue.keys.map((key) => `"${key}"`).join(", ");
+    return `has an unknown key: ${keys}`;
+  }
+  if (issue.input === undefined) return "is missing";
+  if (issue.code === "invalid_type") return `must be of type ${issue.expected}`;
+  if (issue.code === "invalid_union" && issue.discriminator === "kind") {
+    return "must be one of found, join";
+  }
+  if (issue.code === "invalid_value") return `must be one of ${issue.values.join(", ")}`;
+  return "is not valid";
+}
+
+type ParsedFile = z.infer<typeof configurationSchema>;
+
+function withAbsolutePaths(configuration: ParsedFile, folder: string): Configuration {
+  const { rootKeyFile, operatorSocket, administratorFile, firstStartFile } = configuration;
+  const { server, peer } = configuration.tls;
+  const seen = (path: string): string => resolve(folder, path);
+  return {
+    ...configuration,
+    dataDir: seen(configuration.dataDir),
+    audit: withSeenPaths(configuration.audit, seen),
+    ...(configuration.backup && { backup: withBackupPaths(configuration.backup, seen) }),
+    ...(rootKeyFile === undefined ? {} : { rootKeyFile: seen(rootKeyFile) }),
+    ...(operatorSocket === undefined ? {} : { operatorSocket: seen(operatorSocket) }),
+    unseal: unsealSources(configuration).map((source) =>
+      source.kind === "key_file" ? { ...source, file: seen(source.file) } : source,
+    ),
+    ...(administratorFile === undefined ? {} : { administratorFile: seen(administratorFile) }),
+    ...(firstStartFile === undefined ? {} : { firstStartFile: seen(firstStartFile) }),
+    tls: {
+      ...configuration.tls,
+      server: { ...server, cert: seen(server.cert), key: seen(server.key) },
+      peer: { ...peer, ca: seen(peer.ca), cert: seen(peer.cert), key: seen(peer.key) },
+    },
+  };
+}
+
+function unsealSources({ unseal, rootKeyFile }: ParsedFile): UnsealSection {
+  if (unseal !== undefined) return unseal;
+  return rootKeyFile === undefined ? [] : [{ kind: "key_file", file: rootKeyFile }];
+}
+
+function checkFiles(path: string, configuration: Configuration): void {
+  const { tls, rootKeyFile, unseal, administratorFile } = configuration;
+  const keyFiles = unseal.flatMap((source, place) =>
+    source.kind === "key_file" ? [[`unseal[${place}].file`, source.file] as const] : [],
+  );
+  const files = {
+    "tls.server.cert": tls.server.cert,
+    "tls.server.key": tls.server.key,
+    "tls.peer.ca": tls.peer.ca,
+    "tls.peer.cert": tls.peer.cert,
+    "tls.peer.key": tls.peer.key,
+    ...(rootKeyFile === undefined ? Object.fromEntries(keyFiles) : { rootKeyFile }),
+    ...(administratorFile === undefined ? {} : { administratorFile }),
+  };
+  for (const [field, file] of Object.entries(files)) {
+    try {
+      accessSync(file, constants.R_OK);
+    } catch (error) {
+      throw new ConfigurationError(
+        `${path}: ${field} names ${file}, which cannot be read (${readFailure(error)}).`,
+      );
+    }
+  }
+}

@@ -1,0 +1,167 @@
+// What can be checked of one node from its configuration and its machine. Nothing is written, and
+// the node's database is not opened, so the node may be running.
+import { ConfigurationError } from "../../base/configuration-error.ts";
+import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+import {
+  errorOf,
+  findingsOf,
+  warningOf,
+  type Finding,
+  type NodeDiagnosis,
+  type Problem,
+} from "../../base/doctor-finding.ts";
+import { systemEntropy } from "../../base/entropy.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import { nodeSocketOf } from "../../base/node-order.ts";
+import { commandSource, isKeySourceError } from "../../services/unsealing/unseal-key-sources.ts";
+import { diskSizeAt, spaceLimitsFor } from "../../storage/disk-space.ts";
+import { loadAdministrator, type Configuration } from "../config/config.ts";
+import { TemporaryFailure } from "../exit.ts";
+import { nodeDirectory } from "../launch/node-directory.ts";
+import { isListening, requireFreePorts } from "../launch/preflight.ts";
+import { checkKeyFiles } from "../open-keyring-service.ts";
+import { checkCertificates } from "./check-certificates.ts";
+
+const mebibyte = 1_048_576;
+/** Free space below this multiple of the node's own threshold is worth a warning. */
+const spaceMargin = 4;
+
+export async function checkNode(
+  file: string,
+  configuration: Configuration,
+  now: EpochMs,
+): Promise<NodeDiagnosis> {
+  const { clusterId, nodeId, region, dataDir, operatorSocket } = configuration;
+  const isRunning = await isListening(operatorSocket ?? nodeSocketOf(dataDir));
+  const findings = [
+    ...findingsOf("configuration", [], `${file} configures node ${nodeId} of ${region}.`),
+    ...checkCertificates(configuration, now),
+    ...checkFileModes(file, configuration),
+    ...(await checkKeyPrograms(configuration)),
+    ...(await checkDisks(configuration)),
+    ...(isRunning ? [] : await checkPorts(configuration)),
+  ];
+  return { findings, node: { clusterId, isRunning } };
+}
+
+function auditDirectoryOf({ audit, dataDir }: Configuration): string[] {
+  return audit.enabled ? [audit.directory ?? `${dataDir}-audit`] : [];
+}
+
+function checkFileModes(file: string, configuration: Configuration): Finding[] {
+  const { tls, dataDir, administratorFile, start } = configuration;
+  const { adminEnv, joinTokens } = nodeDirectory(dirname(file));
+  const withSecrets = [tls.server.key, tls.peer.key, adminEnv, joinTokens];
+  const directories = [dataDir, ...auditDirectoryOf(configuration)];
+  const problems = [
+    startupProblem(() => {
+      checkKeyFiles(configuration);
+    }),
+    startupProblem(() => administratorFile && loadAdministrator(administratorFile)),
+    ...[...new Set([...withSecrets, ...directories])].map((path) => openToOthers(path, 0o007)),
+    // A join token is a credential, and whoever can change the file chooses the key program.
+    openToOthers(file, start?.kind === "join" ? 0o007 : 0o002),
+  ];
+  return findingsOf("file-modes", problems, "Keys, credentials and data are private.");
+}
+
+function startupProblem(load: () => unknown): Problem | undefined {
+  try {
+    load();
+    return undefined;
+  } catch (error) {
+    if (isKeySourceError(error) || error instanceof ConfigurationError) {
+      return errorOf(error.message);
+    }
+    throw error;
+  }
+}
+
+function openToOthers(path: string, forbidden: number): Problem | undefined {
+  const mode = existsSync(path) ? statSync(path).mode & 0o777 : 0;
+  if ((mode & forbidden) === 0) return undefined;
+  return warningOf(
+    `${path} has mode ${mode.toString(8)}, which gives every user of this machine access.`,
+    `Run: chmod o-rwx ${path}`,
+  );
+}
+
+/** A running node does not need its key program, so a broken one shows only at the next start. */
+async function checkKeyPrograms({ unseal, clusterId, region }: Configuration): Promise<Finding[]> {
+  const commands = unseal.filter((source) => source.kind === "command");
+  const problems = commands.map(async (command) => {
+    try {
+      const source = commandSource(command, {
+        home: { clusterId, region },
+        entropy: systemEntropy,
+      });
+      (await source.draw()).unsealKey[Symbol.dispose]();
+      return undefined;
+    } catch (error) {
+      if (!isKeySourceError(error)) throw error;
+      return warningOf(
+        `${error.message}.`,
+        "If it also fails in the node's own environment, the node stays sealed after a restart.",
+      );
+    }
+  });
+  if (commands.length === 0) return [];
+  const allIsWell = "The key program wraps and unwraps a test key.";
+  return findingsOf("key-program", await Promise.all(problems), allIsWell);
+}
+
+async function checkDisks(configuration: Configuration): Promise<Finding[]> {
+  const directories = [configuration.dataDir, ...auditDirectoryOf(configuration)];
+  const problems = await Promise.all(directories.map((each) => diskProblem(each, configuration)));
+  return findingsOf("disk", problems, `There is room in ${directories.join(" and ")}.`);
+}
+
+async function diskProblem(
+  directory: string,
+  { disk }: Configuration,
+): Promise<Problem | undefined> {
+  let existing = directory;
+  while (!existsSync(existing)) existing = dirname(existing);
+  try {
+    // The final slash fails for a file that stands in the way.
+    accessSync(`${existing}/`, constants.W_OK | constants.X_OK);
+  } catch (error) {
+    return errorOf(
+      `Cannot write to ${directory} (${String((error as NodeJS.ErrnoException).code)}).`,
+      "Make it a directory that the node's user owns.",
+    );
+  }
+  const { freeBytes, totalBytes } = await diskSizeAt(existing);
+  const wanted = { reserveBytes: 0, lowBytes: disk.lowSpaceMiB * mebibyte };
+  const { lowBytes } = spaceLimitsFor(totalBytes, wanted);
+  if (freeBytes >= spaceMargin * lowBytes) return undefined;
+  return (freeBytes < lowBytes ? errorOf : warningOf)(
+    `The disk of ${directory} has only ${Math.floor(freeBytes / mebibyte)} MiB free.`,
+    `Free or add space. Below ${Math.ceil(lowBytes / mebibyte)} MiB on its data disk, a node accepts no new data.`,
+  );
+}
+
+async function checkPorts({ listen }: Configuration): Promise<Finding[]> {
+  const addresses = Object.entries(listen).filter(([, address]) => address !== undefined);
+  const problems: (Problem | undefined)[] = [];
+  for (const [name, address] of addresses) {
+    const [first] = addresses.find(([, other]) => other === address) ?? [name];
+    problems.push(
+      first === name
+        ? await portProblem(name, String(address))
+        : errorOf(`listen.${first} and listen.${name} are the same address.`, "Change one."),
+    );
+  }
+  return findingsOf("ports", problems, "The node's ports are free.");
+}
+
+async function portProblem(name: string, address: string): Promise<Problem | undefined> {
+  try {
+    const warning = await requireFreePorts({ [name]: address }, `listen.${name}`);
+    return warning === undefined ? undefined : warningOf(warning);
+  } catch (error) {
+    if (!(error instanceof TemporaryFailure)) throw error;
+    return errorOf(`${error.message}.`);
+  }
+}

@@ -1,0 +1,115 @@
+// What `holdfast server` does once its node runs: waits until it serves, finishes a bootstrap, and
+// reports each stage to the command line.
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { RefusedError } from "../../base/errors.ts";
+import type { LaunchEvent, ReadyEvent } from "../../base/launch-order.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { isKnownToAll } from "../../machine/feature-level.ts";
+import { members } from "../../raft/configuration.ts";
+import { ownAddresses } from "../../replication/known-regions.ts";
+import { invite } from "../../services/change-members.ts";
+import type { ServiceParts } from "../../services/parts.ts";
+import { nodeCaller } from "../../services/upkeep/node-caller.ts";
+import type { RunningNode } from "../assembly.ts";
+import type { Configuration } from "../config/config.ts";
+import { createFirstUser, writeAdminEnv } from "./first-user.ts";
+import { storeConfiguration, storedConfiguration, type NodeDirectory } from "./node-directory.ts";
+import type { ManagedOrder } from "./prepare.ts";
+
+export interface Launch {
+  readonly order: ManagedOrder;
+  readonly directory: NodeDirectory;
+  readonly configuration: Configuration;
+  readonly node: RunningNode;
+  readonly report: (event: LaunchEvent) => void;
+}
+
+const pollMs = 20;
+const proposalMs = 10_000;
+const leaderNoticeMs = 15_000;
+/** Long enough to set up two more machines. */
+const joinTokenSeconds = 86_400;
+
+export async function bringUp(launch: Launch): Promise<void> {
+  const { order, directory, configuration, node, report } = launch;
+  const { nodeId, region, listen, advertise = listen, unseal } = configuration;
+  // From here on an empty data directory means lost data, never a first start.
+  const stored = storedConfiguration(directory);
+  if (stored?.start !== undefined) storeConfiguration(directory, { ...stored, start: undefined });
+
+  const notice = setTimeout(() => {
+    if (hasLeader(node.services)) return;
+    const message =
+      `${nodeId} has no leader yet: a majority of the region's voters must be running, and must ` +
+      `be able to reach ${advertise.peer}.`;
+    report({ kind: "notice", message });
+  }, leaderNoticeMs);
+  if (unseal.every(({ kind }) => kind === "by_hand")) await requestUnsealing(launch);
+  await until(() => node.managedCertificates.isCurrent && hasLeader(node.services));
+  clearTimeout(notice);
+
+  const bootstrap = existsSync(directory.pendingAdminEnv)
+    ? await finishBootstrap(launch)
+    : undefined;
+  writeAdminEnv(directory, configuration, order.tlsCa);
+  const keyFiles = unseal.flatMap((source) => (source.kind === "key_file" ? source.file : []));
+  const keyBesideData = keyFiles.find((file) => dirname(file) === directory.root);
+  const { grpc, https } = advertise;
+  report({ kind: "ready", nodeId, region, grpc, https, bootstrap, keyBesideData });
+}
+
+async function requestUnsealing({ node, directory, report }: Launch): Promise<void> {
+  const { view } = node.services.group;
+  const canCreateKeys = (): boolean =>
+    existsSync(directory.pendingAdminEnv) &&
+    hasLeader(node.services) &&
+    isKnownToAll("replace_seal", view);
+  await until(() => view.keyring() !== undefined || canCreateKeys());
+  report({ kind: view.keyring() === undefined ? "needs_seal" : "sealed" });
+}
+
+async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]> {
+  const { order, directory, configuration } = launch;
+  const { services } = launch.node;
+  const call = () => {
+    const deadlineMs = services.clock.monotonicMs() + proposalMs;
+    return { parts: services, caller: nodeCaller(services, configuration.nodeId, { deadlineMs }) };
+  };
+  const user = await retried(() => createFirstUser(call(), directory, configuration));
+  // A join token names the region port, which the node announces once it leads.
+  const { region: address = "" } = configuration.advertise ?? configuration.listen;
+  await until(async () => (await ownAddresses(services.group.view)).includes(address));
+  const joinTokens: string[] = [];
+  if (order.kind === "dev") return { user, joinTokens };
+  while (joinTokens.length < 2) {
+    const { token } = await retried(() => invite(call(), { lifetimeSeconds: joinTokenSeconds }));
+    joinTokens.push(token);
+  }
+  writeDurableFile(directory.joinTokens, `${joinTokens.join("\n")}\n`, "owner");
+  return { user, joinTokens };
+}
+
+function hasLeader({ group }: ServiceParts): boolean {
+  const leadership = group.leadership();
+  const isKnown = leadership.kind === "leader" || leadership.leader !== undefined;
+  return isKnown && members(group.view.configuration()).size > 0;
+}
+
+async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await condition())) await pause(pollMs);
+}
+
+/** A new leader rejects changes until it has announced its feature level. */
+async function retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  const end = performance.now() + 6 * proposalMs;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof RefusedError) || performance.now() > end) throw error;
+      await pause(pollMs);
+    }
+  }
+}

@@ -1,0 +1,125 @@
+// The joining node's side of enrollment (certificates/enrollment.ts). The token is sent only over a
+// connection that the CA named in the token has verified.
+import { ConfigurationError } from "../../base/configuration-error.ts";
+import { request, type RequestOptions } from "node:https";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Refusal } from "../../base/errors.ts";
+import { hostAndPort } from "../../base/host-and-port.ts";
+import type { JoinToken } from "../../base/join-token.ts";
+import { namedAuthorities } from "../../consensus/membership/join-token.ts";
+import { peerServerName } from "../../consensus/peers/peer-identity.ts";
+import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts";
+import { TemporaryFailure } from "../exit.ts";
+import { replacementSteps } from "./preflight.ts";
+
+const retryForMs = 15_000;
+const retryAfterMs = 500;
+const requestMs = 7_000;
+const maxResponseBytes = 1_048_576;
+
+const otherRegion = "it belongs to another region";
+const newToken = 'get a new one with "holdfast cluster add"';
+
+const rejections: Readonly<Record<string, string>> = {
+  unknown: `The region does not know this join token, which is mistyped, replaced or long expired: ${newToken}`,
+  expired: `The join token has expired: ${newToken}`,
+  used:
+    `The join token has already been used: for a further node ${newToken}; if this node lost ` +
+    `its data directory, ${replacementSteps}`,
+  no_authority:
+    'The region does not issue certificates: join with "holdfast server run --config FILE"',
+  malformed_request: "The region rejected this node's request: check --advertise and --host-name",
+};
+
+/** Throws `ConfigurationError` for a rejected token, `TemporaryFailure` if no member responds. */
+export async function enroll(
+  { credential, addresses }: JoinToken,
+  details: Omit<EnrollmentRequest, "credential">,
+): Promise<Enrolled & { readonly ca: string }> {
+  const end = performance.now() + retryForMs;
+  for (;;) {
+    const failures: Error[] = [];
+    for (const address of addresses) {
+      const enrolled = await enrollAt(address, { ...details, credential }).catch(
+        (error: unknown) => {
+          if (error instanceof ConfigurationError) throw error;
+          failures.push(error as Error);
+        },
+      );
+      if (enrolled !== undefined) return enrolled;
+    }
+    // One address may have passed to another region while the others are still right.
+    if (failures.every(({ message }) => message === otherRegion)) {
+      throw new ConfigurationError(
+        `The region at ${addresses.join(", ")} is not the one that issued this join token, or ` +
+          `the token is mistyped: ${newToken}`,
+      );
+    }
+    if (performance.now() > end) {
+      const causes = failures.map(({ message }, at) => `${addresses[at] ?? ""}: ${message}`);
+      throw new TemporaryFailure(
+        `Cannot join the region (${causes.join("; ")}): check that a member runs there, is ` +
+          "unsealed and has a quorum, and that no firewall blocks the port, then run this again",
+      );
+    }
+    await pause(retryAfterMs);
+  }
+}
+
+async function enrollAt(
+  address: string,
+  enrollment: EnrollmentRequest,
+): Promise<Enrolled & { readonly ca: string }> {
+  // Nothing secret is sent, and the response counts only if it matches the token's fingerprint.
+  const offered = await post(address, { path: "/authority", rejectUnauthorized: false }, "");
+  const ca = namedAuthorities(enrollment.credential, offered);
+  if (ca === undefined) throw new Error(otherRegion);
+  const trust: RequestOptions = {
+    ca,
+    checkServerIdentity: (_host, { subjectaltname }) =>
+      subjectaltname?.startsWith("URI:spiffe://holdfast/") === true
+        ? undefined
+        : new Error("its certificate is not a node's"),
+  };
+  const response = await post(address, { path: "/enroll", ...trust }, JSON.stringify(enrollment));
+  const enrolled = JSON.parse(response) as Enrolled;
+  return { ...enrolled, ca };
+}
+
+function post(address: string, options: RequestOptions, body: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const sent = request({
+      ...hostAndPort(address),
+      ...options,
+      method: "POST",
+      servername: peerServerName,
+      agent: false,
+      signal: AbortSignal.timeout(requestMs),
+    });
+    sent.on("error", reject).on("response", (response) => {
+      let text = "";
+      response.setEncoding("utf8").on("error", reject);
+      response.on("data", (chunk: string) => {
+        text += chunk;
+        if (text.length > maxResponseBytes) sent.destroy(new Error("the response is too long"));
+      });
+      response.on("end", () => {
+        if (response.statusCode === 200) resolve(text);
+        else reject(failureOf(response.statusCode ?? 0, text));
+      });
+    });
+    sent.end(body);
+  });
+}
+
+function failureOf(status: number, body: string): Error {
+  try {
+    const { code, facts } = JSON.parse(body) as Refusal;
+    const rejection = code === "join_token_refused" ? rejections[facts.reason] : undefined;
+    if (rejection !== undefined) return new ConfigurationError(rejection);
+    if (/^\w{1,64}$/.test(code)) return new Error(`HTTP ${status}, ${code}`);
+  } catch {
+    // Not a node's response: the status is all there is to report.
+  }
+  return new Error(`HTTP ${status}`);
+}

@@ -1,0 +1,97 @@
+// The first user of a region that `holdfast server` creates or restores, and its admin.env. It is
+// an ordinary user: its credentials can be revoked and its policies detached.
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { systemEntropy } from "../../base/entropy.ts";
+import { renderEnvFile, variablesIn } from "../../base/env-file.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
+import { takeUp } from "../../services/access/first-start.ts";
+import { neverImplied } from "../../services/access/standing.ts";
+import type { OperationCall } from "../../services/operation-call.ts";
+import type { Configuration } from "../config/config.ts";
+import type { NodeDirectory } from "./node-directory.ts";
+
+/** On disk before the region has them, so that a crash in between loses nothing. */
+export function createPendingCredentials({ pendingAdminEnv }: NodeDirectory): void {
+  const { accessKeyId, secretAccessKey } = mintAccessKey(systemEntropy);
+  const credentials = {
+    HOLDFAST_TOKEN: mintToken(systemEntropy).token,
+    AWS_ACCESS_KEY_ID: accessKeyId,
+    AWS_SECRET_ACCESS_KEY: secretAccessKey,
+  };
+  writeDurableFile(pendingAdminEnv, renderEnvFile(credentials), "owner");
+}
+
+/** Creates the user with the pending credentials, once, and returns its name. Needs the leader. */
+export async function createFirstUser(
+  call: Pick<OperationCall, "parts" | "caller">,
+  directory: NodeDirectory,
+  { clusterId }: Configuration,
+): Promise<string> {
+  const {
+    HOLDFAST_TOKEN: token = "",
+    AWS_ACCESS_KEY_ID: accessKeyId = "",
+    AWS_SECRET_ACCESS_KEY: secretAccessKey = "",
+  } = variablesIn(readFileSync(directory.pendingAdminEnv, "utf8"));
+  // A backup has users and policies of its own, which must stay as they are.
+  const isRestored = existsSync(directory.restoredFrom);
+  const suffix = isRestored ? `-${clusterId.slice(0, 8)}` : "";
+  const reading = neverImplied.filter((action) => action !== "sts:AssumeRole");
+  const policies = [
+    policy(`administer${suffix}`, { NotAction: neverImplied }),
+    policy(`read-values${suffix}`, { Action: reading }),
+  ];
+  const user = {
+    name: `admin${suffix}`,
+    policies: policies.map(({ name }) => name),
+    groups: [],
+    tags: [],
+    token,
+    accessKey: { accessKeyId, secretAccessKey },
+  };
+  const first = { policies, users: [user], groups: [], roles: [], keys: [], oneTime: false };
+  await takeUp(call, first, isRestored ? `restored${suffix}` : undefined);
+  return user.name;
+}
+
+function policy(
+  name: string,
+  actions: object,
+): { readonly name: string; readonly document: string } {
+  const Statement = [{ Effect: "Allow", ...actions, Resource: "*" }];
+  return { name, document: JSON.stringify({ Version: "2012-10-17", Statement }) };
+}
+
+/**
+ * Publishes the pending credentials as admin.env. Later starts update it when the node's address or
+ * directory changed, and never bring back a file that the operator removed.
+ */
+export function writeAdminEnv(
+  { adminEnv, pendingAdminEnv, ca }: NodeDirectory,
+  { region, listen, advertise = listen, tls }: Configuration,
+  operatorsCa: string | undefined,
+): void {
+  const source = [pendingAdminEnv, adminEnv].find((path) => existsSync(path));
+  if (source === undefined) return;
+  const before = readFileSync(source, "utf8");
+  const stored = variablesIn(before);
+  // With the operator's own certificate and no --tls-ca, clients use the system's trust store.
+  const caFile = tls.server.managed === true ? ca : operatorsCa;
+  const trust = ["HOLDFAST_CA_FILE", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"];
+  const text = renderEnvFile({
+    HOLDFAST_OTHER_REGIONS: "",
+    ...Object.fromEntries(Object.entries(stored).filter(([name]) => !trust.includes(name))),
+    HOLDFAST_ENDPOINT: advertise.grpc,
+    HOLDFAST_REGION: region,
+    AWS_ENDPOINT_URL_SECRETS_MANAGER: `https://${advertise.https}`,
+    AWS_ENDPOINT_URL_STS: `https://${advertise.https}`,
+    AWS_REGION: region,
+    AWS_DEFAULT_REGION: region,
+    ...(caFile !== undefined && Object.fromEntries(trust.map((name) => [name, caFile]))),
+  });
+  const isCurrent =
+    stored["AWS_ENDPOINT_URL_STS"] === `https://${advertise.https}` &&
+    stored["HOLDFAST_CA_FILE"] === caFile;
+  if (!isCurrent) writeDurableFile(adminEnv, text, "owner");
+  rmSync(pendingAdminEnv, { force: true });
+}

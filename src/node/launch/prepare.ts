@@ -1,0 +1,301 @@
+// Prepares a node's directory for `holdfast server dev`, `init`, `join` and `restore`. The same
+// command runs at every restart, and after a crash at any point, so each step first looks at what
+// the directory holds. Only a directory without data ever founds or joins a region.
+import { ConfigurationError } from "../../base/configuration-error.ts";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { resolve } from "node:path";
+import { systemEntropy } from "../../base/entropy.ts";
+import { clusterId, nodeId } from "../../base/ids.ts";
+import { numberedNodeId, parseJoinToken, type JoinToken } from "../../base/join-token.ts";
+import type { InitOrder, JoinOrder, RestoreOrder } from "../../base/launch-order.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { tokenDigest } from "../../consensus/membership/join-admission.ts";
+import { namedAuthorities } from "../../consensus/membership/join-token.ts";
+import type { SigningRequest } from "../../crypto/certificate-authority.ts";
+import { certificatesIn } from "../../crypto/certificate-text.ts";
+import { isSameSecret } from "../../crypto/same-secret.ts";
+import { keyBytes } from "../../crypto/secret-key.ts";
+import { holdsData } from "../../storage/data-presence.ts";
+import type { Enrolled } from "../certificates/enrollment.ts";
+import { certificateProfiles, writeCertificate } from "../certificates/managed-certificates.ts";
+import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";
+import { enroll } from "./enroll.ts";
+import { createPendingCredentials } from "./first-user.ts";
+import {
+  addressesOf,
+  defaults,
+  hostNamesOf,
+  newConfiguration,
+  storeConfiguration,
+  storedConfiguration,
+  withFlags,
+  type NodeDirectory,
+} from "./node-directory.ts";
+import {
+  replacementSteps,
+  requireFreePorts,
+  requireNoRegionAt,
+  requireStopped,
+  requireWritable,
+} from "./preflight.ts";
+import { restoredFrom, restoreInto } from "./restore.ts";
+
+export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder;
+
+const foundWithinMs = 3_600_000;
+
+const devSettings = {
+  logLevel: "warn",
+  reflection: true,
+  // Even a sole voter waits for one election timeout at each start.
+  raft: { tickMs: 25 },
+  rotation: { plainOnLoopback: true },
+  disk: { reserveMiB: 4, lowSpaceMiB: 64 },
+} as const;
+
+/** Leaves `directory.config` ready to start. Throws `ConfigurationError`, `TemporaryFailure`. */
+export async function prepareDirectory(
+  order: ManagedOrder,
+  directory: NodeDirectory,
+  onNotice: (message: string) => void,
+): Promise<void> {
+  requireWritable(directory);
+  const stored = storedConfiguration(directory);
+  const hasData = holdsData(directory.store);
+  requireUsable(order, directory, stored);
+  if (stored !== undefined && hasData) requireSameRegion(order, directory, stored);
+  await requireStopped(directory);
+  const warning = await requireFreePorts(addressesOf(order, stored).listen, "--listen HOST:PORT");
+  if (warning !== undefined) onNotice(warning);
+
+  const file =
+    stored !== undefined && hasData
+      ? withFlags(stored, order)
+      : await firstStart(order, directory, stored);
+  storeConfiguration(directory, file);
+  if (file.start?.kind === "found" && !hasData) createKeyFile(directory, file);
+  await ensureCertificates(directory, file);
+}
+
+function requireUsable(
+  order: ManagedOrder,
+  directory: NodeDirectory,
+  stored: ConfigurationFile | undefined,
+): void {
+  const { root, store, config } = directory;
+  if (holdsData(root) || (stored !== undefined && stored.tls.peer.managed !== true)) {
+    throw new ConfigurationError(
+      `${root} belongs to a node with a hand-written configuration: start it with "holdfast ` +
+        'server run --config FILE", or choose another --data-dir',
+    );
+  }
+  if (stored === undefined && holdsData(store)) {
+    throw new ConfigurationError(
+      `${root} holds a node's data, but ${config} is missing: put it back, or ${replacementSteps}`,
+    );
+  }
+  // `start` is removed from the configuration as soon as the node has data.
+  const hadData =
+    stored === undefined ? existsSync(directory.adminEnv) : stored.start === undefined;
+  if (hadData && !holdsData(store) && !isNewRestore(order, directory)) {
+    throw new ConfigurationError(
+      `This node has lost its data, because ${store} is missing or empty: mount its disk, or ` +
+        `${replacementSteps} (the only node of a region needs "holdfast server restore")`,
+    );
+  }
+}
+
+/** Repeating a finished restore would silently take the region back to that backup. */
+function isNewRestore(order: ManagedOrder, directory: NodeDirectory): boolean {
+  if (order.kind !== "restore") return false;
+  return restoredFrom(directory) !== order.file || existsSync(directory.pendingAdminEnv);
+}
+
+function requireSameRegion(
+  order: ManagedOrder,
+  directory: NodeDirectory,
+  stored: ConfigurationFile,
+): void {
+  const conflict = conflictWith(order, directory, stored);
+  if (conflict === undefined) return;
+  throw new ConfigurationError(
+    `${directory.root} holds node ${stored.nodeId} of region ${stored.region}, ${conflict}: ` +
+      "choose an empty --data-dir",
+  );
+}
+
+function conflictWith(
+  order: ManagedOrder,
+  directory: NodeDirectory,
+  { region, account }: ConfigurationFile,
+): string | undefined {
+  if (order.kind === "restore") {
+    return restoredFrom(directory) === order.file
+      ? undefined
+      : "and a restore never overwrites data";
+  }
+  if (order.kind === "join") {
+    return isOfOtherRegion(order, directory)
+      ? "but the join token is of another region"
+      : undefined;
+  }
+  const { region: wanted = region } = order;
+  if (wanted !== region) return `not of ${wanted}`;
+  return (order.account ?? account) === account ? undefined : `whose account is ${account}`;
+}
+
+function isOfOtherRegion(order: JoinOrder, { ca }: NodeDirectory): boolean {
+  if (order.token === undefined || !existsSync(ca)) return false;
+  return namedAuthorities(tokenOf(order).credential, readFileSync(ca, "utf8")) === undefined;
+}
+
+async function firstStart(
+  order: ManagedOrder,
+  directory: NodeDirectory,
+  stored: ConfigurationFile | undefined,
+): Promise<ConfigurationFile> {
+  // Flags that the schema rejects must not cost a join token or a restore.
+  const example = newConfiguration({ ...defaults, clusterId: "new", nodeId: "new" });
+  checkConfiguration("The flags", withFlags(example, order));
+  if (order.kind === "join") return joining(order, directory, stored);
+  if (order.kind === "restore") return restoreInto(order, directory, stored);
+  return founding(order, directory);
+}
+
+async function founding(order: InitOrder, directory: NodeDirectory): Promise<ConfigurationFile> {
+  const { region = defaults.region, account = defaults.account } = order;
+  const file = withFlags(
+    newConfiguration({
+      clusterId: systemEntropy.uuid(),
+      region,
+      account,
+      nodeId: numberedNodeId(region, 1),
+      start: { kind: "found", until: new Date(Date.now() + foundWithinMs).toISOString() },
+      ...(order.isUnsealedManually && { unseal: [{ kind: "by_hand" }] }),
+      ...(order.kind === "dev" && devSettings),
+    }),
+    order,
+  );
+  checkConfiguration("The flags", file);
+  if (order.kind === "init") await requireNoRegionAt(file.listen.peer, directory);
+  createPendingCredentials(directory);
+  return file;
+}
+
+async function joining(
+  order: JoinOrder,
+  directory: NodeDirectory,
+  stored: ConfigurationFile | undefined,
+): Promise<ConfigurationFile> {
+  const token = tokenOf(order);
+  if (stored !== undefined && hasEnrolledWith(token, stored)) return withFlags(stored, order);
+  const { peer, server } = await signingRequests(directory);
+  const keyFile = order.keyFile ?? directory.unsealKey;
+  const enrolled = await enroll(token, {
+    peerCsr: peer.csr,
+    serverCsr: server.csr,
+    hostNames: hostNamesOf({}, addressesOf(order), order),
+    needsUnsealKey: order.keyFile === undefined || !existsSync(order.keyFile),
+  });
+  requireUnsealSource(order, enrolled);
+  if (enrolled.unsealKey !== undefined) {
+    writeDurableFile(keyFile, `${enrolled.unsealKey}\n`, "owner");
+  }
+  writeDurableFile(directory.ca, enrolled.ca, "everybody");
+  writeCertificate(directory.peerCertificate, { cert: enrolled.peerCertificate, key: peer.key });
+  writeCertificate(directory.serverCertificate, {
+    cert: enrolled.serverCertificate,
+    key: server.key,
+  });
+  const file = newConfiguration({
+    ...enrolled.settings,
+    start: { kind: "join", token: token.credential, through: [...enrolled.through] },
+    ...(enrolled.seal !== "key_file" && { unseal: [{ kind: "by_hand" }] }),
+  });
+  return withFlags(file, order);
+}
+
+function hasEnrolledWith({ credential }: JoinToken, { start }: ConfigurationFile): boolean {
+  return start?.kind === "join" && isSameSecret(tokenDigest(start.token), tokenDigest(credential));
+}
+
+function tokenOf({ token }: JoinOrder): JoinToken {
+  const parsed = parseJoinToken(token ?? "");
+  if (parsed !== undefined) return parsed;
+  const problem = token === undefined ? "is missing" : "is incomplete or mistyped";
+  throw new ConfigurationError(
+    `The join token ${problem}: copy a whole line (hfj_…@HOST:PORT) from the first node's ` +
+      'join-tokens file, or get a new one with "holdfast cluster add"',
+  );
+}
+
+function requireUnsealSource(
+  { keyFile, keyProgram }: JoinOrder,
+  { seal, unsealKey }: Enrolled,
+): void {
+  // A program is never taken from the region: a pasted token must not be able to run one.
+  if (seal === "command" && keyProgram === undefined) {
+    throw new ConfigurationError(
+      "The region is sealed by a key program: run this again with the --key-program of its nodes",
+    );
+  }
+  const hasKey = unsealKey !== undefined || (keyFile !== undefined && existsSync(keyFile));
+  if (seal === "key_file" && !hasKey) {
+    throw new ConfigurationError(
+      "The region's leader has no copy of the unseal key to send: run this again with --key-file",
+    );
+  }
+}
+
+type SigningRequests = Readonly<Record<"peer" | "server", SigningRequest>>;
+
+/** Kept on disk first: the region lets a token be used again only with the same keys. */
+async function signingRequests(directory: NodeDirectory): Promise<SigningRequests> {
+  if (!existsSync(directory.signingRequests)) {
+    const { createSigningRequest } = await import("../../crypto/certificate-authority.ts");
+    const requests = { peer: await createSigningRequest(), server: await createSigningRequest() };
+    mkdirSync(directory.tls, { recursive: true });
+    writeDurableFile(directory.signingRequests, JSON.stringify(requests), "owner");
+  }
+  return JSON.parse(readFileSync(directory.signingRequests, "utf8")) as SigningRequests;
+}
+
+/** Never overwrites a key: it may be all that opens a backup. */
+function createKeyFile({ root }: NodeDirectory, { unseal = [] }: ConfigurationFile): void {
+  for (const source of unseal.filter((each) => each.kind === "key_file")) {
+    const path = resolve(root, source.file);
+    if (existsSync(path)) continue;
+    writeDurableFile(
+      path,
+      `${Buffer.from(systemEntropy.bytes(keyBytes)).toString("hex")}\n`,
+      "owner",
+    );
+  }
+}
+
+/**
+ * A node needs certificates to start, and the region's CA needs an unsealed node. So a node that
+ * has none for its identity starts with some from a throwaway CA, which nobody trusts.
+ */
+async function ensureCertificates(
+  directory: NodeDirectory,
+  file: ConfigurationFile,
+): Promise<void> {
+  rmSync(directory.signingRequests, { force: true });
+  const identity = { ...file, clusterId: clusterId(file.clusterId), nodeId: nodeId(file.nodeId) };
+  const profiles = certificateProfiles(identity, {});
+  const { ca, peerCertificate, serverCertificate } = directory;
+  const [own] = existsSync(peerCertificate)
+    ? certificatesIn(readFileSync(peerCertificate, "utf8"))
+    : [];
+  const isOwn = own?.subjectAltName?.includes(`/${file.clusterId}/`) === true;
+  if (isOwn && existsSync(ca) && existsSync(serverCertificate)) return;
+
+  const x509 = await import("../../crypto/certificate-authority.ts");
+  const pair = await x509.createAuthority("Holdfast, until the node is unsealed");
+  const authority = await x509.openAuthority(pair);
+  mkdirSync(directory.tls, { recursive: true });
+  if (!existsSync(ca)) writeDurableFile(ca, pair.cert, "everybody");
+  writeCertificate(serverCertificate, await x509.issueCertificate(authority, profiles.server));
+  writeCertificate(peerCertificate, await x509.issueCertificate(authority, profiles.peer));
+}

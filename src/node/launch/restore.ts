@@ -1,0 +1,80 @@
+// The first start of `holdfast server restore`: the backup becomes the data of a new cluster, and
+// supplies the region, the account and the kind of seal for its configuration.
+import { ConfigurationError } from "../../base/configuration-error.ts";
+import { existsSync, readFileSync } from "node:fs";
+import { numberedNodeId } from "../../base/join-token.ts";
+import type { RestoreOrder } from "../../base/launch-order.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { type ConfigurationFile } from "../config/config.ts";
+import type { CheckedBackup } from "../offline/backup-facts.ts";
+import { OfflineRefusal } from "../offline/report.ts";
+import { createPendingCredentials } from "./first-user.ts";
+import {
+  addressesOf,
+  defaults,
+  newConfiguration,
+  storeConfiguration,
+  withFlags,
+  type NodeDirectory,
+} from "./node-directory.ts";
+import { requireNoRegionAt } from "./preflight.ts";
+
+/** The backup that the directory was restored from, as it was named then. */
+export function restoredFrom(directory: NodeDirectory): string | undefined {
+  return existsSync(directory.restoredFrom)
+    ? readFileSync(directory.restoredFrom, "utf8")
+    : undefined;
+}
+
+/** `stored` is the configuration of a node that lost its data: its settings are kept. */
+export async function restoreInto(
+  order: RestoreOrder,
+  directory: NodeDirectory,
+  stored: ConfigurationFile | undefined,
+): Promise<ConfigurationFile> {
+  await requireNoRegionAt(addressesOf(order).listen.peer, directory);
+  const ownKey = existsSync(directory.unsealKey) ? directory.unsealKey : undefined;
+  const rootKeyFile = order.keyFile ?? ownKey;
+  const { restoreBackup } = await import("../offline/restore-backup.ts");
+  let file: ConfigurationFile | undefined;
+  try {
+    await restoreBackup(
+      {
+        kind: "restore_backup",
+        file: order.file,
+        dataDir: directory.store,
+        nodeId: "new",
+        rootKeyFile,
+        keyProgram: order.keyProgram,
+      },
+      ({ clusterId, region }, backup) => {
+        const identity = { clusterId, region, nodeId: numberedNodeId(region, 1) };
+        const account = backup.account ?? defaults.account;
+        const unseal = unsealOf(backup, { ...order, keyFile: rootKeyFile });
+        file = withFlags(newConfiguration({ ...stored, ...identity, account, ...unseal }), order);
+        // The data comes last and atomically: a crash before it restores again.
+        createPendingCredentials(directory);
+        writeDurableFile(directory.restoredFrom, order.file, "owner");
+        storeConfiguration(directory, file);
+        return identity;
+      },
+    );
+  } catch (cause) {
+    if (!(cause instanceof OfflineRefusal || (cause instanceof Error && "syscall" in cause))) {
+      throw cause;
+    }
+    throw new ConfigurationError(cause.message, { cause });
+  }
+  if (file === undefined) throw new Error("The restore wrote no configuration");
+  return file;
+}
+
+function unsealOf({ keyring }: CheckedBackup, order: RestoreOrder): Partial<ConfigurationFile> {
+  const kind = keyring?.source?.kind ?? "key_file";
+  if (kind === "passphrase" || kind === "shares") return { unseal: [{ kind: "by_hand" }] };
+  if ((kind === "command" ? order.keyProgram : order.keyFile) !== undefined) return {};
+  const flag = kind === "command" ? "--key-program" : "--key-file";
+  throw new ConfigurationError(
+    `The backup cannot be opened without its region's unseal key: run this again with ${flag}`,
+  );
+}

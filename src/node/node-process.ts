@@ -1,0 +1,125 @@
+// The process of one node: its flags, its signals, its end. Running it is importing it.
+import { ConfigurationError } from "../base/configuration-error.ts";
+import { once } from "node:events";
+import { url as inspectorUrl } from "node:inspector";
+import { parseArgs } from "node:util";
+import { InvariantViolation } from "../base/assert.ts";
+import type { LaunchEvent, LaunchOrder } from "../base/launch-order.ts";
+import { createLog, type Log } from "../observability/log.ts";
+import { startNode, type RunningNode } from "./assembly.ts";
+import { loadConfiguration, type Configuration } from "./config/config.ts";
+import { exitCodeFor } from "./exit.ts";
+import { bringUp } from "./launch/bring-up.ts";
+import { nodeDirectory } from "./launch/node-directory.ts";
+import { requireFreePorts } from "./launch/preflight.ts";
+import { prepareDirectory } from "./launch/prepare.ts";
+import { requireKnownAuthorities, requireSafeSettings } from "./process-settings.ts";
+
+const graceMs = 5_000;
+/** Whatever hangs, a stop takes less than ten seconds. Exiting at any moment loses nothing. */
+const stopWithinMs = 9_000;
+
+const usage = `Usage: node dist/src/server/main.js --config FILE
+
+Runs one Holdfast node. "holdfast server run --config FILE" does the same and also sets the
+Node.js options that a node needs; "holdfast server --help" lists the other ways to run one.
+`;
+
+const flags = {
+  config: { type: "string" },
+  help: { type: "boolean", short: "h" },
+  /** Started by `holdfast server`, which sends a `LaunchOrder`. */
+  launched: { type: "boolean" },
+} as const;
+
+/** Set once the node runs. Until then, `holdfast server` reports a failure as a plain sentence. */
+let nodeLog: Log | undefined;
+
+/** Ends the process with a last line. What is still in flight is recovered at the next start. */
+function endWith(error: unknown): never {
+  const sentence = error instanceof Error ? error.message : "The node failed";
+  // Only what nobody foresaw needs its stack.
+  const isForeseen = exitCodeFor(error) !== 70 && !(error instanceof InvariantViolation);
+  if (isForeseen && nodeLog === undefined && process.argv.includes("--launched")) {
+    process.stderr.write(`${sentence.replace(/\.$/, "")}.\n`);
+  } else (nodeLog ?? createLog("info", {})).fatal(sentence, isForeseen ? {} : { error });
+  process.exit(exitCodeFor(error));
+}
+
+function parsedFlags(): ReturnType<typeof parseArgs<{ options: typeof flags }>>["values"] {
+  try {
+    return parseArgs({ options: flags, strict: true }).values;
+  } catch (cause) {
+    throw new ConfigurationError(`${(cause as Error).message}; --help shows the usage`, { cause });
+  }
+}
+
+function configured(path: string): { readonly configuration: Configuration; readonly log: Log } {
+  const configuration = loadConfiguration(path);
+  requireKnownAuthorities({ env: process.env }, configuration.tls);
+  const { nodeId, region, logLevel } = configuration;
+  return { configuration, log: createLog(logLevel, { nodeId, region }) };
+}
+
+async function run(configuration: Configuration, log: Log): Promise<RunningNode> {
+  process.on("uncaughtException", endWith);
+  process.on("unhandledRejection", endWith);
+  const node = await startNode(configuration, log, endWith);
+  nodeLog = log;
+  let isStopping = false;
+  const stop = (): void => {
+    if (isStopping) return;
+    isStopping = true;
+    log.notice("The node stops");
+    setTimeout(() => {
+      log.warn("The node exits without waiting for its remaining work");
+      process.exit(0);
+    }, stopWithinMs);
+    node.close(graceMs).then(() => process.exit(0), endWith);
+  };
+  process.on("SIGTERM", stop);
+  process.on("SIGINT", stop);
+  process.on("SIGHUP", () => {
+    log.notice("The node looks for new certificates");
+    node.lookForCertificates();
+  });
+  return node;
+}
+
+async function launch(): Promise<void> {
+  // `holdfast server` was killed. A node that outlived it would block the restart.
+  const die = (): void => void process.kill(process.pid, "SIGKILL");
+  if (!process.connected) die();
+  process.on("disconnect", die);
+  const [order] = (await once(process, "message")) as [LaunchOrder];
+  const report = (event: LaunchEvent): void => void process.send?.(event);
+  if (order.kind === "run") {
+    const { configuration, log } = configured(order.config);
+    await requireFreePorts(configuration.listen, `"listen" in ${order.config}`);
+    await run(configuration, log);
+    return;
+  }
+  const directory = nodeDirectory(order.dataDir);
+  await prepareDirectory(order, directory, (message) => {
+    report({ kind: "notice", message });
+  });
+  const { configuration, log } = configured(directory.config);
+  await bringUp({ order, directory, configuration, node: await run(configuration, log), report });
+}
+
+try {
+  const { execArgv, env } = process;
+  requireSafeSettings({ execArgv, env, inspectorUrl: inspectorUrl() });
+  const { config, help, launched } = parsedFlags();
+  if (help === true) process.stdout.write(usage);
+  else if (launched === true) await launch();
+  else if (config === undefined) {
+    throw new ConfigurationError("Cannot start a node without --config FILE");
+  } else {
+    const { configuration, log } = configured(config);
+    nodeLog = log;
+    await run(configuration, log);
+  }
+} catch (error) {
+  endWith(error);
+}

@@ -1,0 +1,57 @@
+// The services of one node: what they are given, and what answers each operation.
+import type { Clock } from "../base/clock.ts";
+import { systemEntropy } from "../base/entropy.ts";
+import type { RaftNode } from "../consensus/raft-node.ts";
+import { checkHandlers } from "../rotation/check-rotation.ts";
+import { functionAt } from "../rotation/function-at.ts";
+import { accessHandlers } from "../services/access/access-handlers.ts";
+import { AccessNotes } from "../services/upkeep/access-notes.ts";
+import { accessOn } from "../services/authorization.ts";
+import { memberHandlers } from "../services/change-members.ts";
+import { keyHandlers } from "../services/keys/key-handlers.ts";
+import { nodeHandlers } from "../services/upkeep/node-handlers.ts";
+import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
+import { rotationHandlers } from "../services/rotation/rotation-handlers.ts";
+import { secretHandlers, type Handlers } from "../services/secrets/secret-handlers.ts";
+import type { Configuration } from "./config/config.ts";
+import { functionRules } from "./config/function-section.ts";
+import { serviceLimits } from "./config/limits-section.ts";
+
+export interface ServedNode {
+  readonly configuration: Configuration;
+  readonly clock: Clock;
+  readonly node: RaftNode;
+  readonly keys: KeyringHolder;
+  readonly trail: ServiceParts["trail"];
+}
+
+export function servicesOn({ configuration, clock, node, keys, trail }: ServedNode): ServiceParts {
+  const { region, account, nodeId, limits } = configuration;
+  return {
+    group: node,
+    membership: node.membership,
+    keys,
+    accessNotes: new AccessNotes(clock),
+    trail,
+    functionRules: functionRules(configuration.rotation),
+    clock,
+    entropy: systemEntropy,
+    identity: { region, account },
+    limits: serviceLimits(limits.quotas),
+    ...accessOn({ view: () => node.view, region, nodeId, clock, entropy: systemEntropy }),
+  };
+}
+
+export function handlersOf({
+  functionRules: rules,
+}: Pick<ServiceParts, "functionRules">): Handlers {
+  return {
+    ...secretHandlers,
+    ...keyHandlers,
+    ...rotationHandlers,
+    ...checkHandlers((place) => functionAt(place, rules)),
+    ...memberHandlers,
+    ...accessHandlers,
+    ...nodeHandlers,
+  };
+}

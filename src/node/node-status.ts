@@ -1,0 +1,84 @@
+// How a node stands, for whoever asks it: over gRPC, and for supervisors and load balancers.
+import { epochMs, logIndex, term } from "../base/ids.ts";
+import { packageVersion } from "../base/package-folder.ts";
+import type { Member } from "../consensus/membership/region-membership.ts";
+import type { RaftNode } from "../consensus/raft-node.ts";
+import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
+import type { RotationCounts } from "../rotation/rotation-counts.ts";
+import { shownMember } from "../services/change-members.ts";
+import type { KeyringHolder } from "../services/parts.ts";
+import { holdOf } from "../services/recovery-hold.ts";
+import { digestBytes } from "../storage/state/state-digest.ts";
+import { backupStatusOf, type BackupStatusDeps } from "./backups/backup-status.ts";
+import type { NodeCertificates } from "./certificates/node-certificates.ts";
+import type { Configuration } from "./config/config.ts";
+import type { NodeHealth } from "../transport/https/health-routes.ts";
+
+export interface StandingParts {
+  readonly configuration: Pick<Configuration, "nodeId" | "region">;
+  readonly node: RaftNode;
+  readonly keys: KeyringHolder;
+  readonly rotations: { readonly counts: RotationCounts | undefined };
+  readonly certificates: Pick<NodeCertificates, "states">;
+}
+
+export function healthOf(parts: StandingParts): NodeHealth {
+  const { configuration, node, keys, rotations } = parts;
+  const { nodeId, region } = configuration;
+  const status = node.status();
+  return {
+    nodeId,
+    region,
+    // Whether a candidate asks first or already stands is of no use to anybody outside.
+    role: status.role === "pre_candidate" ? "candidate" : status.role,
+    term: term(status.term),
+    leader: status.leader,
+    locked: keys.status().kind === "locked",
+    applied: logIndex(status.applied),
+    standing: node.membership.members().members.find((each) => each.nodeId === nodeId)?.standing,
+    space: status.space,
+    rotations: rotations.counts,
+  };
+}
+
+export function statusOf(parts: StandingParts & BackupStatusDeps): StatusResponse {
+  const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(parts);
+  const { clusterId, members } = parts.node.membership.members();
+  const expiries = parts.certificates.states().map(({ expiresAt }) => expiresAt);
+  const [backup, hold] = [backupStatusOf(parts), holdOf(parts.node.view)];
+  return {
+    nodeId,
+    region,
+    role,
+    term: inTerm,
+    locked,
+    ...(leader === undefined ? {} : { leader }),
+    appliedIndex: applied,
+    stateDigest: Buffer.from(digestBytes(parts.node.stateDigest())).toString("hex"),
+    clusterId,
+    members: membersOf(parts, members),
+    certificateExpiresAt: epochMs(Math.min(...expiries)),
+    ...(backup && { backup }),
+    ...(hold && { hold }),
+  };
+}
+
+function membersOf(parts: StandingParts, members: readonly Member[]): ClusterMember[] {
+  const { node } = parts;
+  const { nodeId: self, locked, space } = healthOf(parts);
+  const own = { isLocked: locked, space, version: packageVersion() };
+  const [skews, reports] = [node.regionClock.skews(), node.peerReports()];
+  return members.map((member) => {
+    const clockSkewMs = skews.get(member.nodeId);
+    const featureLevel = node.view.member(member.nodeId)?.featureLevel;
+    const report = member.nodeId === self ? own : reports.get(member.nodeId);
+    return {
+      ...shownMember(member),
+      ...(clockSkewMs !== undefined && { clockSkewMs }),
+      reachable: report !== undefined,
+      ...(report && { sealed: report.isLocked, lowSpace: report.space === "low" }),
+      ...(report?.version !== undefined && { version: report.version }),
+      ...(featureLevel !== undefined && { featureLevel }),
+    };
+  });
+}

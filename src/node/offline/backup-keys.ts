@@ -1,0 +1,184 @@
+// Opens the keys in a backup with whatever unsealed its region when it was taken: a key file, a
+// passphrase, shares or a key program.
+import { createReadStream, statSync } from "node:fs";
+import { textOf } from "../../base/bytes.ts";
+import { systemEntropy } from "../../base/entropy.ts";
+import { HiddenPrompt } from "../../base/hidden-prompt.ts";
+import { later } from "../../base/later.ts";
+import type { UnsealChoice } from "../../base/offline-order.ts";
+import type { SealSource } from "../../base/seal-source.ts";
+import { KeyCommandError, type KeyCommand } from "../../crypto/key-command.ts";
+import { ShareError, type SharesSource } from "../../crypto/key-shares.ts";
+import { KeyringError } from "../../crypto/keyring-fields.ts";
+import type { Keyring } from "../../crypto/keyring.ts";
+import { openKeyring } from "../../crypto/open-keyring.ts";
+import { passphraseKey } from "../../crypto/passphrase-key.ts";
+import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
+import { decodeKey, loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
+import { ShareCollection } from "../../services/unsealing/share-collection.ts";
+import { commandSource } from "../../services/unsealing/unseal-key-sources.ts";
+import { ChunkReader } from "../../storage/backups/backup-file.ts";
+import { loadConfiguration } from "../config/config.ts";
+import type { CheckedBackup } from "./backup-facts.ts";
+import { isStandardInput } from "./backup-source.ts";
+import { OfflineRefusal } from "./report.ts";
+
+/** One way to the unseal key. */
+interface KeyWay {
+  /** For messages. */
+  readonly name: string;
+  readonly fetch: () => Promise<SecretKey>;
+}
+
+const maxKeyInputBytes = 16 * 1024;
+const keyProgramTimeoutMs = 15_000;
+
+const needs = {
+  key_file: "a key file: give --unseal-file FILE",
+  passphrase: "a passphrase: give --unseal-file FILE, or --unseal to type it",
+  shares: "shares: give --unseal-file FILE with one on each line, or --unseal to type them",
+  command: "a key program: give --key-program COMMAND, or --config FILE",
+} as const;
+
+/** The `Root key` line of a report. Throws as `openBackupKeys`, unless no key was offered. */
+export async function proveUnsealKey(backup: CheckedBackup, choice: UnsealChoice): Promise<string> {
+  const isOffered = (choice.rootKeyFile ?? choice.keyProgram ?? choice.unseal) !== undefined;
+  if (!isOffered && (backup.keyring === undefined || waysTo(backup, choice).length === 0)) {
+    return `not checked: it is sealed with ${needs[kindOf(backup)]}`;
+  }
+  (await openBackupKeys(backup, choice))[Symbol.dispose]();
+  return "opens every key";
+}
+
+/** Throws `OfflineRefusal`, `UnsealKeyFileError` and `ConfigurationError`. */
+export async function openBackupKeys(
+  backup: CheckedBackup,
+  choice: UnsealChoice,
+): Promise<Keyring> {
+  const { keyring: record, header } = backup;
+  if (record === undefined) {
+    throw new OfflineRefusal("The backup holds no keys: its region had none yet, and no secrets");
+  }
+  const home = { clusterId: record.sealedIn ?? header.clusterId, region: header.region };
+  let failure: unknown = new OfflineRefusal(`The backup is sealed with ${needs[kindOf(backup)]}`);
+  for (const { name, fetch } of waysTo(backup, choice)) {
+    try {
+      using unsealKey = await fetch();
+      return openKeyring({ ...home, unsealKey, record, entropy: systemEntropy });
+    } catch (error) {
+      failure = explained(error, name);
+    }
+  }
+  throw failure;
+}
+
+function explained(cause: unknown, name: string): unknown {
+  const refusal = (reason: string): OfflineRefusal =>
+    new OfflineRefusal(`Cannot open the backup's keys with ${name}: ${reason}`, { cause });
+  if (cause instanceof ShareError || cause instanceof KeyCommandError) {
+    return refusal(cause.message);
+  }
+  if (!(cause instanceof KeyringError)) return cause;
+  return refusal(
+    cause.failure === "wrong_unseal_key"
+      ? "it is not the root key that the backup's keys were sealed with"
+      : "it is the right one, but the sealed keys in the backup are damaged",
+  );
+}
+
+function kindOf({ keyring }: CheckedBackup): keyof typeof needs {
+  return keyring?.source?.kind ?? "key_file";
+}
+
+/** In the order they are tried. What the command line names replaces the configuration's. */
+function waysTo({ keyring, header, location }: CheckedBackup, choice: UnsealChoice): KeyWay[] {
+  if (isStandardInput(location) && readsStandardInput(choice)) {
+    throw new OfflineRefusal("The backup and its key cannot both come from standard input");
+  }
+  const source = keyring?.source;
+  if (source === undefined) {
+    return keyFilesOf(choice).map((name) => ({ name, fetch: () => keyInFile(name) }));
+  }
+  if (source.kind !== "command") return waysByHand(source, choice);
+  const deps = { home: header, entropy: systemEntropy };
+  return keyProgramsOf(choice).map((command) => ({
+    name: "the key program",
+    fetch: () => commandSource(command, deps).fetch(source, keyring?.sealedIn),
+  }));
+}
+
+function readsStandardInput({ rootKeyFile: file, unseal }: UnsealChoice): boolean {
+  return file === undefined ? unseal === true : isStandardInput(file);
+}
+
+function keyFilesOf({ rootKeyFile, config }: UnsealChoice): readonly string[] {
+  if (rootKeyFile !== undefined) return [rootKeyFile];
+  const sources = config === undefined ? [] : loadConfiguration(config).unseal;
+  return sources.flatMap((source) => (source.kind === "key_file" ? [source.file] : []));
+}
+
+function keyProgramsOf({ keyProgram, config }: UnsealChoice): readonly KeyCommand[] {
+  if (keyProgram !== undefined) return [{ program: keyProgram, timeoutMs: keyProgramTimeoutMs }];
+  const sources = config === undefined ? [] : loadConfiguration(config).unseal;
+  return sources.filter((source) => source.kind === "command");
+}
+
+function waysByHand(
+  source: Exclude<SealSource, { kind: "command" }>,
+  { rootKeyFile: file, unseal }: UnsealChoice,
+): KeyWay[] {
+  if (file === undefined && unseal === undefined) return [];
+  const fetch = async (): Promise<SecretKey> => {
+    const question = source.kind === "shares" ? "Share: " : "Passphrase: ";
+    const lines = file === undefined ? typedLines(question) : linesIn(file);
+    if (source.kind === "shares") return keyFromShares(lines, source);
+    for await (const passphrase of lines) return passphraseKey(passphrase, source);
+    throw new OfflineRefusal(`The backup is sealed with ${needs.passphrase}`);
+  };
+  return [{ name: file ?? "what was typed", fetch }];
+}
+
+async function keyFromShares(
+  lines: AsyncIterable<string>,
+  source: SharesSource,
+): Promise<SecretKey> {
+  using shares = new ShareCollection(later);
+  for await (const line of lines) {
+    const key = shares.add(line, source);
+    if (key !== undefined) return key;
+  }
+  const { threshold, given } = shares.progress(source);
+  throw new OfflineRefusal(`The backup needs ${threshold} shares, and ${given.length} were given`);
+}
+
+async function* typedLines(question: string): AsyncGenerator<string> {
+  using prompt = new HiddenPrompt();
+  for (let line = await prompt.ask(question); line !== ""; line = await prompt.ask(question)) {
+    yield line;
+  }
+}
+
+async function* linesIn(file: string): AsyncGenerator<string> {
+  const lines = (textOf(await readKeyInput(file)) ?? "").split("\n").map((line) => line.trim());
+  yield* lines.filter((line) => line !== "");
+}
+
+/** A pipe has no mode to check, and is read once. */
+async function keyInFile(file: string): Promise<SecretKey> {
+  const isPipe = isStandardInput(file) || statSync(file, { throwIfNoEntry: false })?.isFIFO();
+  if (isPipe !== true) return loadUnsealKeyFile(file);
+  const [content, key] = [await readKeyInput(file), new Uint8Array(keyBytes)];
+  const isKey = decodeKey(content, key);
+  content.fill(0);
+  if (isKey) return SecretKey.take(key);
+  throw new OfflineRefusal(`${file} holds neither 32 raw bytes nor 64 hexadecimal digits`);
+}
+
+async function readKeyInput(file: string): Promise<Uint8Array> {
+  await using input = new ChunkReader(
+    isStandardInput(file) ? process.stdin : createReadStream(file),
+  );
+  const content = await input.read(maxKeyInputBytes + 1);
+  if (content.length <= maxKeyInputBytes) return content;
+  throw new OfflineRefusal(`${file} is longer than ${maxKeyInputBytes} bytes, so it is no key`);
+}

@@ -1,0 +1,95 @@
+// The region's keys on this node, as its configuration has them: where it fetches the unseal key,
+// and the socket on which its operator can bring one.
+import type { Clock } from "../base/clock.ts";
+import { systemEntropy } from "../base/entropy.ts";
+import { later } from "../base/later.ts";
+import { nodeSocketOf, type NodeOrder } from "../base/node-order.ts";
+import type { RaftGroup } from "../consensus/raft-group.ts";
+import { loadUnsealKeyFile } from "../crypto/unseal-key-file.ts";
+import type { Log } from "../observability/log.ts";
+import { KeyringService } from "../services/unsealing/keyring-service.ts";
+import {
+  commandSource,
+  keyFileSource,
+  type UnsealKeySource,
+} from "../services/unsealing/unseal-key-sources.ts";
+import { OperatorService } from "../services/unsealing/operator-service.ts";
+import type { Configuration } from "./config/config.ts";
+import { listenForOperator } from "../transport/operator-socket.ts";
+
+export interface KeyringServiceSetting {
+  readonly configuration: Configuration;
+  readonly group: RaftGroup;
+  readonly log: Log;
+  readonly clock: Clock;
+  readonly onFatal: (error: unknown) => void;
+  /** The operator asked for something: the node may serve now, or may not any more. */
+  readonly onOrder: (order: NodeOrder["kind"], outcome: "done" | "refused") => void;
+}
+
+export interface OpenedKeyringService {
+  readonly keys: KeyringService;
+  readonly close: () => Promise<void>;
+}
+
+/** Throws `UnsealKeyFileError` when a key file cannot be used: a start is when people look. */
+export function checkKeyFiles({ unseal }: Configuration): void {
+  for (const source of unseal) {
+    if (source.kind === "key_file") loadUnsealKeyFile(source.file)[Symbol.dispose]();
+  }
+}
+
+/** Throws `ConfigurationError` when the operator's socket cannot be had. */
+export async function openKeyringService(
+  parts: KeyringServiceSetting,
+): Promise<OpenedKeyringService> {
+  const { configuration, group, log, clock, onFatal, onOrder } = parts;
+  const { clusterId, region, nodeId, dataDir, operatorSocket } = configuration;
+  const shared = {
+    group,
+    home: { clusterId, region },
+    sources: sourcesOf(configuration),
+    clock,
+    entropy: systemEntropy,
+    later,
+  };
+  const keys = new KeyringService({
+    ...shared,
+    onTrouble: (reason) => {
+      log.warn("The node is locked", { reason });
+    },
+    onFatal,
+  });
+  const operator = new OperatorService({ ...shared, keys, nodeId });
+  const socket = await listenForOperator({
+    path: operatorSocket ?? nodeSocketOf(dataDir),
+    answer: async (order) => {
+      const answer = await operator.answer(order);
+      if (order.kind !== "status") {
+        log.notice("The operator asked for something", { operation: order.kind });
+        onOrder(order.kind, answer.kind === "refused" ? "refused" : "done");
+      }
+      return answer;
+    },
+    onInternalError: (error) => {
+      log.error("What the operator asked for went wrong", { error });
+    },
+  });
+  return {
+    keys,
+    close: async () => {
+      await socket.close();
+      operator[Symbol.dispose]();
+      keys[Symbol.dispose]();
+    },
+  };
+}
+
+function sourcesOf({ unseal, clusterId, region }: Configuration): readonly UnsealKeySource[] {
+  const home = { clusterId, region };
+  return unseal.flatMap((source) => {
+    if (source.kind === "by_hand") return [];
+    if (source.kind === "key_file") return [keyFileSource(source.file)];
+    return [commandSource(source, { home, entropy: systemEntropy })];
+  });
+}

@@ -1,0 +1,169 @@
+// Everything of a node that has to do with other regions, put together: its part in telling them,
+// the port where they call, and the operations for those who look after them.
+import type { Configuration } from "./config/config.ts";
+import { parseAddress } from "./config/config.ts";
+import { later } from "../base/later.ts";
+import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
+import type { ReportedFinding } from "../generated/record-types.ts";
+import type { Log } from "../observability/log.ts";
+import type { NodeMetrics } from "../observability/node-metrics.ts";
+import {
+  ListenerAnnouncement,
+  listenerHandlers,
+} from "../replication/receiving/announce-listener.ts";
+import { answerLink } from "../replication/receiving/answer-link.ts";
+import type { RegionServiceParts } from "../replication/receiving/link-handlers.ts";
+import { identityHandlers } from "../replication/identity-handlers.ts";
+import { knownRegions } from "../replication/known-regions.ts";
+import { protectionHandlers } from "../replication/protection/protection-handlers.ts";
+import { RegionProtection } from "../replication/protection/region-protection.ts";
+import { lagOf, type RegionLag } from "../replication/sending/region-lag.ts";
+import { regionHandlers } from "../replication/region-handlers.ts";
+import { RegionLinks } from "../replication/sending/region-links.ts";
+import type { Dispatcher } from "../services/dispatcher.ts";
+import { nodeCaller } from "../services/upkeep/node-caller.ts";
+import type { ServiceParts } from "../services/parts.ts";
+import { requireNotOnHold } from "../services/recovery-hold.ts";
+import type { Handlers } from "../services/secrets/secret-handlers.ts";
+import { answerEnrollmentCall, isEnrollmentCall } from "./certificates/enrollment.ts";
+import { listenForRegions } from "../transport/regions/listen-regions.ts";
+import { RegionCaller } from "../transport/regions/region-caller.ts";
+
+export interface RegionsParts {
+  readonly configuration: Configuration;
+  readonly certificates: PeerCertificates;
+  readonly services: ServiceParts;
+  readonly log: Log;
+  readonly metrics: Pick<NodeMetrics, "countLimit">;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export interface LinkFigures extends RegionLag {
+  readonly region: string;
+  /** On the wall clock: when it last answered or asked, as far as this node knows. */
+  readonly heardAt: number | undefined;
+  /** Of the last readiness assessment; absent before the first. */
+  readonly findings?: readonly ReportedFinding[] | undefined;
+}
+
+export interface NodeRegions {
+  readonly handlers: Handlers;
+  /** How the links to other regions fare; only the leader's tell anything. */
+  figures(): Promise<readonly LinkFigures[]>;
+  /** Listens, and begins to tell. Without an address to listen at, the region stays alone. */
+  open(dispatcher: Dispatcher): Promise<void>;
+  /** Called when leadership may have changed and when entries were applied. Cheap. */
+  poll(): void;
+  close(): Promise<void>;
+}
+
+const announceMs = 5_000;
+
+export function nodeRegions(parts: RegionsParts): NodeRegions {
+  const { configuration, certificates, services, log, metrics, onFatal } = parts;
+  const { nodeId, listen, advertise } = configuration;
+  const regionCaller = new RegionCaller(certificates);
+  const wire = unlessOnHold(regionCaller, services);
+  const service = regionService(parts);
+  const linkDeps = { service, wire, later, onFatal };
+  const troubleWith = (region: string): string | undefined => links.errorOf(region);
+  const protection = new RegionProtection({ ...linkDeps, troubleWith });
+  const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
+  const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
+    wire.ask(ticket, "join", request);
+  let announcement: ListenerAnnouncement | undefined;
+  let closeListener = (): Promise<void> => Promise.resolve();
+
+  return {
+    handlers: {
+      ...regionHandlers({ service, links, wire, join }),
+      ...protectionHandlers(protection),
+      ...identityHandlers,
+      ...listenerHandlers,
+    },
+    figures: () => linkFigures(services, links, protection),
+    open: async (dispatcher) => {
+      const address = listen.region === undefined ? undefined : parseAddress(listen.region);
+      if (listen.region === undefined || address === undefined) return;
+      const onHeard = links.onHeard.bind(links);
+      const listener = await listenForRegions({
+        ...address,
+        certificates,
+        answer: (received) =>
+          isEnrollmentCall(received)
+            ? answerEnrollmentCall(services, received)
+            : answerLink({ ...service, onHeard }, received),
+        onInternalError: (error) => {
+          log.error("A call of another region failed", { error });
+        },
+        onLimit: metrics.countLimit,
+      });
+      closeListener = listener.close;
+      announcement = new ListenerAnnouncement({
+        services,
+        node: nodeId,
+        address: advertise?.region ?? listen.region,
+        tell: (told) => {
+          const deadlineMs = services.clock.monotonicMs() + announceMs;
+          return dispatcher.call("AnnounceListener", service.caller({ deadlineMs }), told);
+        },
+        later,
+        onFatal,
+      });
+      announcement.poll();
+      links.poll();
+    },
+    poll: () => {
+      announcement?.poll();
+      links.poll();
+    },
+    close: async () => {
+      await closeListener();
+      const ended = Promise.all([announcement?.close(), links.close(), protection.close()]);
+      // Another region may take long to answer: nobody waits for it.
+      regionCaller[Symbol.dispose]();
+      await ended;
+    },
+  };
+}
+
+async function linkFigures(
+  services: ServiceParts,
+  links: RegionLinks,
+  protection: RegionProtection,
+): Promise<readonly LinkFigures[]> {
+  if (services.group.leadership().kind !== "leader") return [];
+  const { view } = services.group;
+  const figures = (await knownRegions(view)).map(async ({ region }) => {
+    const { heardAt } = links.stateOf(region);
+    const findings = protection.lastAssessment(region)?.findings;
+    return { region, heardAt, findings, ...(await lagOf(region, view)) };
+  });
+  return Promise.all(figures);
+}
+
+/** Every outgoing call passes here, so none can escape the hold. */
+function unlessOnHold(caller: RegionCaller, { group }: ServiceParts): Pick<RegionCaller, "ask"> {
+  return {
+    ask: async (region, call, request) => {
+      requireNotOnHold(group.view);
+      return caller.ask(region, call, request);
+    },
+  };
+}
+
+function regionService({
+  configuration: { clusterId, nodeId },
+  certificates,
+  services,
+}: RegionsParts): Omit<RegionServiceParts, "onHeard"> {
+  return {
+    services,
+    clusterId,
+    caller: (options) => nodeCaller(services, nodeId, options),
+    // A new region's CA replaces a temporary one while the node runs.
+    get authority() {
+      return certificates.ca;
+    },
+  };
+}

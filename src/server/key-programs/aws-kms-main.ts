@@ -1,5 +1,0 @@
-#!/usr/bin/env node
-// The `holdfast-aws-kms` command.
-import { runAwsKms } from "#bundled/server/key-programs/aws-kms";
-
-process.exitCode = await runAwsKms();

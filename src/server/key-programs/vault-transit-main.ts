@@ -1,5 +1,0 @@
-#!/usr/bin/env node
-// The `holdfast-vault-transit` command.
-import { runVaultTransit } from "#bundled/server/key-programs/vault-transit";
-
-process.exitCode = await runVaultTransit();

@@ -1,0 +1,115 @@
+// The unix socket on which a node's operator speaks to it. Whoever can open it is the operator: it
+// lies in a folder that only the user of the process can enter, and has a mode of its own besides.
+import { ConfigurationError } from "../base/configuration-error.ts";
+import { once } from "node:events";
+import { chmodSync, lstatSync, mkdirSync, rmSync } from "node:fs";
+import { createServer, type Socket } from "node:net";
+import { dirname } from "node:path";
+import { longestOrder, type NodeAnswer, type NodeOrder } from "../base/node-order.ts";
+import { parseOrder } from "./operator-order.ts";
+
+export interface OperatorSocketParts {
+  readonly path: string;
+  readonly answer: (order: NodeOrder) => Promise<NodeAnswer>;
+  /** Told what is no refusal: the operator learns that it went wrong. */
+  readonly onInternalError: (error: unknown) => void;
+  /** For a whole order to arrive; ten seconds unless said otherwise. */
+  readonly patienceMs?: number;
+}
+
+export interface OperatorSocket {
+  close(): Promise<void>;
+}
+
+const usualPatienceMs = 10_000;
+const connectionsMax = 16;
+
+/** Throws `ConfigurationError` when the socket cannot lie there safely. */
+export async function listenForOperator(parts: OperatorSocketParts): Promise<OperatorSocket> {
+  const { path } = parts;
+  preparePlace(path);
+  const open = new Set<Socket>();
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    open.add(socket);
+    socket.on("close", () => open.delete(socket));
+    serve(socket, parts);
+  });
+  server.maxConnections = connectionsMax;
+  try {
+    server.listen(path);
+    await once(server, "listening");
+    chmodSync(path, 0o600);
+  } catch (cause) {
+    throw new ConfigurationError(
+      `Cannot listen for the node's operator at ${path}: ${messageOf(cause)}`,
+      { cause },
+    );
+  }
+  return {
+    close: async () => {
+      const closed = once(server, "close");
+      server.close();
+      for (const socket of open) socket.destroy();
+      await closed;
+    },
+  };
+}
+
+/** The data is this process's alone by now, so that a socket that is there is a dead one's. */
+function preparePlace(path: string): void {
+  const folder = dirname(path);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const { uid, mode } = lstatSync(folder);
+  if (uid !== process.geteuid?.() || (mode & 0o077) !== 0) {
+    throw new ConfigurationError(
+      `The folder of the operator's socket, ${folder}, can be entered by others: it must belong ` +
+        'to the user of the node and have mode 700. "operatorSocket" names another place',
+    );
+  }
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  if (found !== undefined && !found.isSocket() && !(found.isFile() && found.size === 0)) {
+    throw new ConfigurationError(
+      `Cannot listen for the node's operator at ${path}: something that is not a socket is ` +
+        'there. Move it, or set "operatorSocket" to another path',
+    );
+  }
+  rmSync(path, { force: true });
+}
+
+function serve(socket: Socket, parts: OperatorSocketParts): void {
+  let line = "";
+  const patience = setTimeout(() => {
+    socket.destroy();
+  }, parts.patienceMs ?? usualPatienceMs);
+  socket.setEncoding("utf8");
+  // Who hangs up early does not wait for the answer; what was asked for is done all the same.
+  socket.on("error", () => socket.destroy());
+  socket.on("close", () => {
+    clearTimeout(patience);
+  });
+  socket.on("data", (piece: string) => {
+    line += piece;
+    if (line.length > longestOrder) socket.destroy();
+  });
+  socket.on("end", () => {
+    clearTimeout(patience);
+    void answerLine(line, parts).then((answer) => socket.end(`${JSON.stringify(answer)}\n`));
+  });
+}
+
+async function answerLine(line: string, parts: OperatorSocketParts): Promise<NodeAnswer> {
+  const order = parseOrder(line);
+  if (order === undefined) {
+    return { kind: "refused", sentence: "The node does not understand that order" };
+  }
+  try {
+    return await parts.answer(order);
+  } catch (error) {
+    parts.onInternalError(error);
+    return { kind: "refused", sentence: "That went wrong: the log of the node says how" };
+  }
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : "unknown error";
+}

@@ -1,0 +1,136 @@
+// Where other regions call: TLS in which both sides show a certificate, and one POST for each call.
+// Who issued the caller's certificate is checked by replication/, against the region it names: the
+// regions that are known change while the node runs.
+import { createServer } from "node:https";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { TLSSocket, type SecureContextOptions } from "node:tls";
+import { RefusedError, type Refusal } from "../../base/errors.ts";
+import type { LinkCallReceived } from "../../replication/receiving/answer-link.ts";
+import type { PeerCertificates } from "../../consensus/peers/peer-identity.ts";
+import type { LimitName, OnLimit } from "../../observability/limit-names.ts";
+import { BodyBudget } from "../https/body-budget.ts";
+import { hangUp } from "../https/hang-up.ts";
+import { CallerGone, checkBodyLength, readBody } from "../https/request-body.ts";
+import {
+  defaultConnectionLimits,
+  limitConnections,
+  type ConnectionLimits,
+} from "../tls-connections.ts";
+
+export interface RegionListenerParts {
+  readonly host: string;
+  readonly port: number;
+  readonly certificates: PeerCertificates;
+  /** Answers one call. Throws `RefusedError`. */
+  readonly answer: (received: LinkCallReceived) => Promise<Uint8Array>;
+  readonly onInternalError: (error: unknown) => void;
+  readonly onLimit?: OnLimit;
+  readonly limits?: Partial<Pick<ConnectionLimits, "connections" | "handshakes" | "handshakeMs">>;
+}
+
+const ownLimits: ReadonlyMap<LimitName, LimitName> = new Map([
+  ["connections", "region_connections"],
+  ["handshakes", "region_handshakes"],
+  ["handshake_time", "region_handshake_time"],
+]);
+
+/** A parcel has a megabyte of values, and one secret more at most. */
+const limitBytes = 4 * 1_048_576;
+/** A region calls from one network, and sends one parcel after the other. */
+const room = { bytes: 32 * 1_048_576, networkBytes: 8 * 1_048_576 };
+
+/** Listens until `close`. Rejects when the address cannot be had. */
+export async function listenForRegions(
+  parts: RegionListenerParts,
+): Promise<{ readonly port: number; readonly close: () => Promise<void> }> {
+  const { certificates, limits } = parts;
+  const { handshakeMs } = { ...defaultConnectionLimits, ...limits };
+  const server = createServer({
+    ...contextOf(certificates),
+    requestCert: true,
+    // Not by TLS: see above. Nothing is answered before it is checked.
+    rejectUnauthorized: false,
+    handshakeTimeout: handshakeMs,
+    headersTimeout: 10_000,
+    requestTimeout: 30_000,
+    keepAliveTimeout: 60_000,
+    noDelay: true,
+  });
+  certificates.onReplaced?.(() => {
+    server.setSecureContext(contextOf(certificates));
+  });
+  limitConnections(server, {
+    ...defaultConnectionLimits,
+    connections: 200,
+    ...limits,
+    onLimit: (limit) => {
+      const own = ownLimits.get(limit);
+      if (own !== undefined) parts.onLimit?.(own);
+    },
+  });
+  const budget = new BodyBudget(room);
+  server.on("request", (request: IncomingMessage, response: ServerResponse) => {
+    void answerRequest(parts, budget, { request, response });
+  });
+  await new Promise<void>((resolve, reject) => {
+    server.once("error", reject);
+    server.listen({ host: parts.host, port: parts.port }, resolve);
+  });
+  const address = server.address();
+  return {
+    port: typeof address === "object" && address !== null ? address.port : parts.port,
+    close: () =>
+      new Promise((resolve) => {
+        server.close(() => {
+          resolve();
+        });
+        server.closeAllConnections();
+      }),
+  };
+}
+
+function contextOf({ cert, key }: PeerCertificates): SecureContextOptions {
+  return { cert, key, minVersion: "TLSv1.3" };
+}
+
+interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+}
+
+async function answerRequest(
+  { answer, onInternalError }: RegionListenerParts,
+  budget: BodyBudget,
+  { request, response }: Exchange,
+): Promise<void> {
+  const signal = hangUp(response);
+  try {
+    if (request.method !== "POST") throw new RefusedError({ code: "unknown_operation", facts: {} });
+    checkBodyLength(request, limitBytes);
+    const { socket } = request;
+    const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
+    const call = (request.url ?? "").slice(1);
+    const answered = await answer({
+      call,
+      readBody: (bytesMost = limitBytes) => readBody(request, { limitBytes: bytesMost, budget }),
+      certificate,
+      signal,
+    });
+    response.writeHead(200, { "content-length": answered.length });
+    response.end(answered);
+  } catch (error) {
+    if (error instanceof CallerGone) return;
+    if (!(error instanceof RefusedError)) {
+      onInternalError(error);
+      refuse(response, 500, undefined);
+    } else refuse(response, 409, error.refusal);
+  }
+}
+
+function refuse(response: ServerResponse, http: number, refusal: Refusal | undefined): void {
+  const body = Buffer.from(JSON.stringify(refusal ?? {}));
+  // A stranger's body is thrown away as it comes: one that was cut off might not read why.
+  const connection = refusal?.code === "region_unknown" ? "keep-alive" : "close";
+  response.writeHead(http, { "content-length": body.length, connection });
+  response.end(body);
+}

@@ -1,0 +1,151 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { after, before, describe, it } from "mocha";
+import { resolveS3Access } from "../../../src/node/backups/s3-access.ts";
+import { elements, sendToS3, urlOf, xmlOf } from "../../../src/node/backups/s3-request.ts";
+import { S3Store } from "../../../src/node/backups/s3-store.ts";
+import { freePort } from "../../support/private-server.ts";
+import { bucket, startS3Server, type S3Server } from "../../support/s3-server.ts";
+import { temporaryFolder } from "../../support/temporary-folder.ts";
+
+const mebibyte = 1024 * 1024;
+
+describe("backups in a real S3-compatible bucket", function () {
+  this.timeout(120_000);
+
+  let s3: S3Server;
+  let stop = (): PromiseLike<void> => Promise.resolve();
+  before(async function () {
+    s3 = await startS3Server(this);
+    stop = () => s3[Symbol.asyncDispose]();
+  });
+  after(() => stop());
+
+  const storeAt = (key: string, access = s3.access) => new S3Store({ bucket, key }, access);
+
+  async function unfinished(prefix: string): Promise<readonly string[]> {
+    const query = { uploads: "", prefix };
+    return elements(
+      await xmlOf(await sendToS3(s3.access, { method: "GET", bucket, query })),
+      "Key",
+    );
+  }
+
+  it("stores, lists and removes under a prefix with awkward characters, and nothing beside it", async () => {
+    const store = storeAt("a b/ü+&<'(x)%20");
+    await store.write("one", Readable.from([Buffer.from("first")]));
+    await store.write("deeper/two", Readable.from([Buffer.from("second")]));
+    await storeAt("a b/ü+&<'(x)%20-other").write("three", Readable.from([Buffer.from("third")]));
+
+    assert.deepEqual(await store.list(), ["one"]);
+    assert.equal(String(await buffer(store.read("one"))), "first");
+    await store.remove("one");
+    await store.remove("one");
+    assert.deepEqual(await store.list(), []);
+    await assert.rejects(buffer(store.read("one")), /HTTP 404 NoSuchKey/);
+  });
+
+  it("uploads a large backup in parts, before the rest of it is made", async () => {
+    const pieces = Array.from({ length: 17 }, () => randomBytes(mebibyte + 1));
+    let midway: readonly string[] = [];
+    async function* slowly(): AsyncGenerator<Uint8Array> {
+      yield* pieces.slice(0, 10);
+      midway = await unfinished("large/");
+      yield* pieces.slice(10);
+    }
+
+    await storeAt("large").write("one", slowly());
+
+    assert.deepEqual(midway, ["large/one"]);
+    assert.ok((await buffer(storeAt("large").read("one"))).equals(Buffer.concat(pieces)));
+  });
+
+  it("leaves neither an object nor parts of a backup that fails midway", async () => {
+    async function* failing(): AsyncGenerator<Uint8Array> {
+      yield new Uint8Array(9 * mebibyte);
+      throw new Error("the lead is lost");
+    }
+
+    await assert.rejects(storeAt("failed").write("one", failing()), /the lead is lost/);
+
+    assert.deepEqual([await storeAt("failed").list(), await unfinished("failed/")], [[], []]);
+  });
+
+  it("gives up the uploads that a killed node left, and nobody else's", async () => {
+    for (const key of ["left/ours", "left/theirs"]) {
+      await xmlOf(
+        await sendToS3(s3.access, { method: "POST", bucket, key, query: { uploads: "" } }),
+      );
+    }
+
+    await storeAt("left").removeUnfinished((name) => name === "ours");
+
+    assert.deepEqual(await unfinished("left/"), ["left/theirs"]);
+  });
+
+  it("lists more objects than one page holds", async () => {
+    const store = storeAt("many");
+    const names = Array.from({ length: 1_010 }, (_, index) => String(index).padStart(4, "0"));
+    for (let at = 0; at < names.length; at += 10) {
+      await Promise.all(
+        names.slice(at, at + 10).map((name) => store.write(name, Readable.from([]))),
+      );
+    }
+
+    assert.deepEqual(await store.list(), names);
+  });
+
+  it("says why it cannot, without the secret key", async () => {
+    const wrong = storeAt("", { ...s3.access, secretAccessKey: "hunter2" });
+    const endpoint = new URL(`http://127.0.0.1:${await freePort()}`);
+
+    await assert.rejects(wrong.list(), ({ message }: Error) => {
+      assert.match(message, /^GET at http:\S+ failed: HTTP 403 SignatureDoesNotMatch/);
+      return !message.includes("hunter2");
+    });
+    await assert.rejects(
+      new S3Store({ bucket: "absent", key: "" }, s3.access).list(),
+      /NoSuchBucket/,
+    );
+    await assert.rejects(storeAt("", { ...s3.access, endpoint }).list(), /ECONNREFUSED/);
+  });
+});
+
+describe("the settings for S3", () => {
+  it("come from the configuration, then the variables, then the shared credentials file", async () => {
+    await using folder = await temporaryFolder();
+    const credentialsFile = join(folder.path, ".aws/credentials");
+    const home = { HOME: folder.path };
+    const variables = { ...home, AWS_ACCESS_KEY_ID: "of-variable\n", AWS_SECRET_ACCESS_KEY: "s" };
+    await assert.rejects(resolveS3Access({}, home), /AWS_ACCESS_KEY_ID .* not both set.*ENOENT/);
+    mkdirSync(join(folder.path, ".aws"));
+    writeFileSync(
+      credentialsFile,
+      "\uFEFF[default]\r\naws_access_key_id = of-file\r\naws_secret_access_key=s\r\n" +
+        "[other]\naws_access_key_id=other\naws_secret_access_key=s\naws_session_token=t==\n",
+    );
+
+    assert.equal((await resolveS3Access({}, variables)).accessKeyId, "of-variable");
+    assert.equal((await resolveS3Access({ credentialsFile }, variables)).accessKeyId, "of-file");
+    assert.equal((await resolveS3Access({}, home)).accessKeyId, "of-file");
+    const ofAdminEnv = { AWS_ACCESS_KEY_ID: "HFKAX", AWS_CA_BUNDLE: "ca", HOLDFAST_CA_FILE: "ca" };
+    const beside = await resolveS3Access({}, { ...variables, ...ofAdminEnv });
+    assert.deepEqual([beside.accessKeyId, beside.ca], ["of-file", undefined]);
+    const other = await resolveS3Access({}, { ...home, AWS_PROFILE: "other", AWS_REGION: "eu-1" });
+    assert.deepEqual([other.sessionToken, other.region], ["t==", "eu-1"]);
+    await assert.rejects(resolveS3Access({}, { ...home, AWS_PROFILE: "x" }), /under \[x\]/);
+    await assert.rejects(resolveS3Access({ credentialsFile: folder.path }, home), /regular file/);
+  });
+
+  it("address Amazon S3 by the bucket's host name, unless the name has dots", () => {
+    const at = (name: string) =>
+      urlOf({ endpoint: undefined, region: "eu-west-1" }, { bucket: name, key: "a b" }).href;
+
+    assert.equal(at("vault"), "https://vault.s3.eu-west-1.amazonaws.com/a%20b");
+    assert.equal(at("my.vault"), "https://s3.eu-west-1.amazonaws.com/my.vault/a%20b");
+  });
+});

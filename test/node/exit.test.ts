@@ -1,0 +1,30 @@
+import { ConfigurationError } from "../../src/base/configuration-error.ts";
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { CorruptionError } from "../../src/storage/corruption.ts";
+import { DiskError } from "../../src/storage/leveldb/database.ts";
+import { exitCodeFor } from "../../src/node/exit.ts";
+
+function systemError(code: string): Error {
+  return Object.assign(new Error(`${code}: it cannot be written`), { code });
+}
+
+describe("the exit code of a node", () => {
+  it("has it started again when its disk failed or was full, whoever met that", () => {
+    for (const code of ["EIO", "ENOSPC", "EDQUOT"]) {
+      const met = systemError(code);
+      assert.equal(exitCodeFor(met), 74, "the floor file");
+      assert.equal(exitCodeFor(new DiskError("Cannot open", { cause: met })), 74, "the database");
+      const trail = new ConfigurationError("The audit trail cannot be kept", { cause: met });
+      assert.equal(exitCodeFor(trail), 74, "the audit trail");
+    }
+  });
+
+  it("has a person come for what no other try can mend", () => {
+    const denied = systemError("EACCES");
+
+    assert.equal(exitCodeFor(new ConfigurationError("No folder", { cause: denied })), 78);
+    assert.equal(exitCodeFor(new CorruptionError("the log", "it has a gap")), 65);
+    assert.equal(exitCodeFor(denied), 70);
+  });
+});

@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "mocha";
+import { regenerate } from "../../scripts/docs/pages.ts";
+import { sections } from "../../scripts/docs/sections.ts";
+import { hex } from "../../src/base/bytes.ts";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { limitNames } from "../../src/observability/limit-names.ts";
+import {
+  limitsSection,
+  markOfLimits,
+  serviceLimits,
+} from "../../src/node/config/limits-section.ts";
+import { operations, publicOperationNames } from "../../src/contract/operations.ts";
+import { defaultRequestRates, rateGroupOf } from "../../src/services/rate-limits.ts";
+
+const page = regenerate(readFileSync(join(packageFolder(), "docs/limits.md"), "utf8"), sections);
+
+/** The rows of the table whose first heading is this, by their first cell. */
+function tableOf(heading: string): ReadonlyMap<string, readonly string[]> {
+  const lines = page.split("\n");
+  const first = lines.findIndex((line) => line.startsWith(`| \`${heading}\``));
+  assert.notEqual(first, -1, heading);
+  const end = lines.findIndex((line, at) => at > first && !line.startsWith("|"));
+  const rows = lines.slice(first + 2, end).map((line) =>
+    line
+      .split("|")
+      .slice(1, -1)
+      .map((cell) => cell.trim()),
+  );
+  return new Map(rows.map(([name = "", ...cells]) => [name.replaceAll("`", ""), cells]));
+}
+
+describe("the limits in the manual", () => {
+  const defaults: Record<string, Record<string, number>> = limitsSection.parse({});
+  for (const [section, fields] of Object.entries(defaults)) {
+    it(`are those of ${section}, with their defaults`, () => {
+      const table = tableOf(section);
+
+      assert.deepEqual([...table.keys()].sort(), Object.keys(fields).sort());
+      for (const [field, value] of Object.entries(fields)) {
+        assert.equal(table.get(field)?.[0], String(value), field);
+      }
+    });
+  }
+
+  it("name the operations that each counts", () => {
+    const table = tableOf("requestsPerSecond");
+
+    for (const [operation, group] of Object.entries(rateGroupOf)) {
+      const counted = table.get(group)?.[1] ?? "";
+      const isInternal =
+        operation in operations && !publicOperationNames.some((name) => name === operation);
+      assert.equal(
+        counted.split(", ").includes(operation),
+        !isInternal,
+        `${group} counts ${operation}`,
+      );
+    }
+  });
+
+  it("explain every value of the limit label", () => {
+    const missing = limitNames.filter(
+      (name) => !name.endsWith("_rate") && !page.includes(`\`${name}\``),
+    );
+
+    assert.deepEqual(missing, []);
+  });
+});
+
+describe("serviceLimits", () => {
+  it("has the quotas of AWS when nothing else is said", () => {
+    const { quotas, requestsPerSecond } = limitsSection.parse({});
+
+    assert.deepEqual(serviceLimits(quotas), {
+      secret: { versions: 100, labels: 20, tags: 50 },
+      secretsPerRegion: 500_000,
+    });
+    assert.deepEqual(requestsPerSecond, defaultRequestRates);
+  });
+});
+
+describe("markOfLimits", () => {
+  const markOf = (given: unknown): string => hex(markOfLimits(limitsSection.parse(given)));
+
+  it("is the same for limits that are, however they are written", () => {
+    const written = {
+      requestsPerSecond: { status: 5, changeSecret: 50 },
+      quotas: { tagsPerSecret: 9 },
+    };
+    const again = {
+      quotas: { tagsPerSecret: 9, labelsPerSecret: 20 },
+      requestsPerSecond: { status: 5 },
+    };
+    assert.equal(markOf(written), markOf(again));
+  });
+
+  it("is another for each limit that is another", () => {
+    const marks = [{}, { quotas: { tagsPerSecret: 9 } }, { requestsPerSecond: { status: 9 } }].map(
+      markOf,
+    );
+    assert.equal(new Set(marks).size, 3);
+  });
+});
