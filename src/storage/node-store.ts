@@ -170,7 +170,7 @@ export class NodeStore implements AsyncDisposable {
    */
   stageSnapshot(meta: SnapshotMeta): Promise<SnapshotStage> {
     const opening = this.#staging.then(async (former) => {
-      await former?.retire();
+      await (former === undefined ? SnapshotStage.dropIfDamaged(this.#database) : former.retire());
       return SnapshotStage.open(this.#database, this.#state.generation, meta);
     });
     this.#staging = opening.catch(() => undefined);

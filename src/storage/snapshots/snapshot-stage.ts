@@ -4,11 +4,13 @@
 import { assert } from "../../base/assert.ts";
 import type { Change, Database, KeyRange } from "../leveldb/database.ts";
 import { frame, unframe } from "../codecs/frame.ts";
-import { allStateRows, keyAfter, stagingKey, stateKey } from "../keys.ts";
+import { CorruptionError } from "../corruption.ts";
+import { allStateRows, keyAfter, rowOfStateKey, stagingKey, stateKey } from "../keys.ts";
 import type { SnapshotMeta } from "./snapshot-meta.ts";
 import { unpackRows } from "./snapshot-rows.ts";
 import { decodeStaging, encodeStaging, type Staging } from "../codecs/staging-row.ts";
 import { emptyDigest, withRow } from "../state/state-digest.ts";
+import { StateTally } from "../state/state-tally.ts";
 
 const dropAtOnce = 1000;
 
@@ -24,6 +26,16 @@ export class SnapshotStage {
     this.#database = database;
     this.meta = meta;
     this.#staging = staging;
+  }
+
+  /**
+   * Drops a staged snapshot whose rows no longer match its progress row. Call it once after a
+   * start: LevelDB's recovery can skip a damaged batch and keep the later ones.
+   */
+  static async dropIfDamaged(database: Database): Promise<void> {
+    const begun = readStaging(database);
+    if (begun === undefined || (await isIntact(database, begun))) return;
+    await forget(database, begun.generation);
   }
 
   /** Goes on with the snapshot that was begun, or drops it and begins this one. */
@@ -128,6 +140,19 @@ export async function dropRows(database: Database, range: KeyRange): Promise<voi
 async function forget(database: Database, generation: number): Promise<void> {
   await database.write([{ type: "del", key: stagingKey }]);
   await dropRows(database, allStateRows(generation));
+}
+
+async function isIntact(database: Database, staging: Staging): Promise<boolean> {
+  const tally = new StateTally();
+  try {
+    for await (const [key, framed] of database.scan(allStateRows(staging.generation))) {
+      tally.add({ key: rowOfStateKey(key), payload: unframe(key, framed, "a staged row") });
+    }
+  } catch (error) {
+    if (error instanceof CorruptionError) return false;
+    throw error;
+  }
+  return tally.rowCount === staging.rowCount && tally.digest === staging.digest;
 }
 
 function readStaging(database: Database): Staging | undefined {

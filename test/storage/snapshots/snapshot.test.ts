@@ -162,6 +162,31 @@ describe("a snapshot in storage", function () {
     assert.equal(receiver.state.applied.digest, taken.meta.digest);
   });
 
+  for (const damage of ["lost", "corrupted"]) {
+    it(`starts over when a staged row was ${damage} while the node was down`, async () => {
+      await using folder = await folderInMemory();
+      const taken = await takeSnapshot(join(folder.path, "one"));
+      const other = join(folder.path, "other");
+      {
+        await using receiver = await openStore(other);
+        await stageAll(receiver, { ...taken, chunks: taken.chunks.slice(0, 2) });
+      }
+      const database = await openDatabase(join(other, "db"));
+      const rows = await database.page(allStateRows(2), { limit: 1, reverse: false });
+      await database.write(
+        rows.map(([key, value]) =>
+          damage === "lost" ? { type: "del", key } : { type: "put", key, value: value.slice(1) },
+        ),
+      );
+      await database.close();
+
+      await using receiver = await openStore(other);
+
+      assert.equal((await receiver.stageSnapshot(taken.meta)).nextChunk, 0);
+      assert.ok((await stageAll(receiver, taken)).isComplete());
+    });
+  }
+
   it("that was begun is dropped for another, of which nothing is left over", async () => {
     await using folder = await folderInMemory();
     const taken = await takeSnapshot(join(folder.path, "one"));
