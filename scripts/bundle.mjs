@@ -1,4 +1,3 @@
-// @ts-check
 // Builds what the package ships from the compiler's output in dist/src:
 //
 //   dist/bundled/   the programs; one large file loads much faster than hundreds of small ones
@@ -6,7 +5,15 @@
 //
 // A package in `dependencies` is installed by npm and stays external. Any other package that the
 // source imports is bundled, and its licence goes into dist/THIRD-PARTY-NOTICES.txt.
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { build } from "esbuild";
 import { thirdPartyNotices } from "./third-party-notices.mjs";
@@ -26,9 +33,7 @@ const common = {
 /** sodium-native has 25 MB of binaries for 15 platforms. Others use the portable code. */
 const sodiumPlatforms = /^(linux-(x64|arm64)(-musl)?|darwin-arm64)$/;
 
-for (const folder of ["dist/bundled", "dist/client"]) {
-  rmSync(folder, { recursive: true, force: true });
-}
+rmSync("dist/bundled", { recursive: true, force: true });
 const results = await Promise.all([bundlePrograms(), bundleClient(), bundleSodium()]);
 const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
 writeFileSync("dist/THIRD-PARTY-NOTICES.txt", thirdPartyNotices(inputs));
@@ -153,27 +158,12 @@ async function bundleClient() {
   });
   writeFileSync("dist/client/client.js", 'export * from "./client.cjs";\n');
   // Declared as CommonJS, the types resolve from both module systems under `node16` too.
-  copyDeclarations("client/client.d.ts");
+  mkdirSync("dist/client/types", { recursive: true });
   writeFileSync("dist/client/types/package.json", '{ "type": "commonjs" }\n');
   for (const name of ["client.d.ts", "client.d.cts"]) {
     writeFileSync(`dist/client/${name}`, 'export * from "./types/client/client.js";\n');
   }
   return result;
-}
-
-/**
- * Copies a declaration file and those that it imports.
- *
- * @param {string} name relative to dist/src
- */
-function copyDeclarations(name) {
-  const [from, to] = [join("dist/src", name), join("dist/client/types", name)];
-  if (existsSync(to)) return;
-  cpSync(from, to);
-  const imports = /(?:from |import\()"(\.[^"]+)\.[jt]s"/g;
-  for (const [, stem] of readFileSync(from, "utf8").matchAll(imports)) {
-    copyDeclarations(join(dirname(name), `${stem}.d.ts`));
-  }
 }
 
 /** Laid out as the package itself is, because its loader looks for package.json and prebuilds/. */

@@ -1,135 +1,136 @@
-// @ts-check
-// `npm test`: every check, each with its time, and at the end one line of what came of it. With
-// `--coverage` it also says how much of the code the tests ran, which makes them a sixth slower.
-import { spawnSync } from "node:child_process";
-import { rmSync } from "node:fs";
-import { join } from "node:path";
-import { performance } from "node:perf_hooks";
-import { announced, conclude, runInLanes } from "./lanes.mjs";
-import { setUp, SetUpFailed } from "./setup.mjs";
-import { mochaJob, testJobs } from "./test-jobs.mjs";
+// The test commands. Mocha schedules the test files; this file orders the stages and adds up
+// their counts.
+import { spawn, spawnSync } from "node:child_process";
+import { existsSync, readFileSync, rmSync, watch } from "node:fs";
+import { availableParallelism } from "node:os";
+import { install, runNode, setUp } from "./setup.mjs";
 
-/** @typedef {import("./lanes.mjs").Tally} Tally */
-/** @typedef {import("./lanes.mjs").Job} Job */
+const mocha = "node_modules/mocha/bin/mocha.js";
 
-const allTests = "dist/test/**/*.test.js";
+const staticChecks = {
+  types: ["node_modules/typescript-native/bin/tsc"],
+  format: ["node_modules/oxfmt/bin/oxfmt", "--check"],
+  lint: ["node_modules/oxlint/bin/oxlint"],
+  unused: ["node_modules/knip/bin/knip.js", "--no-progress"],
+};
 
-/** Of two checks, one often waits: for a process it has started, a disk, a timeout. */
-const lanes = 2;
+const suites = JSON.parse(readFileSync("test/suites.json", "utf8"));
+const compiled = (patterns) => patterns.map((pattern) => `dist/test/${pattern}.test.js`);
+const ignoring = (patterns) => compiled(patterns).flatMap((pattern) => ["--ignore", pattern]);
+const inParallel = (jobs) => ["--parallel", "--jobs", String(jobs)];
 
-/**
- * Runs all checks, or with words for mocha the tests alone. Resolves with the exit code.
- *
- * @param {string} root
- * @param {string[]} words
- */
-export async function check(root, words) {
-  const isMeasured = words.length === 1 && words[0] === "--coverage";
-  if (words.length > 0 && !isMeasured) {
-    const types = await checkTypes(root, () => undefined);
-    return conclude(types.failed > 0 ? [types] : [types, runSomeTests(root, words)]);
+/** `npm test`: everything. With arguments for mocha, only the tests that they select. */
+export function testAll(args) {
+  installPrograms();
+  if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
+  const withCoverage = args.join() === "--coverage";
+  if (args.length > 0 && !withCoverage) {
+    const files = args.some((arg) => arg.endsWith(".js")) ? [] : compiled(["**/*"]);
+    return conclude([runMocha("tests", [...args, ...files])]);
   }
-  /** @type {Promise<Tally[]>} */
-  let format = Promise.resolve([]);
-  const types = await checkTypes(root, () => {
-    format = runInLanes(root, [formatCheck(root)], 1);
-  });
-  if (types.failed > 0) return conclude([types, ...(await format)]);
-  const others = isMeasured ? runMeasured(root) : runEverything(root, process.env);
-  return conclude([types, ...(await Promise.all([format, others])).flat()]);
-}
-
-/**
- * @param {string} root
- * @param {() => void} whenInstalled
- */
-async function checkTypes(root, whenInstalled) {
-  const begun = performance.now();
-  try {
-    await setUp(root, whenInstalled);
-  } catch (error) {
-    if (!(error instanceof SetUpFailed)) throw error;
-    console.error(error.message);
-    console.error("Without a build there is nothing to test: the tests did not run.");
-    return announced("types", begun, { passed: 0, failed: 1, skipped: 0 });
+  const results = Object.entries(staticChecks).map(([name, program]) =>
+    stage(name, () => (runNode(program) === 0 ? { passes: 1 } : { failures: 1 })),
+  );
+  if (withCoverage) {
+    rmSync("coverage", { recursive: true, force: true });
+    process.env.NODE_V8_COVERAGE = `${process.cwd()}/coverage/tmp`;
   }
-  return announced("types", begun, { passed: 1, failed: 0, skipped: 0 });
+  // One job more than cores, because many tests wait for a process, a disk or a timeout.
+  const shared = [...inParallel(availableParallelism() + 1), ...ignoring(suites.exclusive)];
+  results.push(
+    runMocha("tests", [...shared, ...compiled([...suites.longest, "**/*"])]),
+    runMocha("exclusive tests", compiled(suites.exclusive)),
+  );
+  if (withCoverage) runNode(["node_modules/c8/bin/c8.js", "report"]);
+  return conclude(results);
 }
 
-/**
- * Coverage is looked at, never gated; a run of some of the tests would show nothing.
- *
- * @param {string} root
- */
-async function runMeasured(root) {
-  const coverage = join(root, "coverage/tmp");
-  rmSync(coverage, { recursive: true, force: true });
-  const tallies = await runEverything(root, { ...process.env, NODE_V8_COVERAGE: coverage });
-  runNode(root, [join(root, "node_modules/c8/bin/c8.js"), "report", "--temp-directory", coverage]);
-  return tallies;
+/** `npm run test:fast`: the unit tests. */
+export function testFast(args) {
+  if (setUp() !== 0) return 1;
+  const files = [...ignoring(suites.notFast), ...compiled(suites.fast)];
+  const options = [...inParallel(availableParallelism()), "--reporter", "dot"];
+  return runNode([mocha, ...options, ...files, ...args]);
 }
 
-/**
- * @param {string} root
- * @param {NodeJS.ProcessEnv} environment
- */
-async function runEverything(root, environment) {
-  const tests = testJobs(root, environment);
-  const others = async () => [
-    ...(await runInLanes(root, tests.shared, lanes)),
-    ...(await runInLanes(root, tests.alone, 1)),
-  ];
-  // The simulator last: it keeps all processors busy, and none idles at the end.
-  const patient = [...checksOfTypedCode(root), ...tests.patient];
-  const together = await Promise.all([runInLanes(root, patient, 1), others()]);
-  return together.flat();
+/** `npm run test:file PATH… [-- --watch] [mocha's flags]`, by source path. No type check. */
+export function testFiles(args) {
+  if (!args.some((arg) => /\.[jt]s$/.test(arg))) {
+    console.error("Name a test file, such as: npm run test:file test/raft/election.test.ts");
+    return 2;
+  }
+  const mochaArgs = args
+    .filter((arg) => arg !== "--watch")
+    .map((arg) => arg.replace(/^(?:.*\/)?(test\/.+)\.ts$/, "dist/$1.js"));
+  if (args.includes("--watch")) return watchFiles(mochaArgs);
+  return buildFor(mochaArgs) || runNode([mocha, ...mochaArgs]);
 }
 
-/** @param {string} root */
-function formatCheck(root) {
-  return staticCheck(root, "format", ["prettier/bin/prettier.cjs", "--check", "."]);
+/** Unit tests import the compiled sources. Other tests may start the bundled programs too. */
+function buildFor(mochaArgs) {
+  const folders = suites.fast.map((pattern) => `dist/test/${pattern.split("*")[0]}`);
+  const isUnit = (file) => folders.some((folder) => file.startsWith(folder));
+  const areUnits = mochaArgs.filter((arg) => arg.endsWith(".js")).every(isUnit);
+  if (!areUnits || !existsSync("dist/bundled")) return setUp();
+  return install() || runNode(["scripts/compile.mjs"]);
 }
 
-/** @param {string} root */
-function checksOfTypedCode(root) {
-  return [
-    staticCheck(root, "lint", ["eslint/bin/eslint.js", "--max-warnings", "0", "."]),
-    staticCheck(root, "unused", ["knip/bin/knip.js", "--no-progress"]),
-  ];
-}
-
-/**
- * @param {string} root
- * @param {string} name
- * @param {string[]} words a program of a package, and its flags
- * @returns {Job}
- */
-function staticCheck(root, name, [program = "", ...flags]) {
-  return {
-    name,
-    words: [join(root, "node_modules", program), ...flags],
-    environment: process.env,
-    tally: (status) =>
-      status === 0 ? { passed: 1, failed: 0, skipped: 0 } : { passed: 0, failed: 1, skipped: 0 },
-    isPatient: true,
+/** Mocha's own watch mode cannot reload ES modules. */
+function watchFiles(mochaArgs) {
+  let running, timer;
+  const restart = () => {
+    running?.kill("SIGINT");
+    running = spawn(process.execPath, ["scripts/run.mjs", "file", ...mochaArgs], {
+      stdio: "inherit",
+    });
   };
+  for (const folder of ["src", "test", "cluster"]) {
+    watch(folder, { recursive: true }, (_, name) => {
+      if (!/\.tsx?$/.test(name) || name.startsWith("generated")) return;
+      clearTimeout(timer);
+      timer = setTimeout(restart, 100);
+    });
+  }
+  restart();
+  return 0;
 }
 
-/**
- * @param {string} root
- * @param {string[]} words
- */
-function runSomeTests(root, words) {
-  const namesFiles = words.some((word) => word.endsWith(".js"));
-  const job = mochaJob(root, "some", [...words, ...(namesFiles ? [] : [allTests])]);
+/** For root on Debian. A test whose program is still missing says so. */
+function installPrograms() {
+  if (process.getuid?.() !== 0 || !existsSync("/etc/debian_version")) return;
+  spawnSync("bash", ["scripts/install-programs.sh"], { stdio: "inherit" });
+}
+
+function runMocha(name, args) {
+  const file = `.setup/counts-${process.pid}.json`;
+  const reporter = ["--reporter", "./scripts/counting-reporter.mjs", "-O", `counts=${file}`];
+  // CI runs every test that may be skipped on a developer's machine.
+  const strict = process.env.CI === "true" ? ["--forbid-pending"] : [];
+  return stage(name, () => {
+    const status = runNode([mocha, ...reporter, ...strict, ...args]);
+    const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
+    rmSync(file, { force: true });
+    // A run that crashed, or ran no test, has failed.
+    const isSound = status === 0 && counts.passes > 0;
+    return { ...counts, failures: isSound ? 0 : counts.failures || 1 };
+  });
+}
+
+function stage(name, run) {
   const begun = performance.now();
-  return announced("tests", begun, job.tally(runNode(root, job.words)));
+  const result = { name, ...run() };
+  const seconds = ((performance.now() - begun) / 1000).toFixed(1);
+  console.log(`${result.failures > 0 ? "✗" : "✓"} ${name}, ${seconds} s`);
+  return result;
 }
 
-/**
- * @param {string} root
- * @param {readonly string[]} words
- */
-function runNode(root, words) {
-  return spawnSync(process.execPath, words, { cwd: root, stdio: "inherit" }).status ?? 1;
+/** Repeats what failed, because often only the end of a long log is kept. Returns the exit code. */
+export function conclude(results) {
+  const sum = (key) => results.reduce((total, result) => total + (result[key] ?? 0), 0);
+  for (const { name, failures, failed = [] } of results) {
+    if (failures > 0) console.log([`\n✗ ${name}`, ...failed.slice(0, 20)].join("\n"));
+  }
+  const skipped = sum("pending") === 0 ? "" : `, ${sum("pending")} skipped`;
+  console.log(`\n${sum("passes")} passed, ${sum("failures")} failed${skipped}`);
+  return sum("failures") === 0 ? 0 : 1;
 }

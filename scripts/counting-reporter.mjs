@@ -1,7 +1,7 @@
-// @ts-check
 // Mocha's usual report, and the counts in a file: `--reporter-option counts=FILE`. A process that
 // does not end after its last test has left something open: it is ended, and has failed.
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { setTimeout } from "node:timers";
 import Mocha from "mocha";
 
@@ -14,10 +14,17 @@ export default class CountingReporter extends Mocha.reporters.Spec {
    */
   constructor(runner, options) {
     super(runner, options);
+    const failed = [];
+    runner.on("fail", (test, error) => {
+      failed.push(
+        `${test.fullTitle().trim()}\n${String(error.stack ?? error.message).slice(0, 1500)}`,
+      );
+    });
     runner.once("end", () => {
       const { passes, failures, pending } = this.stats;
       const { counts, patience = patienceMs } = options.reporterOptions;
-      writeFileSync(counts, JSON.stringify({ passes, failures, pending }));
+      mkdirSync(dirname(counts), { recursive: true });
+      writeFileSync(counts, JSON.stringify({ passes, failures, pending, failed }));
       setTimeout(() => {
         const open = process.getActiveResourcesInfo().join(", ");
         console.error(`The tests are over, but their process does not end. Open: ${open}`);

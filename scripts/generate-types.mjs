@@ -1,5 +1,4 @@
-// @ts-check
-// Makes src/generated/ from proto/. Run before the compiler; does nothing when nothing changed.
+// Makes src/generated/ from proto/. The build runs it when a .proto file has changed.
 //
 //   src/generated/public/               types of the raw messages, for grpc-js (proto-loader)
 //   src/generated/public-contract.ts    the messages as our code reads them, and their shapes
@@ -11,7 +10,6 @@
 //
 // An argument names another folder with a proto/ to work on: the tests use it.
 import { execFileSync } from "node:child_process";
-import { createHash } from "node:crypto";
 import { createRequire } from "node:module";
 import {
   existsSync,
@@ -29,15 +27,12 @@ import { contractSource, recordSources } from "./public-contract-source.mjs";
 const code = resolve(import.meta.dirname, "..");
 const root = resolve(process.argv[2] ?? code);
 const generated = join(root, "src/generated");
-const stateFile = join(root, ".setup/generated.sha256");
 const { resolve: resolvePackage } = createRequire(import.meta.url);
 
 const publicProtos = protosIn("holdfast/v1");
 const internalProtos = protosIn("holdfast/internal/v1");
 const recordProtos = protosIn("holdfast/records/v1");
 const statusProtos = protosIn("google/rpc");
-const inputs = inputHash();
-if (upToDate()) process.exit(0);
 
 mkdirSync(generated, { recursive: true });
 generatePublic();
@@ -45,8 +40,6 @@ if (internalProtos.length > 0) generateCodecs("internal", internalProtos, []);
 // A root of its own: modules that share one take each other's packages away.
 if (statusProtos.length > 0) generateCodecs("rpc-status", statusProtos, ["-r", "rpc-status"]);
 if (recordProtos.length > 0) generateRecords();
-mkdirSync(dirname(stateFile), { recursive: true });
-writeFileSync(stateFile, `${inputs}\n`);
 
 function generatePublic() {
   // Written elsewhere and moved into place: a compiler that runs meanwhile sees whole files only.
@@ -96,36 +89,6 @@ function generateCodecs(name, protos, extra) {
 function runTool(tool, args) {
   const stdio = /** @type {const} */ (["ignore", "ignore", "inherit"]);
   execFileSync(process.execPath, [resolvePackage(tool), ...args], { cwd: root, stdio });
-}
-
-function upToDate() {
-  const outputs = ["public/secrets_manager.ts", "public-contract.ts"];
-  if (internalProtos.length > 0) outputs.push("internal.js", "internal.d.ts");
-  if (recordProtos.length > 0) outputs.push("record-types.ts", "records.js", "records.d.ts");
-  if (statusProtos.length > 0) outputs.push("rpc-status.js", "rpc-status.d.ts");
-  if (!outputs.every((file) => existsSync(join(generated, file)))) return false;
-  return existsSync(stateFile) && readFileSync(stateFile, "utf8").trim() === inputs;
-}
-
-/** Everything that decides the outputs: the protos, these scripts and the versions of the tools. */
-function inputHash() {
-  const hash = createHash("sha256");
-  const named = [...publicProtos, ...internalProtos, ...recordProtos, ...statusProtos];
-  const protos = named.map((file) => join(root, "proto", file));
-  const scripts = ["scripts/generate-types.mjs", "scripts/public-contract-source.mjs"];
-  const tools = ["@grpc/proto-loader/package.json", "protobufjs-cli/package.json"];
-  const files = [
-    ...protos,
-    ...scripts.map((file) => join(code, file)),
-    ...tools.map((file) => resolvePackage(file)),
-  ];
-  for (const file of files) {
-    hash
-      .update(`${file.slice(root.length)}\0`)
-      .update(readFileSync(file))
-      .update("\0");
-  }
-  return hash.digest("hex");
 }
 
 /** @param {string} folder */

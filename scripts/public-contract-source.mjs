@@ -1,4 +1,3 @@
-// @ts-check
 // Writes messages as TypeScript: an interface for each as our code reads it, the table of
 // operations, and the shapes by which base/message-shape.ts converts. For the public contract, and
 // for the records of a region's tables.

@@ -1,23 +1,68 @@
-// @ts-check
-// What `npm start`, `npm test` and the others call: `node scripts/run.mjs <command> [flags]`.
-// Runs before anything is installed, so it needs nothing but Node itself.
-const [command = "", ...words] = process.argv.slice(2);
+// The entry point of `npm start`, `npm test` and the other scripts: `run.mjs COMMAND [ARGS]`.
+// It runs before anything is installed, so it imports only Node's own modules.
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { runNode, setUp } from "./setup.mjs";
 
-/** What our dependencies support, all taken together (`engines` in package-lock.json). */
-const wanted = "Node.js 20.19 or later in line 20, 22.13 or later in line 22, or 24 and later";
+const [command = "", ...args] = process.argv.slice(2);
 
-if (isSupported(process.versions.node)) {
-  const { runCommand } = await import("./workshop.mjs");
-  process.exitCode = await runCommand(command, words);
-} else {
-  console.error(`Holdfast needs ${wanted}; this is ${process.versions.node}.`);
-  process.exitCode = 1;
+/** Commands that run one program of the build. */
+const programs = {
+  bench: "scripts/benchmark",
+  docs: "scripts/docs",
+  conformance: "test/conformance/main",
+  policies: "test/access/differential/main",
+  model: "test/model/main",
+  simulate: "test/simulation/simulate",
+  fuzz: "test/fuzz/main",
+  rotation: "test/system/rotation-campaign-main",
+  regions: "test/regions/main",
+  nemesis: "test/nemesis/main",
+  "check-history": "test/nemesis/check-history",
+};
+
+const fleetProgram = "dist/cluster/local/main.js";
+const checks = () => import("./check.mjs");
+
+/** Each returns the exit code. */
+const commands = {
+  setup: () => setUp(),
+  start: () => setUp() || runFleetCommand(),
+  // A running cluster can be inspected and stopped even when the sources do not build.
+  stop: () => (existsSync(fleetProgram) ? 0 : setUp()) || runFleetCommand(),
+  status: () => commands.stop(),
+  test: async () => (await checks()).testAll(args),
+  fast: async () => (await checks()).testFast(args),
+  file: async () => (await checks()).testFiles(args),
+};
+for (const [name, program] of Object.entries(programs)) {
+  commands[name] = () => setUp() || runNode([`dist/${program}.js`, ...args]);
 }
 
-/** @param {string} version */
-function isSupported(version) {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  if (major === 20) return minor >= 19;
-  if (major === 22) return minor >= 13;
-  return major >= 24;
+// npm runs scripts in the project's folder, and reports where the user was.
+const folder = process.env.INIT_CWD ?? process.cwd();
+process.chdir(resolve(import.meta.dirname, ".."));
+process.exitCode = await main();
+
+async function main() {
+  const [major, minor] = process.versions.node.split(".").map(Number);
+  // The intersection of the `engines` of our dependencies.
+  if (!(major >= 24 || (major === 22 && minor >= 13) || (major === 20 && minor >= 19))) {
+    const wanted = "Node.js 20.19 or later in line 20, 22.13 or later in line 22, or 24 and later";
+    console.error(`Holdfast needs ${wanted}; this is ${process.versions.node}.`);
+    return 1;
+  }
+  if (Object.hasOwn(commands, command)) return commands[command]();
+  console.error(
+    `There is no command "${command}". There are: ${Object.keys(commands).join(", ")}.`,
+  );
+  return 2;
+}
+
+async function runFleetCommand() {
+  const projectRoot = process.cwd();
+  const fleet = await import(pathToFileURL(join(projectRoot, fleetProgram)).href);
+  const surroundings = { folder, projectRoot, variables: process.env };
+  return fleet.runFleetCommand({ kind: command, words: args, surroundings });
 }

@@ -1,4 +1,3 @@
-// @ts-check
 // The licences of the third-party code that the package redistributes in its bundles.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -16,4 +16,5 @@ export interface SupervisorOrders {
 }
 
 export type StartReport =
-  { readonly kind: "up" } | { readonly kind: "refused"; readonly sentence: string };
+  | { readonly kind: "up" }
+  | { readonly kind: "refused"; readonly sentence: string };

@@ -14,7 +14,11 @@ export interface PolicyFinding {
 }
 
 export type PolicyCheck =
-  "Syntax" | "UnsupportedPrincipal" | "InvalidServicePrincipal" | "BroadAccess" | "LockOut";
+  | "Syntax"
+  | "UnsupportedPrincipal"
+  | "InvalidServicePrincipal"
+  | "BroadAccess"
+  | "LockOut";
 
 const checks: Readonly<Record<PolicyProblemKind, PolicyCheck>> = {
   syntax: "Syntax",

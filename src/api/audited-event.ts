@@ -40,7 +40,10 @@ export interface AuditedRequest extends Origin {
 
 /** Whether AWS has the operation. */
 export type EventSource =
-  "secretsmanager.amazonaws.com" | "kms.amazonaws.com" | "sts.amazonaws.com" | "holdfast";
+  | "secretsmanager.amazonaws.com"
+  | "kms.amazonaws.com"
+  | "sts.amazonaws.com"
+  | "holdfast";
 
 export interface RequestOutcome {
   readonly error?: unknown;

@@ -8,7 +8,8 @@ import { tooManyFields } from "./auth/wire-headers.ts";
 
 type LimitOf = {
   readonly [Code in RefusalCode]?:
-    LimitName | ((facts: Readonly<RefusalFacts[Code]>) => LimitName | undefined);
+    | LimitName
+    | ((facts: Readonly<RefusalFacts[Code]>) => LimitName | undefined);
 };
 
 /** What callers are told is exhausted is in it. */
@@ -80,7 +81,9 @@ export function refusedLimits(refusal: Refusal): readonly LimitName[] {
   if (refusal.code === "validation_failed") return limitsIn(refusal.facts.violations);
   // A refusal has the facts of its own code; the compiler cannot pair them across a union.
   const limit = limitOf[refusal.code] as
-    LimitName | ((facts: object) => LimitName | undefined) | undefined;
+    | LimitName
+    | ((facts: object) => LimitName | undefined)
+    | undefined;
   const found = typeof limit === "function" ? limit(refusal.facts) : limit;
   return found === undefined ? [] : [found];
 }

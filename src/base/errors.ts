@@ -138,7 +138,11 @@ export interface RefusalFacts extends RegionRefusalFacts {
   node_locked: None;
   outcome_unknown: {
     reason:
-      "leadership_lost" | "timed_out" | "leader_unreachable" | "audit_unavailable" | "partly_done";
+      | "leadership_lost"
+      | "timed_out"
+      | "leader_unreachable"
+      | "audit_unavailable"
+      | "partly_done";
   };
   timed_out: None;
   decryption_failed: None;

@@ -48,7 +48,10 @@ export interface RestoreOrder extends NodeFlags {
 }
 
 export type LaunchOrder =
-  InitOrder | JoinOrder | RestoreOrder | { readonly kind: "run"; readonly config: string };
+  | InitOrder
+  | JoinOrder
+  | RestoreOrder
+  | { readonly kind: "run"; readonly config: string };
 
 export type LaunchEvent =
   /** A new region waits for its passphrase or shares to be set. */

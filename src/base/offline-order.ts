@@ -68,7 +68,8 @@ export interface ExtractSecretOrder extends UnsealChoice {
   readonly secretId: string;
   /** Every version that has a label, or one: the current one unless another is named. */
   readonly version:
-    "labelled" | { readonly versionId?: string | undefined; readonly stage?: string | undefined };
+    | "labelled"
+    | { readonly versionId?: string | undefined; readonly stage?: string | undefined };
 }
 
 export interface BackedUpSecret {

@@ -6,7 +6,14 @@ import { assert } from "./assert.ts";
 import { packageFolder } from "./package-folder.ts";
 
 export type PublicService =
-  "Access" | "Backup" | "Cluster" | "Keys" | "Regions" | "Rotation" | "SecretsManager" | "Watch";
+  | "Access"
+  | "Backup"
+  | "Cluster"
+  | "Keys"
+  | "Regions"
+  | "Rotation"
+  | "SecretsManager"
+  | "Watch";
 
 let loaded: PackageDefinition | undefined;
 

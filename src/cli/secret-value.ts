@@ -14,7 +14,9 @@ export interface ValueOptions {
 }
 
 export type GivenValue =
-  { readonly secretString: string } | { readonly secretBinary: Uint8Array } | Record<string, never>;
+  | { readonly secretString: string }
+  | { readonly secretBinary: Uint8Array }
+  | Record<string, never>;
 
 /** The quota of AWS; the server holds it too. */
 const value: Given = { what: "the value", limitBytes: 65_536 };

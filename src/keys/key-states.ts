@@ -8,7 +8,13 @@ export type KeyState = Key["state"];
 
 /** `use` is sealing and opening; `change`, everything that is known of a key besides its state. */
 export type KeyAction =
-  "use" | "rotate" | "change" | "enable" | "disable" | "schedule_deletion" | "cancel_deletion";
+  | "use"
+  | "rotate"
+  | "change"
+  | "enable"
+  | "disable"
+  | "schedule_deletion"
+  | "cancel_deletion";
 
 const allowed: Readonly<Record<KeyAction, readonly KeyState[]>> = {
   use: ["Enabled"],

@@ -18,7 +18,7 @@ interface Example {
 
 const run = promisify(execFile);
 const folder = join(import.meta.dirname, "readme-examples");
-const client = join(import.meta.dirname, "../../src/client/client");
+const client = join(packageFolder(), "dist/client/client");
 const examples = examplesIn(readFileSync(join(packageFolder(), "docs/client.md"), "utf8"));
 const files = examples.map((_, at) => join(folder, `example-${at}.mts`));
 

@@ -272,7 +272,8 @@ function answerOf(operation: Operation, reply: Readonly<Record<string, unknown>>
 
 function labelsOf(reply: Readonly<Record<string, unknown>>): Labels {
   const stages = (reply["versionIdsToStages"] ?? {}) as
-    ReadonlyMap<string, readonly string[]> | Readonly<Record<string, readonly string[]>>;
+    | ReadonlyMap<string, readonly string[]>
+    | Readonly<Record<string, readonly string[]>>;
   const entries = stages instanceof Map ? [...stages] : Object.entries(stages);
   const labels: Record<string, string> = {};
   for (const [token, names] of entries as readonly (readonly [string, readonly string[]])[]) {

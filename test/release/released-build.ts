@@ -1,6 +1,13 @@
 // Release 0.1.0, built from this repository's history with the dependencies that it locked.
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
@@ -40,6 +47,7 @@ export async function releasedBuild(): Promise<ReleasedBuild> {
     for (const name of readdirSync(packages).filter((each) => each !== ".bin")) {
       symlinkSync(join(packages, name), join(target, "node_modules", name));
     }
+    forgetUninstalledTools(join(target, "package-lock.json"));
     const env = { ...process.env, npm_config_prefer_offline: "true" };
     execFileSync(process.execPath, ["scripts/run.mjs", "setup"], {
       cwd: target,
@@ -56,4 +64,15 @@ export async function releasedBuild(): Promise<ReleasedBuild> {
     LocalFleet: (await load("cluster/local/local-fleet.js")).LocalFleet,
     HoldfastClient: (await load("src/client/client.js")).HoldfastClient,
   };
+}
+
+/** The release locked a linter and a formatter that this checkout lacks and no build needs. */
+function forgetUninstalledTools(lockFile: string): void {
+  const lock = JSON.parse(readFileSync(lockFile, "utf8")) as {
+    packages: Record<string, { dev?: boolean }>;
+  };
+  const kept = Object.entries(lock.packages).filter(
+    ([path, { dev }]) => dev !== true || existsSync(join(packageFolder(), path)),
+  );
+  writeFileSync(lockFile, JSON.stringify({ ...lock, packages: Object.fromEntries(kept) }));
 }

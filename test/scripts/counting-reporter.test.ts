@@ -36,7 +36,9 @@ describe("the counting reporter", function () {
     const { status, counts } = run('it("a", () => {}); it("b", () => { throw 1; }); it("c");');
 
     assert.equal(status, 1);
-    assert.deepEqual(counts, { passes: 1, failures: 1, pending: 1 });
+    const { failed, ...numbers } = counts as { failed: string[] };
+    assert.deepEqual(numbers, { passes: 1, failures: 1, pending: 1 });
+    assert.match(failed.join(), /^b\nError: the number 1 was thrown/);
   });
 
   it("ends a process that does not end by itself, and says what is open", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cp, mkdir, mkdtemp, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -23,21 +23,13 @@ interface Codec {
 describe("generate-types", function () {
   this.timeout(30_000);
 
-  it("makes types and codecs that load, and makes them anew only when a .proto changed", async () => {
+  it("makes types and codecs that load", async () => {
     await using folder = await packageCopy();
     const contract = join(folder.path, "src/generated/public-contract.ts");
     const codecs = join(folder.path, "src/generated/internal.js");
 
     execFileSync(process.execPath, [script, folder.path]);
-    const first = await stat(contract);
-    execFileSync(process.execPath, [script, folder.path]);
-    const second = await stat(contract);
-    await writeFile(join(folder.path, "proto/holdfast/internal/v1/entry.proto"), `${internal}\n`);
-    execFileSync(process.execPath, [script, folder.path]);
-    const third = await stat(contract);
 
-    assert.equal(second.ino, first.ino);
-    assert.notEqual(third.ino, first.ino);
     assert.match(await readFile(contract, "utf8"), /^export interface CreateSecretRequest \{$/m);
     assert.match(await readFile(codecs, "utf8"), /from "protobufjs\/minimal\.js"/);
     assert.match(

@@ -1,237 +1,168 @@
+// The build, with the real npm, Wireit and esbuild, in a small project that has our scripts.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { pathToFileURL } from "node:url";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { after, before, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 
-const setUpScript = pathToFileURL(join(packageFolder(), "scripts/setup.mjs")).href;
 const runScript = join(packageFolder(), "scripts/run.mjs");
 
-/** Stands for npm: makes its record of what is installed, and a compiler. */
-const npm = `
-  const fs = require("node:fs");
-  fs.appendFileSync("steps", "npm " + process.argv[2] + "\\n");
-  fs.mkdirSync("node_modules/typescript-native/bin", { recursive: true });
-  fs.copyFileSync("package-lock.json", "node_modules/.package-lock.json");
-  fs.writeFileSync("node_modules/typescript-native/bin/tsc", fs.readFileSync("compiler.cjs"));
-`;
+/** A build step that records its run and writes one output. */
+function step(name: string, output: string): string {
+  return `import fs from "node:fs";
+    fs.appendFileSync("steps", "${name} ");
+    fs.mkdirSync("${dirname(output)}", { recursive: true });
+    fs.writeFileSync("${output}", "");`;
+}
 
-/** Stands for tsc: makes the output of src/*.ts, or complains of a source that says so. */
-const compiler = `
-  const fs = require("node:fs");
-  fs.appendFileSync("steps", "tsc\\n");
-  fs.mkdirSync("dist/src/cli", { recursive: true });
-  fs.writeFileSync("dist/src/cli/main.js", "");
-  for (const name of fs.readdirSync("src").filter((each) => each.endsWith(".ts"))) {
-    fs.writeFileSync("dist/src/" + name.replace(".ts", ".js"), "");
-    fs.writeFileSync("dist/src/table.json", "");
-    if (fs.readFileSync("src/" + name, "utf8") === "wrong") {
-      console.log(name + ": that is wrong");
-      process.exitCode = 1;
-    }
-  }
-`;
-
-const generator = `
-  import fs from "node:fs";
-  fs.appendFileSync("steps", "generate\\n");
-  fs.mkdirSync("src/generated", { recursive: true });
-  fs.writeFileSync("src/generated/public-contract.ts", "");
-  fs.writeFileSync("src/generated/internal.js", "");
-`;
-
-const bundler = `
-  import fs from "node:fs";
-  fs.appendFileSync("steps", "bundle\\n");
-`;
-
-describe("setUp", () => {
+describe("the build", function () {
+  this.timeout(60_000);
   let project: string;
 
-  beforeEach(() => {
+  before(() => {
     project = mkdtempSync(join(tmpdir(), "holdfast-setup-"));
-    write("npm.js", npm);
-    write("compiler.cjs", compiler);
-    write("scripts/generate-types.mjs", generator);
-    write("scripts/bundle.mjs", bundler);
-    write("package.json", "{}");
-    write("tsconfig.json", "{}");
-    write("src/one.ts", "");
+    for (const file of [
+      "package.json",
+      "scripts/run.mjs",
+      "scripts/setup.mjs",
+      "scripts/compile.mjs",
+    ]) {
+      cpSync(join(packageFolder(), file), join(project, file));
+    }
+    write("scripts/generate-types.mjs", step("generate", "src/generated/internal.js"));
+    write("scripts/bundle.mjs", step("bundle", "dist/bundled/program.js"));
+    write("node_modules/typescript-native/bin/tsc", "");
+    for (const name of ["esbuild", ".bin/wireit"]) {
+      mkdirSync(dirname(join(project, "node_modules", name)), { recursive: true });
+      symlinkSync(join(packageFolder(), "node_modules", name), join(project, "node_modules", name));
+    }
+    const packages = {
+      "": {},
+      "node_modules/other-platform": { version: "2.0.0", optional: true },
+    };
+    write("package-lock.json", JSON.stringify({ packages }));
+    write("node_modules/.package-lock.json", JSON.stringify({ packages: {} }));
+    write("src/one.ts", "export const one: number = 1;");
     write("src/two.ts", "");
-    write("src/cli/main.ts", "");
-    write("src/table.json", "{}");
-    lock("1.0.0");
+    write(
+      "src/cli/main.ts",
+      '#!/usr/bin/env node\nimport { one } from "../one.ts"; console.log(one);',
+    );
   });
 
-  afterEach(() => {
+  after(() => {
     rmSync(project, { recursive: true });
   });
 
   it("does each step once, in order, and then nothing", () => {
-    assert.match(
-      setUp().stdout,
-      /^Installing .*\d s\nGenerating .*\d s\nBuilding … .*\d s\nBundling .*\d s\n$/,
-    );
-    assert.equal(steps(), "npm ci\ngenerate\ntsc\nbundle\n");
-
-    assert.deepEqual(setUp(), { status: 0, stdout: "", stderr: "" });
-    assert.equal(steps(), "");
+    assert.equal(build(), "generate bundle ");
+    assert.equal(build(), "");
   });
 
   it("copies the generated codecs and links the command", () => {
-    setUp();
-
     assert.ok(existsSync(join(project, "dist/src/generated/internal.js")));
-    assert.ok(existsSync(join(project, "node_modules/.bin/holdfast")));
-    const { status } = spawnSync(join(project, "node_modules/.bin/holdfast"));
-    assert.notEqual(status, null, "the command can be executed");
+    assert.equal(spawnSync(join(project, "node_modules/.bin/holdfast")).stdout.toString(), "1\n");
   });
 
-  const changes: readonly (readonly [what: string, change: () => void, redone: string])[] = [
-    [
-      "a source",
-      () => {
-        write("src/one.ts", "1");
-      },
-      "tsc\nbundle\n",
-    ],
-    [
-      "a new source",
-      () => {
-        write("src/three.ts", "");
-      },
-      "tsc\nbundle\n",
-    ],
-    [
-      "a contract",
-      () => {
-        write("proto/a.proto", "1");
-      },
-      "generate\n",
-    ],
-    [
-      "the lock file",
-      () => {
-        lock("1.0.1");
-      },
-      "npm ci\ngenerate\ntsc\nbundle\n",
-    ],
-    [
-      "a missing dist/",
-      () => {
-        remove("dist");
-      },
-      "tsc\nbundle\n",
-    ],
-    [
-      "a missing node_modules/",
-      () => {
-        remove("node_modules");
-      },
-      "npm ci\n",
-    ],
-    [
-      "missing generated code",
-      () => {
-        remove("src/generated");
-      },
-      "generate\n",
-    ],
-  ];
-  for (const [what, change, redone] of changes) {
+  for (const [what, path, redone] of [
+    ["a source", "src/two.ts", "bundle "],
+    ["a new source", "src/three.ts", "bundle "],
+    ["a test", "test/one.test.ts", ""],
+    ["a contract", "proto/a.proto", "generate "],
+  ] as const) {
     it(`sees ${what}`, () => {
-      setUp();
-      steps();
+      write(path, "export const changed = 1;");
 
-      change();
-
-      assert.equal(setUp().status, 0);
-      assert.equal(steps(), redone);
+      assert.equal(build(), redone);
     });
   }
 
-  it("removes the output of a source that is gone", () => {
-    setUp();
+  it("sees missing output", () => {
+    for (const path of ["dist", "src/generated"]) rmSync(join(project, path), { recursive: true });
 
-    remove("src/two.ts");
-    setUp();
+    assert.equal(build(), "generate bundle ");
+  });
+
+  it("removes the output of a source that is gone", () => {
+    rmSync(join(project, "src/two.ts"));
+    build();
 
     assert.ok(existsSync(join(project, "dist/src/one.js")));
     assert.ok(!existsSync(join(project, "dist/src/two.js")));
     assert.ok(existsSync(join(project, "dist/src/generated/internal.js")));
-    assert.ok(existsSync(join(project, "dist/src/table.json")));
   });
 
   it("shows what the compiler said, fails, and tries again the next time", () => {
-    write("src/one.ts", "wrong");
+    write("src/one.ts", "const = wrong");
 
-    const first = setUp();
-    const second = setUp();
-
-    for (const { status, stderr } of [first, second]) {
+    for (const { status, stderr } of [setUp(), setUp()]) {
       assert.equal(status, 1);
-      assert.equal(stderr, "one.ts: that is wrong\nThe build failed.\n");
+      assert.match(stderr, /src\/one\.ts:1:6: ERROR[^]*The build failed\.\n$/);
     }
-    write("src/one.ts", "right");
-    assert.equal(setUp().status, 0);
+    write("src/one.ts", "");
+    assert.equal(build(), "bundle ");
   });
 
-  it("takes over the lock of a process that is gone", () => {
-    const { pid } = spawnSync(process.execPath, ["--version"]);
-    write(".setup/lock", String(pid));
-
-    assert.equal(setUp().status, 0);
-    assert.ok(!existsSync(join(project, ".setup/lock")));
-  });
-
-  function setUp() {
-    const program = `
-      import { setUp, SetUpFailed } from ${JSON.stringify(setUpScript)};
-      await setUp(process.cwd()).catch((error) => {
-        if (!(error instanceof SetUpFailed)) throw error;
-        console.error(error.message);
-        process.exitCode = 1;
-      });`;
-    const { status, stdout, stderr } = spawnSync(
-      process.execPath,
-      ["--input-type=module", "-e", program],
-      {
-        cwd: project,
-        encoding: "utf8",
-        env: { ...process.env, npm_execpath: join(project, "npm.js") },
-      },
-    );
-    return { status, stdout, stderr };
-  }
-
-  /** What was done since this was last asked. */
-  function steps(): string {
-    const path = join(project, "steps");
-    const done = existsSync(path) ? readFileSync(path, "utf8") : "";
-    rmSync(path, { force: true });
-    return done;
-  }
-
-  function lock(version: string): void {
-    const packages = {
-      "": {},
-      "node_modules/one": { version },
-      "node_modules/for-another-platform": { version: "2.0.0", optional: true },
-    };
+  it("installs when the lock file asks for another version", () => {
+    const packages = { "": {}, "node_modules/one": { version: "1.0.1" } };
     write("package-lock.json", JSON.stringify({ packages }));
+    write("npm.js", step("npm", "installed").replace('"npm "', "`npm ${process.argv[2]} `"));
+
+    setUp({ npm_execpath: join(project, "npm.js") });
+
+    assert.equal(readFileSync(join(project, "steps"), "utf8"), "npm ci npm run ");
+  });
+
+  function setUp(variables = {}) {
+    write("steps", "");
+    return spawnSync(process.execPath, ["scripts/run.mjs", "setup"], {
+      cwd: project,
+      encoding: "utf8",
+      env: { ...process.env, ...variables },
+    });
+  }
+
+  /** The steps that ran. */
+  function build(): string {
+    const { status, stderr } = setUp();
+    assert.equal(status, 0, stderr);
+    return readFileSync(join(project, "steps"), "utf8");
   }
 
   function write(path: string, content: string): void {
     mkdirSync(dirname(join(project, path)), { recursive: true });
     writeFileSync(join(project, path), content);
   }
+});
 
-  function remove(path: string): void {
-    rmSync(join(project, path), { recursive: true });
-  }
+describe("the end of npm test", () => {
+  it("repeats what failed, then counts", () => {
+    const results = [
+      { name: "lint", passes: 1 },
+      { name: "tests", passes: 5, failures: 1, pending: 2, failed: ["a test\nits error"] },
+    ];
+    const program = `import { conclude } from "./scripts/check.mjs";
+      process.exitCode = conclude(${JSON.stringify(results)});`;
+
+    const { status, stdout } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
+      cwd: packageFolder(),
+      encoding: "utf8",
+    });
+
+    assert.equal(status, 1);
+    assert.equal(stdout, "\n✗ tests\na test\nits error\n\n6 passed, 1 failed, 2 skipped\n");
+  });
 });
 
 describe("run.mjs", () => {
@@ -244,7 +175,7 @@ describe("run.mjs", () => {
     assert.equal(
       stderr,
       'There is no command "begin". There are: ' +
-        "setup, start, stop, status, test, bench, docs, conformance, policies, model, simulate, fuzz, " +
+        "setup, start, stop, status, test, fast, file, bench, docs, conformance, policies, model, simulate, fuzz, " +
         "rotation, regions, nemesis, check-history.\n",
     );
   });

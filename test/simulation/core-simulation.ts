@@ -170,6 +170,7 @@ export class CoreSimulation {
         const leaders = this.#leaders();
         if (leaders.length > 0) happen.call(this, this.#chance.pick(leaders));
       };
+    /* eslint-disable typescript/unbound-method -- the three wrappers above supply `this` */
     return [
       { weight: 60, happen: this.#deliverNext.bind(this) },
       { weight: swarm.haste * size, happen: each(this.#tick) },
@@ -195,6 +196,7 @@ export class CoreSimulation {
       { weight: swarm.recovery, happen: each(this.#unstall) },
       { weight: 15, happen: each(this.#apply) },
     ];
+    /* eslint-enable typescript/unbound-method */
   }
 
   #give(node: ModelNode, input: Input): void {

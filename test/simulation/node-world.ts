@@ -31,7 +31,7 @@ export class Violation extends Error {
   override readonly name = "Violation";
 }
 
-// eslint-disable-next-line no-restricted-syntax -- an assertion
+// eslint-disable-next-line holdfast/no-boolean-parameter -- an assertion
 export function must(condition: boolean, finding: string): asserts condition {
   if (!condition) throw new Violation(finding);
 }

@@ -322,7 +322,7 @@ function quorumsMeet(one: Configuration, other: Configuration): boolean {
 }
 
 /** Throws with the finding. The message is for people: it may hold values. */
-// eslint-disable-next-line no-restricted-syntax -- an assertion
+// eslint-disable-next-line holdfast/no-boolean-parameter -- an assertion
 export function must(condition: boolean, finding: string): asserts condition {
   if (!condition) throw new Error(finding);
 }

@@ -271,7 +271,7 @@ function smallDisk(sizeMiB: number): SmallDisk {
 /** Until nothing more goes in. */
 function fill(path: string): void {
   try {
-    for (let at = 0; ; at += 1) writeFileSync(path, new Uint8Array(mebibyte / 4), { flag: "a" });
+    for (;;) writeFileSync(path, new Uint8Array(mebibyte / 4), { flag: "a" });
   } catch (error) {
     assert.equal((error as NodeJS.ErrnoException).code, "ENOSPC");
   }

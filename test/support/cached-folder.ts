@@ -1,8 +1,16 @@
 // A temporary folder that is expensive to fill, shared by the test processes of one checkout.
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
+import { dirname, join } from "node:path";
+import { lock } from "proper-lockfile";
 import { packageFolder } from "../../src/base/package-folder.ts";
 
 interface Entry {
@@ -21,13 +29,13 @@ export async function cachedFolder(
 ): Promise<string> {
   const record = join(packageFolder(), `.setup/cached-${name}.json`);
   const read = (): Entry => JSON.parse(readFileSync(record, "utf8")) as Entry;
-  const lockModule = pathToFileURL(join(packageFolder(), "scripts/lock.mjs")).href;
-  const { withLock } = (await import(lockModule)) as {
-    readonly withLock: (path: string, work: () => void) => Promise<void>;
-  };
-  await withLock(`${record}.lock`, () => {
+  mkdirSync(dirname(record), { recursive: true });
+  // `fill` blocks the event loop, so the lock is not refreshed while it runs.
+  const retries = { retries: 3_000, factor: 1, minTimeout: 200 };
+  const release = await lock(record, { realpath: false, stale: 600_000, retries });
+  try {
     const previous = existsSync(record) ? read() : undefined;
-    if (previous?.key === key && existsSync(previous.path)) return;
+    if (previous?.key === key && existsSync(previous.path)) return previous.path;
     if (previous !== undefined) rmSync(previous.path, { recursive: true, force: true });
     const path = mkdtempSync(join(tmpdir(), `holdfast-${name}-`));
     // Recorded without its key first, so that the next run removes a half-filled folder.
@@ -40,6 +48,8 @@ export async function cachedFolder(
       process.umask(umask);
     }
     writeFileSync(record, JSON.stringify({ key, path }));
-  });
-  return read().path;
+    return path;
+  } finally {
+    await release();
+  }
 }

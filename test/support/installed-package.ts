@@ -60,10 +60,9 @@ function installedIn(project: string): InstalledPackage {
   return { project, folder, bin, command: join(bin, "holdfast") };
 }
 
-/** The build's own digest covers the code and package.json. */
 function packedContentsDigest(): string {
-  const hash = createHash("sha256").update(readFileSync(join(checkout, "dist/.sources.sha256")));
-  for (const folder of ["proto", "docs", "cluster/systemd"]) {
+  const hash = createHash("sha256").update(readFileSync(join(checkout, "package.json")));
+  for (const folder of ["dist/bundled", "dist/client", "proto", "docs", "cluster/systemd"]) {
     const entries = readdirSync(join(checkout, folder), { recursive: true, withFileTypes: true });
     for (const entry of entries.filter((each) => each.isFile())) {
       hash.update(entry.name).update(readFileSync(join(entry.parentPath, entry.name)));

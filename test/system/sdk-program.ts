@@ -9,7 +9,8 @@ export interface SdkRequest {
 }
 
 export type SdkAnswer =
-  { readonly reply: Readonly<Record<string, unknown>> } | { readonly exception: string };
+  | { readonly reply: Readonly<Record<string, unknown>> }
+  | { readonly exception: string };
 
 const client = new SecretsManagerClient({});
 

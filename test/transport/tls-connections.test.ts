@@ -33,7 +33,8 @@ async function listen(limits: Partial<ConnectionLimits>): Promise<void> {
 }
 
 function port(): number {
-  return (server?.address() as AddressInfo).port;
+  assert.ok(server);
+  return (server.address() as AddressInfo).port;
 }
 
 /** A connection that says nothing: to the server it shakes hands. */

@@ -27,7 +27,8 @@ export interface SnapshotSenderParts {
 }
 
 export type SnapshotOutcome =
-  { readonly kind: "installed"; readonly index: LogIndex } | { readonly kind: "failed" };
+  | { readonly kind: "installed"; readonly index: LogIndex }
+  | { readonly kind: "failed" };
 
 /** Chunks that may be on their way without an answer. */
 const windowChunks = 16;

@@ -30,7 +30,7 @@ function written(records: readonly Uint8Array[]): Buffer {
   return file;
 }
 
-// eslint-disable-next-line no-restricted-syntax -- both come straight from the loop above
+// eslint-disable-next-line holdfast/no-boolean-parameter -- from the loop above
 function kindOf(isFirst: boolean, isLast: boolean): number {
   if (isFirst) return isLast ? 1 : 2;
   return isLast ? 4 : 3;

@@ -19,6 +19,6 @@ declare module "oracledb" {
   }
 
   const driver: Driver;
-  // eslint-disable-next-line no-restricted-syntax -- so the package has it
+  // eslint-disable-next-line holdfast/no-default-export -- so the package has it
   export default driver;
 }

@@ -1,5 +1,4 @@
-// @ts-check
-// Lint rules of our own: who may import whom, and what a file must be called and begin with.
+// Project lint rules, in the ESLint plugin format that oxlint loads.
 import { basename, dirname, relative, resolve } from "node:path";
 
 const src = resolve(import.meta.dirname, "../src");
@@ -26,12 +25,10 @@ const layers = [
 /** What runs on a caller's machine knows nothing of how holdfast works inside. */
 const outside = new Map([
   ["client", ["base", "generated", "contract"]],
-  ["cli", ["base", "generated", "contract", "client"]],
-  ["console", []],
+  ["cli", ["base", "generated", "contract", "client", "agent"]],
+  ["agent", ["base", "generated", "contract", "client"]],
+  ["console", ["generated", "contract"]],
 ]);
-
-/** Folders whose code computes, and does nothing else. */
-export const pureFolders = ["raft", "secrets", "access", "keys", "machine"];
 
 /** Packages that exactly one folder may touch. */
 const packageOwners = new Map([
@@ -42,9 +39,30 @@ const packageOwners = new Map([
 const vagueName =
   /^(index|utils?|helpers?|common|shared|misc|types|constants|.*-(utils?|helpers?|manager|impl))\.tsx?$/;
 
-/** @type {import("eslint").ESLint.Plugin} */
+/** A rule that reports every node that matches an AST selector. */
+function forbid(selector, message) {
+  return { create: (context) => ({ [selector]: (node) => context.report({ node, message }) }) };
+}
+
 export default {
+  meta: { name: "holdfast" },
   rules: {
+    "no-barrel": forbid("ExportAllDeclaration", "Import from the file that declares it."),
+    "no-default-export": forbid("ExportDefaultDeclaration", "Use a named export."),
+    "no-boolean-parameter": forbid(
+      ":function > Identifier.params[typeAnnotation.typeAnnotation.type='TSBooleanKeyword']",
+      "A bare `true` is unreadable at the call site. Take a string union, or write two functions.",
+    ),
+    "no-spread-literal": forbid(
+      "ObjectExpression > SpreadElement > ObjectExpression",
+      "Write these properties in the outer object.",
+    ),
+    "no-async": forbid(":function[async=true]", "Pure code is synchronous."),
+    "no-raw-output": forbid(
+      "MemberExpression[object.object.name='process'][property.name='write']",
+      "Use printOut, printErr or printValue of base/terminal.ts, which escape control characters.",
+    ),
+
     layers: {
       meta: {
         schema: [],

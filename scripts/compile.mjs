@@ -1,0 +1,72 @@
+// Mirrors the TypeScript sources into dist/ with esbuild: only the changed files, and without a
+// type check, which `npm run typecheck` does. Prints nothing unless a file does not parse.
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
+import { transform } from "esbuild";
+
+const folders = ["src", "cluster", "test", "scripts"];
+
+/** Source file by output file. */
+const sources = new Map(
+  folders
+    .flatMap(filesBelow)
+    .filter((path) => /^src.generated.+\.js$|(?<!\.d)\.ts$|^test.contract.+\.json$/.test(path))
+    .filter((path) => !path.startsWith(join("src", "console")))
+    .map((path) => [join("dist", path.replace(/\.ts$/, ".js")), path]),
+);
+
+// The output of a deleted test would run for ever.
+for (const output of folders.flatMap((folder) => filesBelow(join("dist", folder)))) {
+  if (!sources.has(output.replace(/\.map$/, ""))) rmSync(output);
+}
+
+// The change time, unlike the modification time, also moves when a file is renamed or restored.
+const changedAt = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+const toolsChangedAt = Math.max(...[import.meta.filename, "package-lock.json"].map(changedAt));
+const stale = [...sources].filter(
+  ([output, source]) => changedAt(output) <= Math.max(changedAt(source), toolsChangedAt),
+);
+await Promise.all(stale.map(compile)).catch((error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+});
+
+async function compile([output, source]) {
+  mkdirSync(dirname(output), { recursive: true });
+  const text = readFileSync(source, "utf8");
+  if (!source.endsWith(".ts")) {
+    writeFileSync(output, text);
+    return;
+  }
+  const { code, map } = await transform(text, {
+    loader: "ts",
+    target: "node20.19",
+    sourcefile: source,
+    sourceRoot: `${relative(dirname(output), ".")}/`,
+    sourcemap: true,
+    sourcesContent: false,
+    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
+  });
+  const imports = /((?:^(?:import|export|\}) (?:.*from )?|\bimport\()"\.[^"]+)\.ts"/gm;
+  writeFileSync(`${output}.map`, map);
+  writeFileSync(
+    output,
+    `${code.replaceAll(imports, '$1.js"')}//# sourceMappingURL=${basename(output)}.map\n`,
+    { mode: text.startsWith("#!") ? 0o755 : 0o644 },
+  );
+}
+
+function filesBelow(folder) {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+}

@@ -1,0 +1,78 @@
+// The project's own lint rules, run by oxlint on examples of what they must report.
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { folderInMemory } from "../support/temporary-folder.ts";
+
+/** Lints `lines` as one file of src/, and returns the lines that `rule` reports. */
+async function reported(rule: string, file: string, lines: readonly string[]): Promise<string[]> {
+  await using folder = await folderInMemory();
+  const [source, plugin] = [join(folder.path, "src", file), "scripts/lint-plugin.mjs"];
+  mkdirSync(dirname(source), { recursive: true });
+  writeFileSync(source, lines.join("\n"));
+  cpSync(join(packageFolder(), "scripts/lint-plugin.js"), join(folder.path, plugin));
+  const settings = {
+    jsPlugins: [`./${plugin}`],
+    categories: { correctness: "off" },
+    rules: { [`holdfast/${rule}`]: "error" },
+  };
+  writeFileSync(join(folder.path, ".oxlintrc.json"), JSON.stringify(settings));
+  const oxlint = join(packageFolder(), "node_modules/oxlint/bin/oxlint");
+  const { stdout } = spawnSync(process.execPath, [oxlint, "--format", "json", "src"], {
+    cwd: folder.path,
+    encoding: "utf8",
+  });
+  const { diagnostics } = JSON.parse(stdout) as {
+    diagnostics: { code: string; labels: [{ span: { line: number } }] }[];
+  };
+  for (const { code } of diagnostics) assert.equal(code, `holdfast(${rule})`);
+  return diagnostics.map(({ labels }) => lines[labels[0].span.line - 1] ?? "");
+}
+
+describe("the linter", () => {
+  it("refuses to compare a credential like any other value", async () => {
+    const lines = [
+      "shown.token === kept.token;",
+      "if (signature != expected) refuse();",
+      "expected !== request?.signature;",
+      "utf8(secretAccessKey) === text;",
+      "Buffer.from(tokenSha256).equals(hash);",
+      "hash.equals(kept.secretSha256);",
+      "Buffer.compare(joinToken, other) === 0;",
+      "proof === other;",
+      "hasSameBytes(found, tokenDigest);",
+      'import { timingSafeEqual } from "node:crypto";',
+    ];
+
+    assert.deepEqual(await reported("secret-comparison", "api/credentials.ts", lines), lines);
+  });
+
+  it("lets everything else be compared, and whether there is a credential", async () => {
+    const lines = [
+      "shown.token === undefined;",
+      'token === "";',
+      "typeof password === other;",
+      "tokenId === other.tokenId;",
+      "secret.creationToken === token;",
+      "secretId === name;",
+      "isSameSecret(signature, expected);",
+    ];
+    const owner = ['import { timingSafeEqual } from "node:crypto";'];
+
+    assert.deepEqual(await reported("secret-comparison", "api/credentials.ts", lines), []);
+    assert.deepEqual(await reported("secret-comparison", "crypto/same-secret.ts", owner), []);
+  });
+
+  it("reports an import of a higher or a neighbouring layer", async () => {
+    const lines = [
+      'import "../api/a.ts";',
+      'import "../replication/b.ts";',
+      'import "../base/c.ts";',
+    ];
+
+    assert.deepEqual(await reported("layers", "rotation/job.ts", lines), lines.slice(0, 2));
+  });
+});
