@@ -1,7 +1,7 @@
 // What the audit trail tells of an operation and its answer: which secret, which version, and of
 // many secrets that were read at once, each by itself.
 import type { AuditFields } from "../audit/audit-event.ts";
-import type { Caller } from "../services/caller.ts";
+import type { Caller } from "../services/authorization/caller.ts";
 import {
   accessOperationNames,
   clusterOperationNames,

@@ -6,7 +6,7 @@ import type { AuditEvent } from "../audit/audit-event.ts";
 import { refuseCall, RefusedError } from "../base/errors.ts";
 import { TokenBuckets } from "../base/token-buckets.ts";
 import type { Clock } from "../base/clock.ts";
-import { callerOf, type Caller, type Origin } from "../services/caller.ts";
+import { callerOf, type Caller, type Origin } from "../services/authorization/caller.ts";
 import {
   isRevealing,
   operationKind,

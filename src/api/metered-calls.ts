@@ -3,7 +3,7 @@
 import { RefusedError } from "../base/errors.ts";
 import type { DeadlineLimit } from "../observability/limit-names.ts";
 import type { NodeMetrics } from "../observability/node-metrics.ts";
-import type { Caller } from "../services/caller.ts";
+import type { Caller } from "../services/authorization/caller.ts";
 import type { AuditedCalls, CallOperation, RejectedRequest } from "./audited-calls.ts";
 import type { AuditedRequest } from "./audited-event.ts";
 import { refusedLimits } from "./refused-limit.ts";

@@ -1,5 +1,5 @@
 // Where a request came from, cut to what is worth keeping.
-import type { Origin } from "../services/caller.ts";
+import type { Origin } from "../services/authorization/caller.ts";
 
 /** What a program calls itself may be of any length. */
 const userAgentLength = 512;

@@ -11,7 +11,7 @@ import { ownFeatureLevel } from "../machine/feature-level.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
 import { diskSizeAt, type SpaceSettings } from "../storage/disk-space.ts";
-import { Dispatcher } from "../services/dispatcher.ts";
+import { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { startUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-proposal.ts";
 import type { ServiceParts } from "../services/parts.ts";

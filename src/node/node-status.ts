@@ -5,7 +5,7 @@ import type { Member } from "../consensus/membership/region-membership.ts";
 import type { RaftNode } from "../consensus/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
 import type { RotationCounts } from "../rotation/rotation-counts.ts";
-import { shownMember } from "../services/change-members.ts";
+import { shownMember } from "../services/cluster/change-members.ts";
 import type { KeyringHolder } from "../services/parts.ts";
 import { holdOf } from "../services/recovery-hold.ts";
 import { digestBytes } from "../storage/state/state-digest.ts";

@@ -1,7 +1,6 @@
 // Everything of a node that has to do with other regions, put together: its part in telling them,
 // the port where they call, and the operations for those who look after them.
-import type { Configuration } from "./config/config.ts";
-import { parseAddress } from "./config/config.ts";
+import { type Configuration, parseAddress } from "./config/config.ts";
 import { later } from "../base/later.ts";
 import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
 import type { ReportedFinding } from "../generated/record-types.ts";
@@ -20,11 +19,11 @@ import { RegionProtection } from "../replication/protection/region-protection.ts
 import { lagOf, type RegionLag } from "../replication/sending/region-lag.ts";
 import { regionHandlers } from "../replication/region-handlers.ts";
 import { RegionLinks } from "../replication/sending/region-links.ts";
-import type { Dispatcher } from "../services/dispatcher.ts";
-import { nodeCaller } from "../services/upkeep/node-caller.ts";
+import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
+import { nodeCaller } from "../services/node-caller.ts";
 import type { ServiceParts } from "../services/parts.ts";
 import { requireNotOnHold } from "../services/recovery-hold.ts";
-import type { Handlers } from "../services/secrets/secret-handlers.ts";
+import type { Handlers } from "../services/operation-call.ts";
 import { answerEnrollmentCall, isEnrollmentCall } from "./certificates/enrollment.ts";
 import { listenForRegions } from "../transport/regions/listen-regions.ts";
 import { RegionCaller } from "../transport/regions/region-caller.ts";

@@ -4,14 +4,14 @@ import { refuseCall } from "../base/errors.ts";
 import type { IdentityHome } from "../generated/record-types.ts";
 import { featureLevel, linkedFeatureLevel } from "../machine/feature-level.ts";
 import { requireUnlimited } from "../services/access/change-access.ts";
-import {
-  decidingRegion,
-  identityHomeId,
-  requireDecidesHere,
-} from "../services/access/identity-home.ts";
+import { decidingRegion, identityHomeId, requireDecidesHere } from "../services/identity-home.ts";
 import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
-import { requireAllowed, type Handler, type OperationCall } from "../services/operation-call.ts";
-import type { Handlers } from "../services/secrets/secret-handlers.ts";
+import {
+  requireAllowed,
+  type Handler,
+  type OperationCall,
+  type Handlers,
+} from "../services/operation-call.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { identityHome, takenOver, underReign, withoutRegion } from "./identity-standing.ts";
 

@@ -2,9 +2,8 @@
 // does. Each region keeps one record of it, and changes it by what it hears and what it is asked.
 import type { IdentityHome } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import { decidingRegion, identityHomeId } from "../services/access/identity-home.ts";
-import { readRecord } from "../services/change-records.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
+import { decidingRegion, identityHomeId } from "../services/identity-home.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 
 export type Reign = Pick<IdentityHome, "region" | "epoch">;
 

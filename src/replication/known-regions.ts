@@ -4,9 +4,8 @@ import { nodeId } from "../base/ids.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { members } from "../raft/configuration.ts";
-import { readRecord } from "../services/change-records.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import type { OperationCall } from "../services/operation-call.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
 
 /** More than these know each other nowhere. */
 export const knownRegionsMax = 32;

@@ -5,11 +5,14 @@ import { epochMs } from "../base/ids.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { homeRegionOf, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
-import { readRecord } from "../services/change-records.ts";
-import { requireAllowedNow, type Handler, type OperationCall } from "../services/operation-call.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import {
+  requireAllowedNow,
+  type Handler,
+  type OperationCall,
+  type Handlers,
+} from "../services/operation-call.ts";
 import type { RequestOf } from "../contract/operations.ts";
-import type { Handlers } from "../services/secrets/secret-handlers.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
 import { sharedSecrets } from "./document-digests.ts";
 import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
 import { knownRegions, requireHeardOf, requireKnown } from "./known-regions.ts";

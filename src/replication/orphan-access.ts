@@ -4,7 +4,7 @@ import { storedSecretArn } from "../base/arn.ts";
 import type { Orphan } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
-import type { Resource } from "../services/authorization.ts";
+import type { Resource } from "../services/authorization/authorization.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { decodeSecret } from "../storage/codecs/row-codec.ts";
 

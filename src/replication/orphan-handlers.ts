@@ -10,21 +10,21 @@ import type { Orphan } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { homeRegionOf, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, ValueKind } from "../secrets/secret.ts";
-import { changeRecords, planUntilApplied, readRecord } from "../services/change-records.ts";
-import type { Resource } from "../services/authorization.ts";
+import { changeRecords, planUntilApplied } from "../services/change-records.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import type { Resource } from "../services/authorization/authorization.ts";
 import { openingMaterial } from "../services/keys/key-of-secret.ts";
-import { sealFor } from "../services/keys/seal-for-secret.ts";
+import { sealFor } from "../services/secrets/seal-for-secret.ts";
 import {
   propose,
   requireAllowed,
   requireAllowedNow,
   type Handler,
   type OperationCall,
+  type Handlers,
 } from "../services/operation-call.ts";
 import type { ResponseOf } from "../contract/operations.ts";
-import type { Handlers } from "../services/secrets/secret-handlers.ts";
 import { internal } from "../storage/codecs/internal-codec.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
 import { decodeSecret } from "../storage/codecs/row-codec.ts";
 import { requireKnown } from "./known-regions.ts";
 import { secretOfOrphan } from "./orphan-access.ts";

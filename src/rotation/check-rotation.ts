@@ -3,8 +3,7 @@ import { refuseCall } from "../base/errors.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { requireInvocable } from "../services/rotation/rotation.ts";
 import { findLiveSecret } from "../services/secrets/find-secret.ts";
-import { callWith, type Handler } from "../services/operation-call.ts";
-import type { Handlers } from "../services/secrets/secret-handlers.ts";
+import { callWith, type Handler, type Handlers } from "../services/operation-call.ts";
 import {
   findRotationFunction,
   resolveFunctionName,

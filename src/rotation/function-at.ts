@@ -1,5 +1,5 @@
 // From where a rotation function is to the function itself.
-import { functionAddress, type FunctionRules } from "../services/rotation/function-address.ts";
+import { functionAddress, type FunctionRules } from "../services/function-address.ts";
 import type { FunctionPlace } from "../services/rotation/rotation-functions.ts";
 import { checkedAddresses } from "./elsewhere/checked-addresses.ts";
 import { invokeGrpc } from "./elsewhere/grpc-function.ts";

@@ -15,7 +15,7 @@ import {
 } from "../secrets/rotation.ts";
 import { begun, stepped } from "../secrets/rotation-progress.ts";
 import { currentLabel, type SecretRecord, type SecretTarget } from "../secrets/secret.ts";
-import type { Caller } from "../services/caller.ts";
+import type { Caller } from "../services/authorization/caller.ts";
 import { changeRotation, type PlannedRotation } from "../services/rotation/change-rotation.ts";
 import type { OperationCall } from "../services/operation-call.ts";
 import type { ServiceParts } from "../services/parts.ts";

@@ -5,7 +5,7 @@ import { textOf } from "../base/bytes.ts";
 import { RefusedError } from "../base/errors.ts";
 import { currentLabel, type SecretRecord } from "../secrets/secret.ts";
 import type { OperationCall } from "../services/operation-call.ts";
-import { functionAddress, type FunctionRules } from "../services/rotation/function-address.ts";
+import { functionAddress, type FunctionRules } from "../services/function-address.ts";
 import {
   findRotationFunction,
   type FunctionPlace,

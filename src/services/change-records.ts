@@ -4,20 +4,11 @@ import { RefusedError } from "../base/errors.ts";
 import type { RecordExpectation, RecordWrite } from "../machine/change-records.ts";
 import { recordKey } from "../machine/record-place.ts";
 import type { StateView } from "../machine/state-view.ts";
-import type { RecordTable } from "../storage/codecs/record-table.ts";
 import { propose, type OperationCall } from "./operation-call.ts";
+import type { RecordTable } from "../storage/codecs/record-table.ts";
 
 /** How often a change is planned before it is refused as `records_changed`. */
 const attemptsMost = 10;
-
-export function readRecord<Content>(
-  view: Pick<StateView, "record">,
-  table: RecordTable<Content>,
-  id: string,
-): Content | undefined {
-  const stored = view.record({ table: table.name, id });
-  return stored && table.decode(stored.content);
-}
 
 /** What a plan reads and writes. What it wrote, it reads. */
 export class PlannedRecords {

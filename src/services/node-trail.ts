@@ -2,7 +2,7 @@
 // what one part of this program asks of them. What callers ask, the wires record.
 import type { AuditFields } from "../audit/audit-event.ts";
 import type { ServiceEventMembers, ServiceEventName } from "../audit/service-event.ts";
-import type { Caller } from "./caller.ts";
+import type { Caller } from "./authorization/caller.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../contract/operations.ts";
 
 export interface NodeTrail {

@@ -2,13 +2,13 @@
 // caller may, propose, and turn a refusal into the error that leaves.
 import type { RequestFacts } from "../access/access-facts.ts";
 import { refuseCall, RefusedError } from "../base/errors.ts";
+import type { OperationName, RequestOf, ResponseOf } from "../contract/operations.ts";
+import { policyAction } from "../contract/policy-action.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
 import { isKnownToAll } from "../machine/feature-level.ts";
-import type { Asker, Resource } from "./authorization.ts";
-import type { Caller } from "./caller.ts";
-import type { OperationName, RequestOf, ResponseOf } from "../contract/operations.ts";
-import { policyAction } from "../contract/policy-action.ts";
+import type { Asker, Resource } from "./authorization/authorization.ts";
+import type { Caller } from "./authorization/caller.ts";
 import type { ServiceParts } from "./parts.ts";
 
 export interface OperationCall {
@@ -105,3 +105,5 @@ export function requireToken(token: string | undefined): string {
   if (token === undefined) throw refuseCall("client_request_token_missing", {});
   return token;
 }
+
+export type Handlers = { readonly [Name in OperationName]?: Handler<Name> };

@@ -6,10 +6,10 @@ import type { RaftGroup } from "../consensus/raft-group.ts";
 import type { RegionMembership } from "../consensus/membership/region-membership.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { SecretLimits } from "../secrets/secret.ts";
-import type { AccessNotes } from "./upkeep/access-notes.ts";
-import type { AuthorizationParts, Authorize } from "./authorization.ts";
+import type { AccessNotes } from "./access-notes.ts";
+import type { AuthorizationParts, Authorize } from "./authorization/authorization.ts";
 import type { NodeTrail } from "./node-trail.ts";
-import type { FunctionRules } from "./rotation/function-address.ts";
+import type { FunctionRules } from "./function-address.ts";
 
 export interface ServiceParts {
   readonly group: RaftGroup;

@@ -4,7 +4,7 @@ import { utf8, textOf } from "../base/bytes.ts";
 import { refuseCall } from "../base/errors.ts";
 import type { Principal } from "../access/principal.ts";
 import type { Session } from "../access/session.ts";
-import type { Origin } from "./caller.ts";
+import type { Origin } from "./authorization/caller.ts";
 
 export function encodePrincipal(
   principal: Principal,

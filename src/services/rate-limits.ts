@@ -5,7 +5,7 @@ import { TokenBuckets } from "../base/token-buckets.ts";
 import type { Clock } from "../base/clock.ts";
 import { RefusedError, type Refusal } from "../base/errors.ts";
 import type { RateGroup } from "../base/crowding.ts";
-import type { Caller } from "./caller.ts";
+import type { Caller } from "./authorization/caller.ts";
 import type { OperationName } from "../contract/operations.ts";
 
 /** What is counted: the operations, and what is answered besides them. */

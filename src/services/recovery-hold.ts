@@ -4,9 +4,8 @@
 import { refuseCall } from "../base/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { StateView } from "../machine/state-view.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
+import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
 import { holdPlace } from "../storage/new-cluster.ts";
-import { readRecord } from "./change-records.ts";
 
 type RecordView = Pick<StateView, "record">;
 

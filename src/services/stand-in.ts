@@ -1,8 +1,7 @@
 // A region that stands in for another serves requests addressed to that one, by a signature's scope
 // or by a secret's ARN, so that applications survive a failover without a change. Such a request
 // sees only the secrets that the two regions share, under the other region's ARNs.
-import type { Principal } from "../access/principal.ts";
-import { arnIn, secretRegionIn, type SecretArn } from "../base/arn.ts";
+import { arnIn, type SecretArn } from "../base/arn.ts";
 import {
   firstPlacement,
   isHolder,
@@ -12,22 +11,10 @@ import {
 } from "../secrets/placement.ts";
 import { isHiddenTombstone, ruleOrigin } from "../secrets/rule-replicas.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
-import type { KnownPrincipals } from "./access/known-principals.ts";
-import type { Caller } from "./caller.ts";
+import { addressedRegion } from "./authorization/deciding-region.ts";
+import type { Caller } from "./authorization/caller.ts";
 import type { OperationCall } from "./operation-call.ts";
 import type { SecretPage } from "./search/sorted-search.ts";
-
-/** The other region that a request is addressed to, if this region stands in for it now. */
-export function addressedRegion(
-  known: Pick<KnownPrincipals, "standsInFor">,
-  { signedFor }: Pick<Principal, "signedFor">,
-  secretId?: string,
-): string | undefined {
-  const regions = known.standsInFor();
-  if (regions.length === 0) return undefined;
-  const region = signedFor ?? secretRegionIn(secretId ?? "");
-  return regions.find((each) => each === region);
-}
 
 /**
  * The caller of a request for `secretId`. The lost region's ARN addresses the whole request to that

@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "mocha";
 import { refuseCall } from "../../src/base/errors.ts";
 import type { AuditedCalls } from "../../src/api/audited-calls.ts";
 import { auditedMembers } from "../../src/api/audited-members.ts";
-import type { Caller } from "../../src/services/caller.ts";
+import type { Caller } from "../../src/services/authorization/caller.ts";
 import {
   operations,
   type DraftOf,

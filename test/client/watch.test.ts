@@ -7,7 +7,7 @@ import { realWorld, type World } from "../../src/client/client-calls.ts";
 import { HoldfastClient, HoldfastError, type WatchOptions } from "../../src/client/client.ts";
 import type { WatchRequest, WatchResponse } from "../../src/generated/public-contract.ts";
 import type { WatchSecrets } from "../../src/transport/grpc/watch-handlers.ts";
-import type { Caller } from "../../src/services/caller.ts";
+import type { Caller } from "../../src/services/authorization/caller.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 
 /** Clients begin with the first node, and do not wait. */

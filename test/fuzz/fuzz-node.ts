@@ -1,9 +1,9 @@
 // The node that changed requests are shown to: a real dispatcher over a real state machine with
 // real keys, and with the secrets that the corpus speaks of.
-import { memberHandlers } from "../../src/services/change-members.ts";
-import { Dispatcher } from "../../src/services/dispatcher.ts";
+import { memberHandlers } from "../../src/services/cluster/change-members.ts";
+import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import type { DraftOf, SecretOperationName } from "../../src/contract/operations.ts";
-import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
+import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
 import { callerOf, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
 import { Chance } from "./chance.ts";
 import { canary } from "./corpus.ts";

@@ -1,8 +1,8 @@
 // What is compared with the model: somebody who answers calls in AWS JSON.
 import { describeRefusal, RefusedError } from "../../src/base/errors.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import type { Caller } from "../../src/services/caller.ts";
-import type { Dispatcher } from "../../src/services/dispatcher.ts";
+import type { Caller } from "../../src/services/authorization/caller.ts";
+import type { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { decodeRequest, encodeResponse } from "../../src/contract/codec.ts";
 import { operationNamed } from "../../src/contract/operations.ts";
 import { wireStatus } from "../../src/api/wire-status.ts";

@@ -6,9 +6,9 @@ import type { ForwardedAnswer, ReceivedRequest } from "../../src/consensus/raft-
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
-import { Dispatcher } from "../../src/services/dispatcher.ts";
+import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
-import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
+import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
 import type { AwsAnswer } from "../conformance/aws-answer.ts";
 import { administrator } from "../services/service-node.ts";
 import { servicePartsOf } from "../support/service-parts.ts";

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { decodeLinkRequest, encodeLinkRequest } from "../../src/replication/link-codec.ts";
-import { readRecord } from "../../src/services/change-records.ts";
+import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { principalIn } from "../../src/services/principal-codec.ts";
-import { recordTables } from "../../src/storage/codecs/record-table.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 

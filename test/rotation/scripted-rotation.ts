@@ -7,7 +7,7 @@ import { RotationUpkeep } from "../../src/rotation/rotation-upkeep.ts";
 import type { RotationEvent, RotationHost } from "../../src/rotation/run-rotation.ts";
 import type { RotationRun, RotationStep } from "../../src/secrets/rotation.ts";
 import type { DraftOf } from "../../src/contract/operations.ts";
-import { nodeCaller } from "../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../src/services/node-caller.ts";
 import { assertRefused, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
 import { SetTimers } from "../support/set-timers.ts";
 

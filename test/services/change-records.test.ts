@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { changeRecords, readRecord } from "../../src/services/change-records.ts";
-import { recordTables } from "../../src/storage/codecs/record-table.ts";
+import { changeRecords } from "../../src/services/change-records.ts";
+import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { assertRefused, callerOf, serviceNode } from "./service-node.ts";
 
 const { group: groups } = recordTables;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { administrator, assertRefused, callerOf, serviceNode, token } from "./service-node.ts";
-import { Dispatcher } from "../../src/services/dispatcher.ts";
-import { secretHandlers } from "../../src/services/secrets/secret-handlers.ts";
+import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
+import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
 import type { OperationName } from "../../src/contract/operations.ts";
 import {
   defaultRequestRates,

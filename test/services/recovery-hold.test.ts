@@ -7,7 +7,7 @@ import { dayMs } from "../../src/secrets/limits.ts";
 import { KeyUpkeep } from "../../src/services/keys/key-upkeep.ts";
 import { isOnHold } from "../../src/services/recovery-hold.ts";
 import { DeletionUpkeep } from "../../src/services/upkeep/deletion-upkeep.ts";
-import { nodeCaller } from "../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../src/services/node-caller.ts";
 import { holdPlace, holdRecord } from "../../src/storage/new-cluster.ts";
 import { FleetInProcess } from "../replication/fleet-in-process.ts";
 import { rotatingNode, ScriptedTarget } from "../rotation/scripted-rotation.ts";

@@ -15,7 +15,7 @@ import {
 import type { FailedCall, UnaryParts } from "../../src/transport/grpc/unary.ts";
 import { watchHandlers, type WatchSecrets } from "../../src/transport/grpc/watch-handlers.ts";
 import type { ConnectionLimits } from "../../src/transport/tls-connections.ts";
-import type { Caller } from "../../src/services/caller.ts";
+import type { Caller } from "../../src/services/authorization/caller.ts";
 import {
   accessOperationNames,
   keyOperationNames,

@@ -1,8 +1,8 @@
 // What services in tests are given besides the node that they serve on.
 import { builtInFunctionNames } from "../../src/rotation/functions/built-in-functions.ts";
 import type { SecretLimits } from "../../src/secrets/secret.ts";
-import { AccessNotes } from "../../src/services/upkeep/access-notes.ts";
-import { accessOn } from "../../src/services/authorization.ts";
+import { AccessNotes } from "../../src/services/access-notes.ts";
+import { accessOn } from "../../src/services/authorization/authorization.ts";
 import type { ServiceParts } from "../../src/services/parts.ts";
 import { withReadingAdministrator } from "./reading-administrator.ts";
 import { ToldTrail } from "./told-trail.ts";

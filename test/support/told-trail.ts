@@ -1,7 +1,7 @@
 // A trail that only remembers what it was told.
 import type { AuditFields } from "../../src/audit/audit-event.ts";
 import type { ServiceEventName } from "../../src/audit/service-event.ts";
-import type { Caller } from "../../src/services/caller.ts";
+import type { Caller } from "../../src/services/authorization/caller.ts";
 import type { NodeTrail } from "../../src/services/node-trail.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../../src/contract/operations.ts";
 

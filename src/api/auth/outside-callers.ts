@@ -2,10 +2,13 @@
 import type { Principal } from "../../access/principal.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Log } from "../../observability/log.ts";
-import type { KnownPrincipals } from "../../services/access/known-principals.ts";
-import { principalFor, type OutsideIdentity } from "../../services/access/outside-identity.ts";
+import type { KnownPrincipals } from "../../services/authorization/known-principals.ts";
+import {
+  principalFor,
+  type OutsideIdentity,
+} from "../../services/authorization/outside-identity.ts";
 import { mayBeAsked } from "../../services/access/provider-check.ts";
-import type { FunctionRules } from "../../services/rotation/function-address.ts";
+import type { FunctionRules } from "../../services/function-address.ts";
 import type { ShownCredential } from "./refused-sign-ins.ts";
 import { fetchKeys } from "./fetch-keys.ts";
 import { ProviderKeys } from "./provider-keys.ts";

@@ -4,8 +4,8 @@ import { RefusedError, type Refusal, type RefusalCode } from "../../base/errors.
 import type { Clock } from "../../base/clock.ts";
 import { readShownToken } from "../../crypto/credential-text.ts";
 import { readBearer } from "../../crypto/session-text.ts";
-import type { AuthorizationParts } from "../../services/authorization.ts";
-import { whyRefused } from "../../services/access/refused-credential.ts";
+import type { AuthorizationParts } from "../../services/authorization/authorization.ts";
+import { whyRefused } from "../../services/authorization/refused-credential.ts";
 
 /** What a caller showed, as far as it came. */
 export interface ShownCredential {

@@ -6,7 +6,7 @@ import type { TLSSocket } from "node:tls";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
-import { nodeNames, type OutsideIdentity } from "../../services/access/outside-identity.ts";
+import { nodeNames, type OutsideIdentity } from "../../services/authorization/outside-identity.ts";
 
 interface FarEnd {
   readonly certificate: X509Certificate | undefined;

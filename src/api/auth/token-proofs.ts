@@ -16,7 +16,7 @@ import { epochMs } from "../../base/ids.ts";
 import { LruCache } from "../../base/lru-cache.ts";
 import { jwtAlgorithms } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
-import type { OutsideIdentity } from "../../services/access/outside-identity.ts";
+import type { OutsideIdentity } from "../../services/authorization/outside-identity.ts";
 import type { ProviderKeys } from "./provider-keys.ts";
 
 export interface TokenProofParts {

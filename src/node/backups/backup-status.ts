@@ -6,9 +6,8 @@ import type { BackupStatus } from "../../generated/public-contract.ts";
 import type { BackupSchedule } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { Figure } from "../../observability/node-metrics.ts";
-import { readRecord } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { durationMs } from "../config/backup-section.ts";
 import type { Configuration } from "../config/config.ts";
 

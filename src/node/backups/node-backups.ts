@@ -1,6 +1,6 @@
 // A node's part in backups: it makes them for callers, and on the region's schedule while it leads.
 import { later } from "../../base/later.ts";
-import { BackupService } from "../../services/create-backup.ts";
+import { BackupService } from "../../services/cluster/create-backup.ts";
 import type { Parts, Surroundings } from "../node-parts.ts";
 import { openStore } from "./open-store.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";

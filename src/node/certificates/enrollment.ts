@@ -22,12 +22,12 @@ import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { JoinTokenRecord } from "../../machine/member-record.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { LinkCallReceived } from "../../replication/receiving/answer-link.ts";
-import { changeRecords, readRecord } from "../../services/change-records.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import type { ServiceParts } from "../../services/parts.ts";
 import { openRegionAuthority, readAuthority } from "../../services/region-authority.ts";
-import { nodeCaller } from "../../services/upkeep/node-caller.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { nodeCaller } from "../../services/node-caller.ts";
 import {
   configurationSchema,
   parseAddress,

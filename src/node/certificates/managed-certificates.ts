@@ -16,7 +16,7 @@ import {
   openRegionAuthority,
   readAuthority,
 } from "../../services/region-authority.ts";
-import { nodeCaller } from "../../services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../services/node-caller.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { Configuration } from "../config/config.ts";
 import type { Surroundings } from "../node-parts.ts";

@@ -2,7 +2,7 @@
 // called. All nodes of a region should say the same: the leader is the one that counts.
 import { z } from "zod";
 import { builtInFunctionNames } from "../../rotation/functions/built-in-functions.ts";
-import type { FunctionRules } from "../../services/rotation/function-address.ts";
+import type { FunctionRules } from "../../services/function-address.ts";
 
 export const rotationSection = z.strictObject({
   plainOnLoopback: z

@@ -4,17 +4,17 @@ import { epochMs } from "../../base/ids.ts";
 import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { requireUnlimited } from "../../services/access/change-access.ts";
-import { standInId } from "../../services/access/known-principals.ts";
-import { changeRecords, readRecord, type PlannedRecords } from "../../services/change-records.ts";
+import { standInId } from "../../services/authorization/known-principals.ts";
+import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import {
   requireAllowedNow,
   type Handler,
   type OperationCall,
+  type Handlers,
 } from "../../services/operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { requireDistinctKeys } from "../../services/secrets/request-tags.ts";
-import type { Handlers } from "../../services/secrets/secret-handlers.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { requireDistinctKeys } from "../../services/request-tags.ts";
 import { shareIdentities } from "../identity-handlers.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
 import { explained } from "./findings.ts";

@@ -2,10 +2,9 @@
 // assessment of readiness current for the metrics and for that region's failover. Both are driven
 // by the rounds of the region's link, so they run only where and when replication does.
 import type { KnownRegion } from "../../generated/record-types.ts";
-import { readRecord } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { requireKeyring } from "../../services/require-keyring.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { isLinkTrouble } from "../region-wire.ts";
 import type { RegionLinksParts } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";

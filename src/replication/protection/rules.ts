@@ -15,8 +15,7 @@ import {
 } from "../../secrets/placement.ts";
 import { isLinkedByRule } from "../../secrets/rule-replicas.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { readRecord } from "../../services/change-records.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
 export type RuleFilter = Pick<StoredRule, "prefix" | "tags">;
 

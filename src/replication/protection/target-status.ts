@@ -12,7 +12,7 @@ import { changeRecords } from "../../services/change-records.ts";
 import { findKey, keySearch } from "../../services/keys/find-key.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import type { ServiceParts } from "../../services/parts.ts";
-import { functionAddress } from "../../services/rotation/function-address.ts";
+import { functionAddress } from "../../services/function-address.ts";
 import {
   findRotationFunction,
   rotationFunctionArn,

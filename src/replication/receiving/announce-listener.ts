@@ -2,12 +2,11 @@
 // how it is reached.
 import { nodeId } from "../../base/ids.ts";
 import { RefusedError } from "../../base/errors.ts";
-import { changeRecords, readRecord } from "../../services/change-records.ts";
-import type { Handler } from "../../services/operation-call.ts";
-import type { Handlers } from "../../services/secrets/secret-handlers.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import type { Handler, Handlers } from "../../services/operation-call.ts";
 import type { ServiceParts } from "../../services/parts.ts";
-import { requireOwner } from "../../services/upkeep/node-caller.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { requireOwner } from "../../services/node-caller.ts";
 
 const { "region-listener": table } = recordTables;
 

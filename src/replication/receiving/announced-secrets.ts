@@ -1,9 +1,9 @@
 // What another region has said that it would send, written down before it comes: if that region is
 // lost then, whoever leads here can tell what did not arrive.
 import type { RecordWrite } from "../../machine/change-records.ts";
-import { changeRecords, readRecord } from "../../services/change-records.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { outcomes, type ReceivedItem } from "./receive-items.ts";
 
 const { "region-announcement": table } = recordTables;

@@ -13,13 +13,14 @@ import type { KnownRegion, RegionCursor } from "../../generated/record-types.ts"
 import type { RecordWrite } from "../../machine/change-records.ts";
 import { isHolder } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Caller } from "../../services/caller.ts";
-import { changeRecords, readRecord, type PlannedRecords } from "../../services/change-records.ts";
+import type { Caller } from "../../services/authorization/caller.ts";
+import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { propose } from "../../services/operation-call.ts";
 import type { ServiceParts } from "../../services/parts.ts";
 import { requireKeyring } from "../../services/require-keyring.ts";
-import { WorkSlices } from "../../services/work-slices.ts";
+import { WorkSlices } from "../../services/search/work-slices.ts";
 import {
   counterOf,
   decodeAs,
@@ -29,7 +30,6 @@ import {
   type Fields,
 } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { toldReads } from "../copy-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
 import { forgottenFrom } from "../forgotten-times.ts";

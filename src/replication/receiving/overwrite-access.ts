@@ -5,7 +5,7 @@ import { unmintedArn } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Asker, Authorize } from "../../services/authorization.ts";
+import type { Asker, Authorize } from "../../services/authorization/authorization.ts";
 import { decodeOrigin, principalIn } from "../../services/principal-codec.ts";
 import { identityHome } from "../identity-standing.ts";
 

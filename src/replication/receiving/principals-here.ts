@@ -3,7 +3,7 @@
 import { featureLevel, namingFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { principalsNamedIn } from "../../services/access/named-principals.ts";
+import { principalsNamedIn } from "../../services/named-principals.ts";
 import { PlannedRecords } from "../../services/change-records.ts";
 import { identityHome } from "../identity-standing.ts";
 

@@ -6,9 +6,9 @@ import type { Keyring, ValueHome } from "../../crypto/keyring.ts";
 import { LinkKeys } from "../../crypto/link-keys.ts";
 import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 import type { RegionIdentity } from "../../generated/record-types.ts";
-import { changeRecords, readRecord } from "../../services/change-records.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 
 const table = recordTables["region-identity"];
 const recordId = "own";

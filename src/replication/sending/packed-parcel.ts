@@ -2,7 +2,7 @@
 import type { IndexPlace } from "../../machine/state-view.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { requireKeyring } from "../../services/require-keyring.ts";
-import { WorkSlices } from "../../services/work-slices.ts";
+import { WorkSlices } from "../../services/search/work-slices.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { packedItem, type OwedSecret, type PackedItem } from "./packed-item.ts";
 

@@ -7,7 +7,7 @@ import type { IndexedName, IndexPlace } from "../../machine/state-view.ts";
 import { owedTerm } from "../../secrets/queries/index-entries.ts";
 import { replicaKeyId } from "../../secrets/rule-replicas.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { WorkSlices } from "../../services/work-slices.ts";
+import { WorkSlices } from "../../services/search/work-slices.ts";
 import { identityHome } from "../identity-standing.ts";
 import { ownAddresses } from "../known-regions.ts";
 import type { LinkAnswer } from "../link-codec.ts";

@@ -4,10 +4,10 @@
 import { backoffMs } from "../../base/backoff.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
-import { changeRecords, readRecord } from "../../services/change-records.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
 import { requireKeyring } from "../../services/require-keyring.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { CopyComparison } from "./copy-comparison.ts";
 import { retryFailedReplicas } from "./failed-replicas.ts";
 import { knownRegions } from "../known-regions.ts";

@@ -2,7 +2,7 @@
 // registers a function, or answers for its name, must not reach this machine's own services.
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
-import { mayBeAt, type HostRules } from "../../services/rotation/function-address.ts";
+import { mayBeAt, type HostRules } from "../../services/function-address.ts";
 import { RotationError } from "../functions/rotation-function.ts";
 import { codeOf } from "../functions/target-failure.ts";
 

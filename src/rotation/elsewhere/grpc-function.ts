@@ -5,7 +5,7 @@ import { checkServerIdentity, rootCertificates } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import { rotationFunctionService } from "../../base/public-services.ts";
 import { serverNameOf } from "../../base/server-name.ts";
-import type { FunctionAddress } from "../../services/rotation/function-address.ts";
+import type { FunctionAddress } from "../../services/function-address.ts";
 import { RotationError, type RotationFailure } from "../functions/rotation-function.ts";
 import type { StepName, TokenCall } from "./step-event.ts";
 

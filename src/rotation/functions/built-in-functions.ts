@@ -1,5 +1,5 @@
 // The rotation functions that holdfast brings along, by name.
-import type { HostRules } from "../../services/rotation/function-address.ts";
+import type { HostRules } from "../../services/function-address.ts";
 import { alternatingUsers } from "./alternating-users.ts";
 import { enginesByName } from "./engines/engines-by-name.ts";
 import { oauthFunctionName, oauthRefreshToken } from "./oauth-refresh-token.ts";

@@ -3,7 +3,7 @@
 // no later step or attempt uses a token again: providers revoke the whole grant when that happens.
 import { setTimeout as pause } from "node:timers/promises";
 import { RefusedError } from "../../base/errors.ts";
-import type { HostRules } from "../../services/rotation/function-address.ts";
+import type { HostRules } from "../../services/function-address.ts";
 import { stepFailure } from "../run-outcome.ts";
 import { inFourSteps, storePending } from "./four-steps.ts";
 import { withMembers } from "./json-members.ts";

@@ -1,5 +1,5 @@
 // The refresh request of OAuth 2.0 (RFC 6749, sections 2.3.1, 5 and 6), as a secret describes it.
-import { functionAddress, type HostRules } from "../../services/rotation/function-address.ts";
+import { functionAddress, type HostRules } from "../../services/function-address.ts";
 import { checkedAddresses } from "../elsewhere/checked-addresses.ts";
 import { post, type Post, type Reply } from "../elsewhere/post.ts";
 import { membersIfAny, requireText, textAt, type SecretMembers } from "./login.ts";

@@ -1,6 +1,6 @@
 // What answers each operation on who may do what.
 import type { AccessOperationName } from "../../contract/operations.ts";
-import type { Handlers } from "../secrets/secret-handlers.ts";
+import type { Handlers } from "../operation-call.ts";
 import { explainDecisionById, testAccess } from "./explain-access.ts";
 import {
   createAccessKey,
@@ -11,16 +11,38 @@ import {
   updateAccessKey,
   updateToken,
 } from "./manage-credentials.ts";
-import { addToGroup, createGroup, deleteGroup, listGroups } from "./manage-groups.ts";
-import { removeFromGroup } from "./manage-groups.ts";
-import { bindIdentity, deleteIdentityProvider } from "./manage-identities.ts";
-import { listIdentityProviders, putIdentityProvider } from "./manage-identities.ts";
-import { unbindIdentity } from "./manage-identities.ts";
+import {
+  addToGroup,
+  createGroup,
+  deleteGroup,
+  listGroups,
+  removeFromGroup,
+} from "./manage-groups.ts";
+import {
+  bindIdentity,
+  deleteIdentityProvider,
+  listIdentityProviders,
+  putIdentityProvider,
+  unbindIdentity,
+} from "./manage-identities.ts";
 import { assumeRole, endSessions } from "./manage-sessions.ts";
-import { attachPolicy, deletePolicy, describePolicy, detachPolicy } from "./manage-policies.ts";
-import { lintPolicyDocument, listPolicies, putPolicy } from "./manage-policies.ts";
-import { createPrincipal, deletePrincipal, describePrincipal } from "./manage-principals.ts";
-import { listPrincipals, updatePrincipal, whoAmI } from "./manage-principals.ts";
+import {
+  attachPolicy,
+  deletePolicy,
+  describePolicy,
+  detachPolicy,
+  lintPolicyDocument,
+  listPolicies,
+  putPolicy,
+} from "./manage-policies.ts";
+import {
+  createPrincipal,
+  deletePrincipal,
+  describePrincipal,
+  listPrincipals,
+  updatePrincipal,
+  whoAmI,
+} from "./manage-principals.ts";
 
 export const accessHandlers: Required<Pick<Handlers, AccessOperationName>> = {
   AddToGroup: addToGroup,

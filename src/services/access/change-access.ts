@@ -3,12 +3,12 @@
 // none must be able to give itself any policy before it gives others one, or acts in their place.
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import type { Resource } from "../authorization.ts";
+import type { Resource } from "../authorization/authorization.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
 import type { AccessOperationName } from "../../contract/operations.ts";
 import { denyCall } from "./deny-call.ts";
-import { requireDecidesHere } from "./identity-home.ts";
-import { administratorReplaced } from "./known-principals.ts";
+import { requireDecidesHere } from "../identity-home.ts";
+import { administratorReplaced } from "../authorization/known-principals.ts";
 import { entityArn, entityId, type EntityName } from "./names.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
 import { recordRevocations } from "./revocations.ts";

@@ -1,7 +1,7 @@
 // Sees to it that a new region takes up what it was given, as soon as a leader can do it.
 import { RefusedError } from "../../base/errors.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
-import type { Caller } from "../caller.ts";
+import type { Caller } from "../authorization/caller.ts";
 import type { ServiceParts } from "../parts.ts";
 import { isTakenUp, takeUp, type FirstStart } from "./first-start.ts";
 

@@ -5,14 +5,15 @@ import { epochMs } from "../../base/ids.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
 import type { AccessKeyRecord, AccessTokenRecord } from "../../generated/record-types.ts";
-import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
-import { PlannedRecords } from "../change-records.ts";
-import type { Handler, OperationCall } from "../operation-call.ts";
+import { dayMs } from "../../secrets/limits.ts";
 import { changeAccess, requireAccess, type AccessChange } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { addAccessKey, addToken, removeCredential } from "./plan-credentials.ts";
 import { needPrincipal } from "./plan-entities.ts";
-import { sealAccessKey } from "./seal-access-key.ts";
+import { sealAccessKey, areBound } from "./seal-access-key.ts";
+import { PlannedRecords, changeRecords } from "../change-records.ts";
+import { type Handler, type OperationCall, requireAllowed } from "../operation-call.ts";
+import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 
 export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request) => {
   const target = parseEntity(call.parts.identity.account, "principal", request.principal);
@@ -136,4 +137,40 @@ async function changeCredential<Credential extends CredentialRecord>(
     if (changed === undefined) removeCredential(records, table, found);
     else records.put(table, id, changed);
   });
+}
+
+/** No wire has this operation: nodes tell the leader. A day in the state never goes back. */
+export const noteCredentialUses: Handler<"NoteCredentialUses"> = async (call, request) => {
+  requireAllowed(call, "NoteCredentialUses", undefined);
+  const today = Math.floor(call.parts.clock.now() / dayMs);
+  const day = Math.min(request.day, today);
+  await changeRecords(call, (records) => {
+    for (const id of request.credentials) {
+      const key = noteUse(records, recordTables.accessKey, { id, day });
+      if (key !== undefined) bind(call, records, key);
+      noteUse(records, recordTables.accessToken, { id, day });
+    }
+  });
+  return {};
+};
+
+/** Gives what it wrote. */
+function noteUse<Record extends AccessKeyRecord | AccessTokenRecord>(
+  records: PlannedRecords,
+  table: RecordTable<Record>,
+  { id, day }: { readonly id: string; readonly day: number },
+): Record | undefined {
+  const found = records.get(table, id);
+  if (found === undefined || (found.lastUsedDay ?? 0) >= day) return undefined;
+  const used = { ...found, lastUsedDay: day };
+  records.put(table, id, used);
+  return used;
+}
+
+/** A key that an earlier release made is for its principal alone from its next use on. */
+function bind({ parts }: OperationCall, records: PlannedRecords, key: AccessKeyRecord): void {
+  if (!areBound(parts.group.view)) return;
+  const sealedSecret = parts.keys.keyring()?.bindAccessKey(key, key.sealedSecret);
+  if (sealedSecret === undefined) return;
+  records.put(recordTables.accessKey, key.id, { ...key, sealedSecret });
 }

@@ -6,11 +6,11 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { completeTags, requireDistinctKeys } from "../secrets/request-tags.ts";
+import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
-import { issuerId, nodeNames } from "./outside-identity.ts";
+import { issuerId, nodeNames } from "../authorization/outside-identity.ts";
 import { needPrincipal, requireSessionsKnown } from "./plan-entities.ts";
 import { describedProvider } from "./provider-check.ts";
 

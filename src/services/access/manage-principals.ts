@@ -2,11 +2,11 @@
 import { refuseCall } from "../../base/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { readRecord, type PlannedRecords } from "../change-records.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { completeTags, requireDistinctKeys } from "../secrets/request-tags.ts";
+import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { boundaryOfCaller, changeAccess, requireAccess } from "./change-access.ts";
 import { denyCall } from "./deny-call.ts";
 import { readPage } from "./list-records.ts";

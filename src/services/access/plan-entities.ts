@@ -17,7 +17,7 @@ import type {
 import { featureLevel, sessionFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import { principalsNamedIn } from "./named-principals.ts";
+import { principalsNamedIn } from "../named-principals.ts";
 import { entityArn, entityId, type EntityKind } from "./names.ts";
 
 /** Where and when a change is made. */

@@ -4,7 +4,7 @@ import { refuseCall } from "../../base/errors.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { hasSecretKey, signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
-import { isLoopback, type FunctionRules } from "../rotation/function-address.ts";
+import { isLoopback, type FunctionRules } from "../function-address.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 
 type ProviderRequest = RequestOf<"PutIdentityProvider">;

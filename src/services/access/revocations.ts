@@ -4,9 +4,9 @@
 import type { EpochMs } from "../../base/ids.ts";
 import type { PrincipalRecord, Revocation } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
-import { readRecord, type PlannedRecords } from "../change-records.ts";
-import { identityHomeId } from "./identity-home.ts";
+import { recordTables, type RecordTable, readRecord } from "../../storage/codecs/record-table.ts";
+import type { PlannedRecords } from "../change-records.ts";
+import { identityHomeId } from "../identity-home.ts";
 import { removeCredential } from "./plan-credentials.ts";
 import { removePrincipal } from "./plan-entities.ts";
 

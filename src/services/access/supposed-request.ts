@@ -3,7 +3,7 @@
 import type { RequestFacts } from "../../access/access-facts.ts";
 import { storedSecretArn, unmintedArn } from "../../base/arn.ts";
 import { refuseCall } from "../../base/errors.ts";
-import type { Resource } from "../authorization.ts";
+import type { Resource } from "../authorization/authorization.ts";
 import { findKey, keyResource, keySearch } from "../keys/find-key.ts";
 import { questionsOfOperation } from "../keys/questions-of-operation.ts";
 import type { OperationCall } from "../operation-call.ts";

@@ -15,7 +15,7 @@ import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
 import type { KeyOperationName } from "../../contract/operations.ts";
 import { stateTime } from "../state-time.ts";
-import { requireDecidesHere } from "../access/identity-home.ts";
+import { requireDecidesHere } from "../identity-home.ts";
 import { findKey, keyResource, keySearch, type KeySearch } from "./find-key.ts";
 
 export interface KeyPlan {

@@ -8,9 +8,9 @@ import { defaultKeyOf } from "../../keys/default-key.ts";
 import { keyArn, parseKeyId } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { Resource } from "../authorization.ts";
-import { readRecord, type PlannedRecords } from "../change-records.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import type { Resource } from "../authorization/authorization.ts";
+import type { PlannedRecords } from "../change-records.ts";
 import type { ServiceParts } from "../parts.ts";
 
 /** Where keys are looked for: the state, or a plan on it, which then rests on what it found. */

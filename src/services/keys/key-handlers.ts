@@ -1,5 +1,5 @@
 // Which operations there are on keys, and what answers each.
-import type { Handlers } from "../secrets/secret-handlers.ts";
+import type { Handlers } from "../operation-call.ts";
 import type { KeyOperationName } from "../../contract/operations.ts";
 import { createAlias, deleteAlias, updateAlias } from "./key-aliases.ts";
 import { cancelKeyDeletion, disableKey, enableKey, scheduleKeyDeletion } from "./key-life.ts";

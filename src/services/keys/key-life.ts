@@ -6,7 +6,7 @@ import { epochMs } from "../../base/ids.ts";
 import { keyArn } from "../../keys/key-name.ts";
 import { doomed, moved } from "../../keys/key-states.ts";
 import type { Handler } from "../operation-call.ts";
-import { WorkSlices } from "../work-slices.ts";
+import { WorkSlices } from "../search/work-slices.ts";
 import { accepted, allowedKey, changeKey, requireChangeable, requireOwn } from "./change-key.ts";
 import { keySearch } from "./find-key.ts";
 import { secretsUnder } from "./secrets-of-key.ts";

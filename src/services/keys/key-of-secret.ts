@@ -15,7 +15,7 @@ import {
   type SecretRecord,
   type VersionId,
 } from "../../secrets/secret.ts";
-import type { Resource } from "../authorization.ts";
+import type { Resource } from "../authorization/authorization.ts";
 import { askerOf, type OperationCall } from "../operation-call.ts";
 import { noSuchKey } from "./change-key.ts";
 import { defaultKey, findKey, keyResource, keySearch, keyWithId } from "./find-key.ts";

@@ -5,7 +5,7 @@ import { refuseCall } from "../../base/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { mergeTags } from "../../secrets/tags.ts";
-import { principalsNamedIn } from "../access/named-principals.ts";
+import { principalsNamedIn } from "../named-principals.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import {
   requireAllowed,
@@ -15,7 +15,7 @@ import {
 } from "../operation-call.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import { completeTags, requireDistinctKeys } from "../secrets/request-tags.ts";
+import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import {
   accepted,
   allowedKey,

@@ -4,7 +4,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { accountPolicy } from "../../keys/default-key.ts";
-import { principalsNamedIn } from "../access/named-principals.ts";
+import { principalsNamedIn } from "../named-principals.ts";
 import type { PlannedRecords } from "../change-records.ts";
 
 export interface KeyWish extends Pick<Key, "description" | "tags"> {

@@ -6,7 +6,7 @@ import type { Key, KeyRewrap } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { propose } from "../operation-call.ts";
-import { WorkSlices } from "../work-slices.ts";
+import { WorkSlices } from "../search/work-slices.ts";
 import { changeKeyRecords, putKey } from "./change-key.ts";
 import { newestMaterial } from "./key-material-of.ts";
 import { orphansUnder } from "./orphans-of-key.ts";

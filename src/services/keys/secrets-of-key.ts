@@ -6,7 +6,7 @@ import type { QueryView } from "../../machine/state-view.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { ServiceParts } from "../parts.ts";
-import type { WorkSlices } from "../work-slices.ts";
+import type { WorkSlices } from "../search/work-slices.ts";
 import { orphansUnder } from "./orphans-of-key.ts";
 
 const pageSize = 200;

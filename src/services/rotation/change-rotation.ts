@@ -4,11 +4,11 @@ import { refuseCall } from "../../base/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../../secrets/rotation.ts";
 import type { NewVersion, SecretRecord, SecretTarget } from "../../secrets/secret.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { planUntilApplied, readRecord } from "../change-records.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { planUntilApplied } from "../change-records.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
-import { tellGivenUp } from "./tell-given-up.ts";
+import { tellGivenUp } from "../secrets/tell-given-up.ts";
 import { stateTime } from "../state-time.ts";
 
 export interface PlannedRotation {

@@ -3,10 +3,9 @@
 import type { RegionIdentity } from "../../base/arn.ts";
 import type { RotationFunction } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { readRecord } from "../change-records.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { callWith, type OperationCall } from "../operation-call.ts";
-import type { FunctionRules } from "./function-address.ts";
+import type { FunctionRules } from "../function-address.ts";
 
 export function rotationFunctionArn({ region, account }: RegionIdentity, name: string): string {
   return `arn:aws:lambda:${region}:${account}:function:${name}`;

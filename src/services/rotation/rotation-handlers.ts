@@ -7,7 +7,7 @@ import {
 } from "./rotation-registry.ts";
 import { abandonRotation, retryRotation } from "./rotation-orders.ts";
 import { describeRotation, listRotations } from "./rotation-reports.ts";
-import type { Handlers } from "../secrets/secret-handlers.ts";
+import type { Handlers } from "../operation-call.ts";
 
 export const rotationHandlers: Handlers = {
   AbandonRotation: abandonRotation,

@@ -8,9 +8,9 @@ import {
   heardCluster,
   identityHomeId,
   requireDecidesHere,
-} from "../access/identity-home.ts";
+} from "../identity-home.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import { functionAddress, type FunctionRules } from "./function-address.ts";
+import { functionAddress, type FunctionRules } from "../function-address.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { rotationFunctionArn } from "./rotation-functions.ts";

@@ -2,7 +2,7 @@
 // two ways to them: to skim all names in that order, which is short where they lie close, and to
 // collect them by name and sort them, which is short where they are few. Both are gone in step, so
 // that a page costs at most twice the shorter one. Neither reads a record.
-import type { WorkSlices } from "../work-slices.ts";
+import type { WorkSlices } from "./work-slices.ts";
 import { FirstFew } from "./first-few.ts";
 import { walkCreation, walkNames, type PlacedName, type WalkStart } from "./search-walks.ts";
 import type { Direction, SearchedState } from "./sorted-search.ts";

@@ -2,7 +2,7 @@
 import type { QueryView } from "../../machine/state-view.ts";
 import type { SecretSearch } from "../../secrets/queries/list-secrets.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { WorkSlices } from "../work-slices.ts";
+import type { WorkSlices } from "./work-slices.ts";
 
 export type SortKey = "created-date" | "last-accessed-date" | "last-changed-date" | "name";
 

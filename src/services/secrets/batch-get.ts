@@ -11,7 +11,7 @@ import { readVersion } from "./read-version.ts";
 import { completeFilters } from "./request-filters.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
-import { WorkSlices } from "../work-slices.ts";
+import { WorkSlices } from "../search/work-slices.ts";
 import { addressedCaller, visiblePage } from "../stand-in.ts";
 
 const mostValues = 20;

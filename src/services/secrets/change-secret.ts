@@ -12,8 +12,8 @@ import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
 import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { requireRotatable, rotatedLabels } from "../keys/key-of-secret.ts";
-import { tellGivenUp } from "../rotation/tell-given-up.ts";
-import { completeTags, requireDistinctKeys } from "./request-tags.ts";
+import { tellGivenUp } from "./tell-given-up.ts";
+import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { tellVersions } from "./tell-versions.ts";
 
 /** AWS: UpdateSecretVersionStage. */

@@ -12,10 +12,11 @@ import { refuseCall } from "../../base/errors.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
-import type { Resource } from "../authorization.ts";
+import type { Resource } from "../authorization/authorization.ts";
 import type { ServiceParts } from "../parts.ts";
 import type { OperationName } from "../../contract/operations.ts";
-import { addressedRegion, isVisible } from "../stand-in.ts";
+import { addressedRegion } from "../authorization/deciding-region.ts";
+import { isVisible } from "../stand-in.ts";
 
 /** AWS's validator takes `!` too, which managed secrets have in their names. */
 const allowedName = /^[A-Za-z0-9/_+=.@!-]+$/;

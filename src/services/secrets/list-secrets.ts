@@ -19,7 +19,7 @@ import { completeFilters } from "./request-filters.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import { describedMembers, shownDay, stagesByVersion } from "./shown-secret.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
-import { WorkSlices } from "../work-slices.ts";
+import { WorkSlices } from "../search/work-slices.ts";
 import { visiblePage } from "../stand-in.ts";
 
 const standardPageSize = 100;

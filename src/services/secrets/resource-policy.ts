@@ -6,7 +6,7 @@ import { parseResourcePolicy } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { featureLevel, namingFeatureLevel } from "../../machine/feature-level.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { principalsNamedIn } from "../access/named-principals.ts";
+import { principalsNamedIn } from "../named-principals.ts";
 import { PlannedRecords } from "../change-records.ts";
 import {
   findLiveSecret,

@@ -14,7 +14,7 @@ import { planUntilApplied } from "../change-records.ts";
 import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
 import { requireChoice, requireRotatable } from "../keys/key-of-secret.ts";
 import { movedDataKeys } from "../keys/move-data-keys.ts";
-import { sealFor } from "../keys/seal-for-secret.ts";
+import { sealFor } from "./seal-for-secret.ts";
 import {
   propose,
   requireAllowed,
@@ -24,8 +24,8 @@ import {
 } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
-import { tellGivenUp } from "../rotation/tell-given-up.ts";
-import { completeTags, requireDistinctKeys } from "./request-tags.ts";
+import { tellGivenUp } from "./tell-given-up.ts";
+import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { requireValue, takeValue } from "./request-value.ts";
 import { tellPruned } from "./tell-versions.ts";
 import { standInPlacement } from "../stand-in.ts";

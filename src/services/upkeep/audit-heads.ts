@@ -4,9 +4,8 @@ import { hex } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
-import { requireAllowedNow, type Handler } from "../operation-call.ts";
-import type { Handlers } from "../secrets/secret-handlers.ts";
-import { requireOwner } from "./node-caller.ts";
+import { requireAllowedNow, type Handler, type Handlers } from "../operation-call.ts";
+import { requireOwner } from "../node-caller.ts";
 
 const { auditHead: heads } = recordTables;
 

@@ -6,8 +6,8 @@ import { emptied, isEmptied } from "../../secrets/commands/delete-secret.ts";
 import { purgeSecretsMax } from "../../secrets/commands/purge-secrets.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Caller } from "../caller.ts";
-import { LeaderRounds, lookMs, restMs } from "./leader-rounds.ts";
+import type { Caller } from "../authorization/caller.ts";
+import { LeaderRounds, lookMs, restMs } from "../leader-rounds.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
 import type { ServiceParts } from "../parts.ts";
 import {

@@ -1,10 +1,9 @@
 // What the leader does with the reads that a node of its region has noted.
 import { storedSecretArn } from "../../base/arn.ts";
 import { dayMs } from "../../secrets/limits.ts";
-import { noteCredentialUses } from "../access/credential-uses.ts";
+import { noteCredentialUses } from "../access/manage-credentials.ts";
 import { auditHeadHandlers } from "./audit-heads.ts";
-import { propose, requireAllowed, type Handler } from "../operation-call.ts";
-import type { Handlers } from "../secrets/secret-handlers.ts";
+import { propose, requireAllowed, type Handler, type Handlers } from "../operation-call.ts";
 
 /** No wire has this operation: nodes ask each other, and themselves. */
 const noteAccesses: Handler<"NoteAccesses"> = async (call, request) => {

@@ -4,8 +4,8 @@
 import type { TimeGap, TimeGaps } from "../../generated/record-types.ts";
 import { dayMs, recoveryWindowDays } from "../../secrets/limits.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { changeRecords, readRecord } from "../change-records.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { changeRecords } from "../change-records.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { stateTime } from "../state-time.ts";
 

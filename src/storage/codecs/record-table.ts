@@ -1,10 +1,11 @@
 // Where the bytes of a record get their type: a table, and the message that its records are.
 import "./protobuf-settings.ts";
 import { fromWire, toWire } from "../../base/message-shape.ts";
-import { closedKeyVersions } from "../../machine/data-keys.ts";
 import { messageShapes } from "../../generated/record-shapes.ts";
 import type { RecordMessages } from "../../generated/record-types.ts";
 import { holdfast } from "../../generated/records.js";
+import { closedKeyVersions } from "../../machine/data-keys.ts";
+import type { StateView } from "../../machine/state-view.ts";
 import { decodeAs, encodeAs, type Codec } from "./internal-codec.ts";
 
 export interface RecordTable<Content> {
@@ -69,3 +70,12 @@ export const recordTables = {
   revocation: recordTable("revocation", "Revocation"),
   orphan: recordTable("orphan", "Orphan"),
 };
+
+export function readRecord<Content>(
+  view: Pick<StateView, "record">,
+  table: RecordTable<Content>,
+  id: string,
+): Content | undefined {
+  const stored = view.record({ table: table.name, id });
+  return stored && table.decode(stored.content);
+}

@@ -1,7 +1,7 @@
 // Backups on gRPC.
 import type { UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { CreateBackupResponse } from "../../generated/public-contract.ts";
-import type { Caller } from "../../services/caller.ts";
+import type { Caller } from "../../services/authorization/caller.ts";
 import { serverStream } from "./server-stream.ts";
 import type { UnaryParts } from "./unary.ts";
 

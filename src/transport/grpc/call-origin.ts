@@ -1,6 +1,6 @@
 // Where a gRPC call came from, as its connection and its metadata tell.
 import type { Metadata } from "@grpc/grpc-js";
-import type { Origin } from "../../services/caller.ts";
+import type { Origin } from "../../services/authorization/caller.ts";
 import { originOf } from "../../api/origin.ts";
 import { forwardedForHeader, noProxies } from "../../api/auth/trusted-proxies.ts";
 import type { UnaryParts } from "./unary.ts";

@@ -5,7 +5,7 @@ import { CallEnd, type EndSignal } from "../../base/call-end.ts";
 import type { Clock } from "../../base/clock.ts";
 import { refuseCall } from "../../base/errors.ts";
 import type { DeadlineLimit } from "../../observability/limit-names.ts";
-import type { Caller } from "../../services/caller.ts";
+import type { Caller } from "../../services/authorization/caller.ts";
 
 // Every wait has an end: a caller who names none gets the first, and nobody more than the second.
 const unnamedMs = 10_000;

@@ -2,7 +2,7 @@
 // operations on members.
 import type { UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { StatusResponse } from "../../generated/public-contract.ts";
-import type { Caller } from "../../services/caller.ts";
+import type { Caller } from "../../services/authorization/caller.ts";
 import { clusterOperationNames } from "../../contract/operations.ts";
 import { operationHandlers, type CallOperation } from "./operation-handlers.ts";
 import { unary, type UnaryParts } from "./unary.ts";

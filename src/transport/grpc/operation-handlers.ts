@@ -10,7 +10,7 @@ import type {
   KeysOperations,
   SecretsManagerOperations,
 } from "../../generated/public-contract.ts";
-import type { Caller } from "../../services/caller.ts";
+import type { Caller } from "../../services/authorization/caller.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../../contract/operations.ts";
 import { unary, type UnaryMethod, type UnaryParts } from "./unary.ts";
 

@@ -4,7 +4,7 @@ import type { handleServerStreamingCall, ServerWritableStream } from "@grpc/grpc
 import { refuseCall } from "../../base/errors.ts";
 import { fromWire, toWire, type Message } from "../../base/message-shape.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
-import type { Caller, Origin } from "../../services/caller.ts";
+import type { Caller, Origin } from "../../services/authorization/caller.ts";
 import { callOrigin } from "./call-origin.ts";
 import { callerTime, timeOf } from "./call-time.ts";
 import {

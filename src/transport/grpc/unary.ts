@@ -10,7 +10,7 @@ import type { LogIndex } from "../../base/ids.ts";
 import { fromWire, toWire, type Message } from "../../base/message-shape.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
 import type { DeadlineLimit, OnLimit } from "../../observability/limit-names.ts";
-import { callerOf, type Caller, type Origin } from "../../services/caller.ts";
+import { callerOf, type Caller, type Origin } from "../../services/authorization/caller.ts";
 import type { FailedSignIns } from "../../api/auth/failed-sign-ins.ts";
 import { decisionIn, type RefusedSignIns } from "../../api/auth/refused-sign-ins.ts";
 import type { TrustedProxies } from "../../api/auth/trusted-proxies.ts";

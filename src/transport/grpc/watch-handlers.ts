@@ -6,7 +6,7 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "../../generated/public-contract.ts";
-import type { Caller } from "../../services/caller.ts";
+import type { Caller } from "../../services/authorization/caller.ts";
 import { serverStream } from "./server-stream.ts";
 import type { UnaryParts } from "./unary.ts";
 

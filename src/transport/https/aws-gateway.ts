@@ -8,7 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { RefusedError, refuseCall } from "../../base/errors.ts";
 import type { LogIndex } from "../../base/ids.ts";
-import { callerOf, type Caller, type Origin } from "../../services/caller.ts";
+import { callerOf, type Caller, type Origin } from "../../services/authorization/caller.ts";
 import { withArnsIn } from "../../services/stand-in.ts";
 import type { CredentialStore } from "../../api/auth/credential-store.ts";
 import type { FailedSignIns } from "../../api/auth/failed-sign-ins.ts";

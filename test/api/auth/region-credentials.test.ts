@@ -11,7 +11,7 @@ import {
 } from "../../../src/api/auth/credential-store.ts";
 import { signingKey } from "../../../src/api/auth/signature.ts";
 import { regionCredentials } from "../../../src/api/auth/region-credentials.ts";
-import { KnownPrincipals } from "../../../src/services/access/known-principals.ts";
+import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
 import { takeUp } from "../../../src/services/access/first-start.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";

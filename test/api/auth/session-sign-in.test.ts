@@ -9,7 +9,7 @@ import type { CredentialStore } from "../../../src/api/auth/credential-store.ts"
 import { readSignatureClaim, verifySignature } from "../../../src/api/auth/sigv4.ts";
 import { readHeaders } from "../../../src/api/auth/wire-headers.ts";
 import { regionCredentials } from "../../../src/api/auth/region-credentials.ts";
-import { KnownPrincipals } from "../../../src/services/access/known-principals.ts";
+import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
 import {
   sessionCredentials,
   type SessionCredentials,

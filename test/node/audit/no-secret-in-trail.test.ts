@@ -7,7 +7,7 @@ import { auditedMembers } from "../../../src/api/audited-members.ts";
 import { eventNameOf } from "../../../src/api/audited-answer.ts";
 import { claimsOf } from "../../../src/transport/https/request-claims.ts";
 import { operations, type PublicOperationName } from "../../../src/contract/operations.ts";
-import type { Caller } from "../../../src/services/caller.ts";
+import type { Caller } from "../../../src/services/authorization/caller.ts";
 import type { Members, Shape } from "../../../src/contract/shape.ts";
 import { callerOf, serviceNode, stranger, token } from "../../services/service-node.ts";
 import { recordedCalls, RecordedTrail } from "./recorded-trail.ts";

@@ -8,7 +8,7 @@ import { backupFigures, backupStatusOf } from "../../../src/node/backups/backup-
 import { backupName, type BackupStore } from "../../../src/node/backups/backup-store.ts";
 import { directoryStore } from "../../../src/node/backups/directory-store.ts";
 import { ScheduledBackups } from "../../../src/node/backups/scheduled-backups.ts";
-import { BackupService } from "../../../src/services/create-backup.ts";
+import { BackupService } from "../../../src/services/cluster/create-backup.ts";
 import { holdPlace, holdRecord } from "../../../src/storage/new-cluster.ts";
 import { serviceNode, type ServiceNode } from "../../services/service-node.ts";
 import {

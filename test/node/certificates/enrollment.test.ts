@@ -18,7 +18,7 @@ import {
   openRegionAuthority,
   readAuthority,
 } from "../../../src/services/region-authority.ts";
-import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { home, serviceNode, type ServiceNode } from "../../services/service-node.ts";
 
 const credential = "hfj_secret";

@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { FirstStartUpkeep } from "../../../src/services/access/first-start-upkeep.ts";
 import { isTakenUp, takeUp, type FirstStart } from "../../../src/services/access/first-start.ts";
-import { readRecord } from "../../../src/services/change-records.ts";
+import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { nodeId } from "../../../src/base/ids.ts";
-import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { assertRefused, serviceNode, unsealKeyOf, type ServiceNode } from "../service-node.ts";
 import { callOn } from "./known-user.ts";

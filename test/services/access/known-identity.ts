@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import type { Principal } from "../../../src/access/principal.ts";
 import { epochMs } from "../../../src/base/ids.ts";
-import { principalFor } from "../../../src/services/access/outside-identity.ts";
+import { principalFor } from "../../../src/services/authorization/outside-identity.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
 import type { ServiceNode } from "../service-node.ts";
 import { addUser, type UserChoices } from "./known-user.ts";

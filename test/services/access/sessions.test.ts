@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
-import { KnownPrincipals } from "../../../src/services/access/known-principals.ts";
+import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
 import { openSession, sessionPrincipal } from "../../../src/services/access/session-credentials.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
 import { requireKeyring } from "../../../src/services/require-keyring.ts";

@@ -4,7 +4,7 @@ import { refuseCall } from "../../../src/base/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { KeyUpkeep } from "../../../src/services/keys/key-upkeep.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
-import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { callOn } from "../access/known-user.ts";

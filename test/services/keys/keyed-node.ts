@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import type { Key } from "../../../src/generated/record-types.ts";
 import type { RequestOf } from "../../../src/contract/operations.ts";
-import { readRecord } from "../../../src/services/change-records.ts";
-import { recordTables } from "../../../src/storage/codecs/record-table.ts";
+import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { token, type ServiceNode } from "../service-node.ts";
 
 let tokens = 5_000;

@@ -8,7 +8,7 @@ import { secretFinder, type SecretFilter } from "../../../src/secrets/queries/li
 import type { SecretRecord } from "../../../src/secrets/secret.ts";
 import { searchSecrets, type SearchLimits } from "../../../src/services/search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../../../src/services/search/sorted-search.ts";
-import { WorkSlices } from "../../../src/services/work-slices.ts";
+import { WorkSlices } from "../../../src/services/search/work-slices.ts";
 import { born, deletion, secretIn } from "../../secrets/example-secret.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { removeSecret, storeSecret } from "../stored-secrets.ts";

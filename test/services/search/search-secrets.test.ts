@@ -11,7 +11,7 @@ import type {
   SortedSearch,
   SortKey,
 } from "../../../src/services/search/sorted-search.ts";
-import { WorkSlices } from "../../../src/services/work-slices.ts";
+import { WorkSlices } from "../../../src/services/search/work-slices.ts";
 import { daysLater, secretIn } from "../../secrets/example-secret.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { storeSecret } from "../stored-secrets.ts";

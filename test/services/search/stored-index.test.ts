@@ -11,14 +11,14 @@ import type { QueryView } from "../../../src/machine/state-view.ts";
 import { defaultSecretLimits } from "../../../src/secrets/limits.ts";
 import type { SecretFilter } from "../../../src/secrets/queries/list-secrets.ts";
 import { DeletionUpkeep } from "../../../src/services/upkeep/deletion-upkeep.ts";
-import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { searchSecrets, usualSearchLimits } from "../../../src/services/search/search-secrets.ts";
 import type {
   SecretPosition,
   SortedSearch,
   SortKey,
 } from "../../../src/services/search/sorted-search.ts";
-import { WorkSlices } from "../../../src/services/work-slices.ts";
+import { WorkSlices } from "../../../src/services/search/work-slices.ts";
 import type { NodeStore } from "../../../src/storage/node-store.ts";
 import { flush, openStore } from "../../storage/example-data.ts";
 import { SetClock } from "../../support/set-clock.ts";

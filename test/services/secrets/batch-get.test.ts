@@ -4,12 +4,12 @@ import { describeRefusal, type RefusalCode } from "../../../src/base/errors.ts";
 import { refuse } from "../../../src/base/outcome.ts";
 import { wireStatus } from "../../../src/api/wire-status.ts";
 import type { SecretRecord } from "../../../src/secrets/secret.ts";
-import type { Authorize } from "../../../src/services/authorization.ts";
+import type { Authorize } from "../../../src/services/authorization/authorization.ts";
 import { errorCodes } from "../../../src/services/secrets/batch-get.ts";
-import { Dispatcher } from "../../../src/services/dispatcher.ts";
+import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { encodeResponse } from "../../../src/contract/codec.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
-import { secretHandlers } from "../../../src/services/secrets/secret-handlers.ts";
+import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
 import {
   assertRefused,
   callerOf,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { DraftOf, OperationName } from "../../../src/contract/operations.ts";
-import { secretHandlers } from "../../../src/services/secrets/secret-handlers.ts";
+import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
 import {
   assertRefused,
   serviceNode,

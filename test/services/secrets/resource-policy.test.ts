@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { Dispatcher } from "../../../src/services/dispatcher.ts";
+import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
-import { secretHandlers } from "../../../src/services/secrets/secret-handlers.ts";
+import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
 import { policyText, statement } from "../../access/example-policy.ts";
 import {
   assertRefused,

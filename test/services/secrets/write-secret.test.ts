@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { Dispatcher } from "../../../src/services/dispatcher.ts";
-import { secretHandlers } from "../../../src/services/secrets/secret-handlers.ts";
+import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
+import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
 import {
   assertRefused,
   callerOf,

@@ -4,9 +4,9 @@ import { refuseCall } from "../../../src/base/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import type { Principal } from "../../../src/access/principal.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
-import type { NotedReads } from "../../../src/services/upkeep/access-notes.ts";
+import type { NotedReads } from "../../../src/services/access-notes.ts";
 import { AccessReport } from "../../../src/services/upkeep/access-report.ts";
-import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { secretOperationNamed } from "../../../src/contract/operations.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import {

@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "mocha";
 import { nodeId } from "../../../src/base/ids.ts";
 import { refuseCall } from "../../../src/base/errors.ts";
 import { AuditHeadReport, type AuditHead } from "../../../src/services/upkeep/audit-head-report.ts";
-import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 

@@ -9,7 +9,7 @@ import type { PurgeSecrets } from "../../../src/secrets/commands/purge-secrets.t
 import { dayMs } from "../../../src/secrets/limits.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
 import { DeletionUpkeep } from "../../../src/services/upkeep/deletion-upkeep.ts";
-import { nodeCaller } from "../../../src/services/upkeep/node-caller.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { storeSecret } from "../stored-secrets.ts";
 import { assertRefused, serviceNode, token, type ServiceNode } from "../service-node.ts";

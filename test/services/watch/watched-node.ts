@@ -9,7 +9,7 @@ import type {
   WatchResponse,
 } from "../../../src/generated/public-contract.ts";
 import { refuse } from "../../../src/base/outcome.ts";
-import type { Authorize } from "../../../src/services/authorization.ts";
+import type { Authorize } from "../../../src/services/authorization/authorization.ts";
 import {
   usualWatchLimits,
   WatchService,

@@ -4,7 +4,7 @@ import { it } from "mocha";
 import { CallEnd, type EndSignal } from "../../../src/base/call-end.ts";
 import { publicService, type PublicService } from "../../../src/base/public-services.ts";
 import { callerTime, type CallTime } from "../../../src/transport/grpc/call-time.ts";
-import type { Caller } from "../../../src/services/caller.ts";
+import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { asLocalhost } from "../../support/as-localhost.ts";
 import { describeOverServers, serveRegion, type GrpcRegion } from "../../support/grpc-region.ts";
 import { SetClock } from "../../support/set-clock.ts";

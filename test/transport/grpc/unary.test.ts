@@ -12,7 +12,7 @@ import { packageFolder } from "../../../src/base/package-folder.ts";
 import { HoldfastClient, type AnswerNote } from "../../../src/client/client.ts";
 import type { ProtoGrpcType } from "../../../src/generated/public/secrets_manager.ts";
 import type { SecretsManagerClient } from "../../../src/generated/public/holdfast/v1/SecretsManager.ts";
-import type { Caller } from "../../../src/services/caller.ts";
+import type { Caller } from "../../../src/services/authorization/caller.ts";
 import type { Message } from "../../../src/base/message-shape.ts";
 import { unary } from "../../../src/transport/grpc/unary.ts";
 import { validateRequest } from "../../../src/contract/validate-request.ts";

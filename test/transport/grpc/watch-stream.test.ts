@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import * as grpc from "@grpc/grpc-js";
 import { it } from "mocha";
 import type { WatchRequest, WatchResponse } from "../../../src/generated/public-contract.ts";
-import type { Caller } from "../../../src/services/caller.ts";
+import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { administrator, describeOverServers, serveRegion } from "../../support/grpc-region.ts";
 import { detailsOf, PlainCalls } from "./plain-call.ts";
 

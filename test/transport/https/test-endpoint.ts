@@ -8,7 +8,7 @@ import { healthRoutes, type NodeHealth } from "../../../src/transport/https/heal
 import { listenHttps, type HttpsLimits } from "../../../src/transport/https/listen.ts";
 import { unrouted } from "../../../src/transport/https/unrouted.ts";
 import { logIndex, nodeId, term } from "../../../src/base/ids.ts";
-import type { Caller } from "../../../src/services/caller.ts";
+import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { loopbackCertificate, type TestCertificate } from "../../support/test-certificates.ts";
 import { credentials, now, region } from "./signed-request.ts";
 

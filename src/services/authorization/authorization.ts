@@ -1,0 +1,182 @@
+// Who may do what. One function, asked by every operation behind its read barrier: it gathers the
+// policies that have a say and what the request is about, and lets access/ decide.
+import type { RequestFacts } from "../../access/access-facts.ts";
+import { decide, type DecidingStatement, type Decision } from "../../access/decide.ts";
+import { describeExplanation } from "../../access/decision-sentences.ts";
+import { explainDecision } from "../../access/explain-decision.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Entropy } from "../../base/entropy.ts";
+import type { Refusal, RefusalFacts } from "../../base/errors.ts";
+import { refuse } from "../../base/outcome.ts";
+import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { CredentialUses } from "./credential-uses.ts";
+import { Decisions } from "./decisions.ts";
+import { KnownPrincipals } from "./known-principals.ts";
+import { questionOf } from "./deciding-region.ts";
+import type { Asking, Question } from "./question.ts";
+import { whyRefused } from "./refused-credential.ts";
+import { standingOf } from "./standing.ts";
+import type { Caller } from "./caller.ts";
+
+/** What an action is about. */
+export interface Resource {
+  /** As the caller named it: a refusal repeats no more, or it would tell what exists. */
+  readonly named: string;
+  /** What a decision rests on. Of what is not there, the ARN it might have. */
+  readonly arn: string;
+  /** Whose tags and policy have a say. */
+  readonly secret?: SecretRecord | undefined;
+  /** A secret whose regions choose as which region to decide, and whose policy has no say. */
+  readonly placed?: SecretRecord;
+  /** The text of its policy, where the secret is gone and was kept with it. */
+  readonly keptPolicy?: string | undefined;
+  /** The tags that it had, where the secret is gone. */
+  readonly keptTags?: SecretRecord["tags"];
+  /** Whether it is the request that makes it. */
+  readonly isNew?: true;
+  /** The same, of a KMS key: who is not let in by its policy may do nothing with it. */
+  readonly key?: Pick<Key, "policy" | "policyPrincipals" | "tags" | "aliases"> | undefined;
+  /** The same, of a role that somebody wants to act as: its trust policy has to say so. */
+  readonly role?: Pick<PrincipalRecord, "trustPolicy" | "trusted" | "tags"> | undefined;
+  /** The same, of a user or role that something is done to: it has tags, and no policy about it. */
+  readonly changed?: Pick<PrincipalRecord, "tags"> | undefined;
+}
+
+/** Who asks, and what the request says that policies may ask about. */
+export interface Asker extends Pick<
+  Caller,
+  "principal" | "sourceIp" | "userAgent" | "onAllowed" | "onDenied"
+> {
+  readonly asked?: RequestFacts | undefined;
+  /** Whether nobody is told of a denial: then nobody can ask about it, and it is not kept. */
+  readonly isUntold?: true;
+}
+
+/** Gives a refusal, or nothing when the asker may. `action` as in a policy. */
+export type Authorize = (
+  asker: Asker,
+  action: string,
+  resource: Resource | undefined,
+) => Refusal | undefined;
+
+export interface AuthorizationParts {
+  readonly known: KnownPrincipals;
+  readonly uses: CredentialUses;
+  /** Where every denial is kept with its reasons. */
+  readonly decisions: Decisions;
+  readonly region: string;
+  readonly clock: Pick<Clock, "now">;
+}
+
+export interface AccessSetting extends Pick<AuthorizationParts, "region" | "clock"> {
+  readonly view: ConstructorParameters<typeof KnownPrincipals>[0];
+  readonly nodeId: string;
+  readonly entropy: Pick<Entropy, "bytes">;
+}
+
+/** The two that belong together among the parts of the services. */
+export function accessOn(setting: AccessSetting): {
+  readonly access: AuthorizationParts;
+  readonly authorize: Authorize;
+} {
+  const { view, nodeId, entropy, region, clock } = setting;
+  const known = new KnownPrincipals(view);
+  const uses = new CredentialUses(clock, known);
+  const access = { known, uses, decisions: new Decisions(nodeId, entropy), region, clock };
+  return { access, authorize: authorization(access) };
+}
+
+/** What nodes do by themselves, and nobody else may. */
+const actionsOfNodes: ReadonlySet<string> = new Set([
+  "holdfast:NoteAccesses",
+  "holdfast:NoteCredentialUses",
+  "holdfast:NoteAuditHead",
+  "holdfast:AnnounceListener",
+]);
+
+/**
+ * By the policies that are in force now, of this very state. Refuses `access_denied`, and to
+ * whoever signed in with what is over or taken back since `credentials_expired` or
+ * `unrecognized_client`.
+ */
+function authorization(parts: AuthorizationParts): Authorize {
+  const { known, uses, region, clock } = parts;
+  return (asker, action, resource) => {
+    const { principal } = asker;
+    // Principals come from another node as bytes, and from newer nodes in kinds not known here.
+    if (principal.kind === "node" || actionsOfNodes.has(action)) {
+      const isAllowed = principal.kind === "node" && actionsOfNodes.has(action);
+      return isAllowed ? undefined : denied(parts, { asker, action, resource }, forNodesOnly);
+    }
+    const now = clock.now();
+    const standing = standingOf(principal, known, now);
+    if (standing === "unknown") return denied(parts, { asker, action, resource }, ofUnknownKind);
+    if (standing === "expired" || standing === "revoked") return lost(parts, asker, standing);
+    uses.note(principal);
+    const question = questionOf({ asker, action, resource }, { known, standing, region, now });
+    const decision = decide(question.request, question.policies);
+    if (!decision.allowed) {
+      return denied(parts, { asker, action, resource }, byPolicies(question, decision));
+    }
+    asker.onAllowed?.(action, nameOf(decision.by));
+    return undefined;
+  };
+}
+
+interface Denial {
+  /** What may be told of it: on which side it failed, and never a policy's name. */
+  readonly told: Pick<RefusalFacts["access_denied"], "denial" | "source">;
+  readonly reasons: () => readonly string[];
+}
+
+const forNodesOnly: Denial = {
+  told: {},
+  reasons: () => ["What nodes do by themselves nobody else may do, and nodes may do nothing else."],
+};
+
+const ofUnknownKind: Denial = {
+  told: {},
+  reasons: () => ["This node knows no callers of this kind: a newer release may."],
+};
+
+function byPolicies(
+  { request, policies }: Question,
+  decision: Exclude<Decision, { readonly allowed: true }>,
+): Denial {
+  const reasons = () => describeExplanation(explainDecision(request, policies));
+  if (decision.reason === "too_costly") return { told: { denial: "too_costly" }, reasons };
+  const source = decision.reason === "explicit_deny" ? decision.by.source : decision.source;
+  return { told: { denial: decision.reason, source }, reasons };
+}
+
+/** Since it signed in. */
+function lost(
+  { known, decisions, clock }: AuthorizationParts,
+  asker: Asker,
+  standing: "expired" | "revoked",
+): Refusal {
+  const code = standing === "expired" ? "credentials_expired" : "unrecognized_client";
+  if (asker.isUntold === true) return refuse(code, {}).refusal;
+  const { arn, credential = "" } = asker.principal;
+  const now = clock.now();
+  const reasons = [`${arn} has lost what it signed in with.`, whyRefused(credential, known, now)];
+  return refuse(code, { decision: decisions.keep(asker, { decidedAt: now, reasons }) }).refusal;
+}
+
+/** The reasons are kept, unless nobody will hear of it. */
+function denied(
+  { decisions, clock }: AuthorizationParts,
+  { asker, action, resource }: Asking,
+  { told, reasons }: Denial,
+): Refusal {
+  const facts = { principal: asker.principal.arn, action, resource: resource?.named, ...told };
+  if (asker.isUntold === true) return refuse("access_denied", facts).refusal;
+  const decision = decisions.keep(asker, { decidedAt: clock.now(), reasons: reasons() });
+  return refuse("access_denied", { ...facts, decision }).refusal;
+}
+
+/** As people look for it: `identity own 1`, the first statement of the policy `own`. */
+function nameOf({ source, policy, statement }: DecidingStatement): string {
+  return `${source} ${policy.name} ${statement.place + 1}`;
+}

@@ -1,0 +1,90 @@
+// Why requests were denied, for a while and on the node that decided. It is kept in words: a
+// request may hold a secret, and must not outlive its answer.
+import { shareOf } from "../../access/principal.ts";
+import type { Entropy } from "../../base/entropy.ts";
+import { hex } from "../../base/bytes.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import type { Caller } from "./caller.ts";
+
+export interface KeptDecision {
+  readonly decidedAt: EpochMs;
+  /** First the decision, then what each statement on the action had to say to it. */
+  readonly reasons: readonly string[];
+}
+
+/** Some thousand decisions, with policies of an ordinary length. */
+const charactersMost = 8_000_000;
+const reasonsMost = 50;
+
+/** Who was denied something; strangers have one share together. */
+interface DeniedCaller extends Pick<Caller, "onDenied"> {
+  readonly principal: Caller["principal"] | undefined;
+}
+
+const strangers = "";
+
+/** What is kept of one caller's denials, the oldest first. */
+interface Share {
+  readonly decisions: Map<string, KeptDecision>;
+  characters: number;
+}
+
+/**
+ * When there is no more room, whoever has the most of it loses its oldest decision: nobody can push
+ * out those of others by being denied often.
+ */
+export class Decisions {
+  readonly #nodeId: string;
+  readonly #entropy: Pick<Entropy, "bytes">;
+  readonly #shares = new Map<string, Share>();
+  #characters = 0;
+
+  constructor(nodeId: string, entropy: Pick<Entropy, "bytes">) {
+    this.#nodeId = nodeId;
+    this.#entropy = entropy;
+  }
+
+  /** Tells the caller of it. The id says which node can be asked. */
+  keep({ principal, onDenied }: DeniedCaller, { decidedAt, reasons }: KeptDecision): string {
+    const whose = principal === undefined ? strangers : shareOf(principal);
+    const id = `${this.#nodeId}/${hex(this.#entropy.bytes(8))}`;
+    const decision = { decidedAt, reasons: reasons.slice(0, reasonsMost) };
+    const share = this.#shares.get(whose) ?? { decisions: new Map(), characters: 0 };
+    this.#shares.set(whose, share);
+    share.decisions.set(id, decision);
+    this.#count(share, charactersOf(decision));
+    while (this.#characters > charactersMost) this.#forgetOne();
+    onDenied?.(id);
+    return id;
+  }
+
+  find(id: string): KeptDecision | undefined {
+    for (const { decisions } of this.#shares.values()) {
+      const found = decisions.get(id);
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
+  #forgetOne(): void {
+    const [whose, share] = [...this.#shares].reduce((most, other) =>
+      other[1].characters > most[1].characters ? other : most,
+    );
+    const [oldest] = share.decisions;
+    if (oldest === undefined) return;
+    const [id, decision] = oldest;
+    share.decisions.delete(id);
+    this.#count(share, -charactersOf(decision));
+    if (share.decisions.size === 0) this.#shares.delete(whose);
+  }
+
+  #count(share: Share, characters: number): void {
+    share.characters += characters;
+    this.#characters += characters;
+  }
+}
+
+/** At least one, so that each takes some room. */
+function charactersOf({ reasons }: KeptDecision): number {
+  return reasons.reduce((sum, reason) => sum + reason.length, 1);
+}

@@ -1,0 +1,175 @@
+// The operations on the members of a region: who is in it, one more, one fewer, one for another.
+// The rules of the change itself are those of consensus/; here it is who may ask, and for what.
+// They need no keys, so a locked node answers too.
+import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { nodeId, type NodeId } from "../../base/ids.ts";
+import { numberedNodeId, withAddresses } from "../../base/join-token.ts";
+import type { ClusterMember, InviteMemberRequest } from "../../generated/public-contract.ts";
+import type { Member } from "../../consensus/membership/region-membership.ts";
+import { resumeCluster } from "./resume-cluster.ts";
+import { isUsed } from "../../machine/membership.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import { readAuthority } from "../region-authority.ts";
+import {
+  requireAllowedNow,
+  type Handler,
+  type OperationCall,
+  type Handlers,
+} from "../operation-call.ts";
+
+/** A quarter of an hour: a newcomer is about to start when somebody asks for its ticket. */
+const defaultLifetimeSeconds = 900;
+
+/** A member as the contract has it. */
+export function shownMember({ nodeId: id, standing, addresses, progress }: Member): ClusterMember {
+  return {
+    nodeId: id,
+    ...(addresses === undefined
+      ? {}
+      : {
+          peerAddress: addresses.peer,
+          grpcAddress: addresses.grpc,
+          httpsAddress: `https://${addresses.https}`,
+        }),
+    standing,
+    ...(progress === undefined
+      ? {}
+      : { matchIndex: progress.matchIndex, active: progress.isActive, mode: progress.mode }),
+  };
+}
+
+const listMembers: Handler<"ListMembers"> = async (call) => {
+  await requireAllowedNow(call, "ListMembers", undefined);
+  const { membership, identity } = call.parts;
+  const { clusterId, leader, lastIndex, isChanging, members } = membership.members();
+  return {
+    clusterId,
+    region: identity.region,
+    leader,
+    lastIndex,
+    changing: isChanging,
+    members: members.map(shownMember),
+  };
+};
+
+const inviteMember: Handler<"InviteMember"> = async (call, request) => {
+  await requireAllowedNow(call, "InviteMember", undefined);
+  return invite(call, request);
+};
+
+/** Creates a join token, without authorizing the caller. Needs the leader. */
+export async function invite(
+  { parts, caller }: Pick<OperationCall, "parts" | "caller">,
+  { nodeId: given, lifetimeSeconds, learner }: InviteMemberRequest,
+): Promise<ResponseOf<"InviteMember"> & { readonly token: string }> {
+  const { membership, identity, group } = parts;
+  const invited = nodeId(given ?? nextNodeId(group.view, identity.region));
+  const { token: secret, expiresAt } = await membership.invite(invited, {
+    deadlineMs: caller.deadlineMs,
+    lifetimeMs: (lifetimeSeconds ?? defaultLifetimeSeconds) * 1_000,
+    becomes: learner === true ? "learner" : "voter",
+  });
+  const { clusterId, members } = membership.members();
+  const through = members.flatMap(({ addresses }) => (addresses ? [addresses.peer] : []));
+  const token = withAddresses(secret, enrollmentAddresses(group.view, members));
+  return { clusterId, region: identity.region, nodeId: invited, token, expiresAt, through };
+}
+
+/** Where a joining node requests its certificates: nowhere, unless the region is its own CA. */
+function enrollmentAddresses(view: StateView, members: readonly Member[]): readonly string[] {
+  if (readAuthority(view) === undefined) return [];
+  return members.flatMap(
+    (member) => readRecord(view, recordTables["region-listener"], member.nodeId)?.address ?? [],
+  );
+}
+
+/** The first `<region>-n<number>` that is not a member, a removed node or an invited one. */
+function nextNodeId(view: StateView, region: string): NodeId {
+  const invited = view.joinTokens().map((token) => token.nodeId);
+  for (let number = 1; ; number += 1) {
+    const id = numberedNodeId(region, number);
+    if (!isUsed(view, id) && !invited.includes(id)) return id;
+  }
+}
+
+const promoteMember: Handler<"PromoteMember"> = async (call, { nodeId: promoted }) => {
+  await requireAllowedNow(call, "PromoteMember", undefined);
+  const { deadlineMs } = call.caller;
+  const options = { deadlineMs, replacing: undefined };
+  await call.parts.membership.promote(nodeId(promoted), options);
+  return {};
+};
+
+/** A replacement that counts already leaves only the other half to do. */
+const replaceMember: Handler<"ReplaceMember"> = async (
+  call,
+  { nodeId: replaced, replacementId },
+) => {
+  await requireAllowedNow(call, "ReplaceMember", undefined);
+  if (replaced === replacementId) throw itself();
+  const { membership } = call.parts;
+  const { deadlineMs } = call.caller;
+  const { members } = membership.members();
+  const [old, replacement] = [needMember(members, replaced), needMember(members, replacementId)];
+  if (replacement.standing === "learner") {
+    const replacing = nodeId(replaced);
+    await membership.promote(nodeId(replacementId), { deadlineMs, replacing });
+  } else {
+    requireNotSwapped(old, replacement);
+    await membership.remove(nodeId(replaced), { deadlineMs, safety: "kept" });
+  }
+  return {};
+};
+
+/** With the two IDs in the wrong order, the new node would be removed and the dead one kept. */
+function requireNotSwapped(old: Member, replacement: Member): void {
+  const isOldJoining = old.standing === "learner" && old.progress?.isActive === true;
+  if (!isOldJoining && replacement.progress?.isActive !== false) return;
+  const problem = isOldJoining
+    ? `${old.nodeId} is a running learner and ${replacement.nodeId} already votes`
+    : `the replacement ${replacement.nodeId} does not respond`;
+  throw refuseCall("membership_change_impossible", {
+    reason: `${problem}; name the node that goes first and the new node second`,
+  });
+}
+
+const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: removed, force }) => {
+  await requireAllowedNow(call, "RemoveMember", undefined);
+  const { deadlineMs } = call.caller;
+  const safety = force === true ? "forced" : "kept";
+  await call.parts.membership.remove(nodeId(removed), { deadlineMs, safety });
+  return {};
+};
+
+const transferLeadership: Handler<"TransferLeadership"> = async (call, { nodeId: next }) => {
+  await requireAllowedNow(call, "TransferLeadership", undefined);
+  const { deadlineMs } = call.caller;
+  await call.parts.membership.transfer(nodeId(next), { deadlineMs });
+  return {};
+};
+
+function needMember(members: readonly Member[], id: string): Member {
+  const found = members.find((member) => member.nodeId === id);
+  if (found === undefined) throw refuseCall("unknown_node", { node: id });
+  return found;
+}
+
+function itself(): RefusedError {
+  return refuseCall("validation_failed", {
+    violations: [
+      "Value at 'replacementId' failed to satisfy constraint: Member must not be nodeId",
+    ],
+  });
+}
+
+export const memberHandlers: Handlers = {
+  InviteMember: inviteMember,
+  ListMembers: listMembers,
+  PromoteMember: promoteMember,
+  RemoveMember: removeMember,
+  ReplaceMember: replaceMember,
+  ResumeCluster: resumeCluster,
+  TransferLeadership: transferLeadership,
+};

@@ -1,0 +1,214 @@
+// Every operation of every wire comes through here: checked against the model, run on the node that
+// may run it, or forwarded to the leader once.
+import type { RequestFacts } from "../../access/access-facts.ts";
+import { shareOf } from "../../access/principal.ts";
+import { refuseCall, RefusedError } from "../../base/errors.ts";
+import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
+import type { Keyring } from "../../crypto/keyring.ts";
+import type { Caller } from "../authorization/caller.ts";
+import { IndexNotingGroup, type NotedIndex } from "./noted-index.ts";
+import { withKeyArn } from "../keys/find-key.ts";
+import type { Handler, OperationCall, Handlers } from "../operation-call.ts";
+import {
+  decodeRequest,
+  decodeResponse,
+  encodeRequest,
+  encodeResponse,
+} from "../../contract/codec.ts";
+import {
+  isSecretOperation,
+  operationKind,
+  operationNamed,
+  type DraftOf,
+  type OperationName,
+  type ResponseOf,
+} from "../../contract/operations.ts";
+import { policyAction } from "../../contract/policy-action.ts";
+import { validateRequest } from "../../contract/validate-request.ts";
+import type { ServiceParts } from "../parts.ts";
+import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-codec.ts";
+import { provenByEntry } from "./proof-by-entry.ts";
+import type { RateLimits } from "../rate-limits.ts";
+import { requireKeyring } from "../require-keyring.ts";
+import { addressedCaller } from "../stand-in.ts";
+import { requireOwnName } from "../node-caller.ts";
+
+export class Dispatcher {
+  readonly #parts: ServiceParts;
+  readonly #handlers: Handlers;
+  readonly #rates: Pick<RateLimits, "admit"> | undefined;
+
+  /** Without `rates` everybody may ask as often as they like. */
+  constructor(parts: ServiceParts, handlers: Handlers, rates?: Pick<RateLimits, "admit">) {
+    this.#parts = parts;
+    this.#handlers = handlers;
+    this.#rates = rates;
+  }
+
+  /**
+   * Answers one call. Throws `RefusedError`; any other error is a bug or a broken dependency.
+   *
+   * Takes the bytes of a binary value over: they are wiped however the call ends.
+   */
+  async call<Name extends OperationName>(
+    operation: Name,
+    caller: Caller,
+    draft: DraftOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    try {
+      const tooOften = this.#rates?.admit(shareOf(caller.principal), operation);
+      if (tooOften !== undefined) throw new RefusedError(tooOften);
+      const runsHere = !isForLeader(operation) || this.#parts.group.leadership().kind === "leader";
+      if (!runsHere) return await this.#forward(operation, caller, draft);
+      const noted: NotedIndex = { index: undefined };
+      const response = await this.#run(operation, caller, draft, noted);
+      if (noted.index !== undefined) caller.onReflected?.(noted.index);
+      return response;
+    } finally {
+      wipeBinary(draft);
+    }
+  }
+
+  /**
+   * Answers a request that another node forwarded to this one as the leader. It is checked,
+   * authorized and planned as if it had come here first, and never forwarded again: two nodes that
+   * take each other for the leader would pass it back and forth.
+   *
+   * A refusal is an answer; any other error is thrown, and the node that asked must be told that
+   * the outcome is not known.
+   */
+  async serveForwarded(request: ReceivedRequest): Promise<ForwardedAnswer> {
+    try {
+      return { ok: true, ...(await this.#answerForwarded(request)) };
+    } catch (error) {
+      if (error instanceof RefusedError) return { ok: false, refusal: error.refusal };
+      throw error;
+    } finally {
+      request.body.fill(0);
+    }
+  }
+
+  async #answerForwarded(
+    request: ReceivedRequest,
+  ): Promise<Omit<Extract<ForwardedAnswer, { ok: true }>, "ok">> {
+    const operation = operationNamed(request.operation);
+    if (operation === undefined || !isForLeader(operation)) {
+      throw refuseCall("unknown_operation", {});
+    }
+    // A leader without keys hands its lead on: whoever asks had better wait for the next.
+    const isOpen = this.#parts.keys.keyring() !== undefined;
+    const isLeading = this.#parts.group.leadership().kind === "leader";
+    if (!isLeading || !isOpen) throw refuseCall("no_leader", {});
+
+    const { requestId, deadlineMs, signal } = request;
+    const principal = decodePrincipal(request.principal);
+    requireOwnName(principal, request, operation);
+    const noted: NotedIndex = { index: undefined };
+    let allowedBy: string | undefined;
+    const caller = {
+      principal,
+      ...decodeOrigin(request.principal),
+      requestId,
+      deadlineMs,
+      signal,
+      onAllowed: (action: string, by: string) => {
+        if (action === policyAction(operation)) allowedBy ??= by;
+      },
+    };
+    const draft = decodeRequest(operation, request.body);
+    try {
+      const response = await this.#run(operation, caller, draft, noted);
+      return { body: encodeResponse(operation, response), index: noted.index, allowedBy };
+    } finally {
+      wipeBinary(draft);
+    }
+  }
+
+  #run<Name extends OperationName>(
+    operation: Name,
+    caller: Caller,
+    draft: DraftOf<Name>,
+    noted: NotedIndex,
+  ): Promise<ResponseOf<Name>> {
+    const request = validateRequest(operation, draft);
+    const handler = this.#handlerOf(operation);
+    requireKeyring(this.#parts.keys);
+    const run = (group: RaftGroup): Promise<ResponseOf<Name>> => {
+      const parts = { ...this.#parts, group: new IndexNotingGroup(group, noted) };
+      return handler(new CallInHand(parts, caller, request), request);
+    };
+    const { group } = this.#parts;
+    const isWrite = isSecretOperation(operation) && operationKind(operation) === "write";
+    return isWrite ? provenByEntry(group, caller, run) : run(group);
+  }
+
+  async #forward<Name extends OperationName>(
+    operation: Name,
+    caller: Caller,
+    draft: DraftOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    // What this node can see to be wrong costs the leader nothing.
+    validateRequest(operation, draft);
+    this.#handlerOf(operation);
+    requireKeyring(this.#parts.keys);
+
+    const body = encodeRequest(operation, draft);
+    try {
+      const { principal, requestId, deadlineMs, signal } = caller;
+      const answer = await this.#parts.group.forward({
+        operation,
+        body,
+        principal: encodePrincipal(principal, caller),
+        requestId,
+        deadlineMs,
+        signal,
+      });
+      if (!answer.ok) {
+        const { facts } = answer.refusal;
+        if ("decision" in facts && facts.decision !== undefined) caller.onDenied?.(facts.decision);
+        throw new RefusedError(answer.refusal);
+      }
+      const response = decodeResponse(operation, answer.body);
+      const { index, allowedBy } = answer;
+      if (index !== undefined) caller.onReflected?.(index);
+      if (allowedBy !== undefined) caller.onAllowed?.(policyAction(operation), allowedBy);
+      return response;
+    } finally {
+      body.fill(0);
+    }
+  }
+
+  #handlerOf<Name extends OperationName>(operation: Name): Handler<Name> {
+    const handler: Handler<Name> | undefined = this.#handlers[operation];
+    if (handler === undefined) throw refuseCall("operation_unimplemented", { operation });
+    return handler;
+  }
+}
+
+class CallInHand implements OperationCall {
+  readonly parts: ServiceParts;
+  readonly caller: Caller;
+  readonly asked: RequestFacts;
+
+  constructor(parts: ServiceParts, caller: Caller, request: RequestFacts) {
+    this.parts = parts;
+    this.caller = addressedCaller(parts, caller, request["secretId"]);
+    this.asked = withKeyArn(parts, request);
+  }
+
+  /** As it is when a handler needs it: the node may have been sealed since. */
+  get keyring(): Keyring {
+    return requireKeyring(this.parts.keys);
+  }
+}
+
+function isForLeader(operation: OperationName): boolean {
+  const kind = operationKind(operation);
+  return kind === "write" || kind === "lead";
+}
+
+function wipeBinary(draft: object): void {
+  if ("secretBinary" in draft && draft.secretBinary instanceof Uint8Array) {
+    draft.secretBinary.fill(0);
+  }
+}
