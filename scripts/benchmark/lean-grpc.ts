@@ -5,7 +5,7 @@ import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { hostAndPort } from "../../src/base/host-and-port.ts";
 import { callHead, type CallRequest } from "../../src/http2/client-call.ts";
 import { Http2Client, type ClientLimits } from "../../src/http2/http2-client.ts";
-import { messageHeadBytes } from "../../src/http2/message-reader.ts";
+import { messageHeadBytes } from "../../src/http2/grpc-call.ts";
 
 /** No server waits for its answers to be taken. */
 const limits: ClientLimits = { messageBytes: 2 ** 30, windowBytes: 2 ** 30 };

@@ -2,7 +2,7 @@
 // not recorded: a member that is new says nothing until somebody has decided that it may. No value,
 // no token that proves anything, and no free text that people write secrets into.
 import type { AuditFields } from "../audit/audit-event.ts";
-import { beginningOf, wellFormed } from "../base/fitting-text.ts";
+import { beginningOf, wellFormed } from "../base/bytes.ts";
 import type { DraftOf, PublicOperationName } from "../contract/operations.ts";
 
 type MembersOf<Name extends PublicOperationName> = readonly (keyof DraftOf<Name> & string)[];

@@ -2,7 +2,7 @@
 import { readLink } from "./chain.ts";
 import { recordLines } from "./record-lines.ts";
 import { filesOfNode } from "./trail-file-name.ts";
-import type { TrailFolder } from "./trail-folder.ts";
+import type { TrailFolder } from "./trail-writer.ts";
 
 export interface SurplusFiles {
   /** The oldest first. */

@@ -4,7 +4,7 @@
 import { emptyChain, type ChainHead } from "./chain.ts";
 import { wholeBeginning } from "./record-lines.ts";
 import { filesOfNode, parseTrailFileName } from "./trail-file-name.ts";
-import type { TrailFolder } from "./trail-folder.ts";
+import type { TrailFolder } from "./trail-writer.ts";
 
 export interface TrailEnd {
   readonly head: ChainHead;

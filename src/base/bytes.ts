@@ -1,4 +1,5 @@
-// Bytes as text and back, and the comparisons that bytes need.
+// Conversions between bytes and strings, byte comparisons, and fitting strings to a size or to
+// JSON.
 
 const encoder = new TextEncoder();
 const keyLengthMax = 128;
@@ -109,4 +110,25 @@ export function concat(parts: readonly Uint8Array[]): Uint8Array {
     offset += part.length;
   }
   return whole;
+}
+
+/** The same text with U+FFFD for every half of a surrogate pair: what has a UTF-8 form. */
+export function wellFormed(text: string): string {
+  return text.toWellFormed();
+}
+
+/** The longest beginning of `text` whose UTF-8 has at most `limitBytes`; cuts no character. */
+export function beginningOf(text: string, limitBytes: number): string {
+  // No character takes more than three bytes for each of its code units.
+  if (text.length * 3 <= limitBytes) return text;
+  const { read } = encoder.encodeInto(text, new Uint8Array(limitBytes));
+  return text.slice(0, read);
+}
+
+/** Anything but printable ASCII, and the two of it that JSON escapes (RFC 8259 section 7). */
+const unusual = /[^ !#-[\]-~]/;
+
+/** What `JSON.stringify` gives; for a text with nothing to escape, in a third of the time. */
+export function jsonText(text: string): string {
+  return unusual.test(text) ? JSON.stringify(text) : `"${text}"`;
 }

@@ -20,3 +20,13 @@ export const systemClock: Clock = {
 export function sharedMonotonicMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n);
 }
+
+// Something to be done after a while, which may be called off.
+
+/** Calls back after so many milliseconds. Returns how to stop it. */
+export function later(ms: number, callback: () => void): () => void {
+  const timer = setTimeout(callback, ms);
+  return () => {
+    clearTimeout(timer);
+  };
+}

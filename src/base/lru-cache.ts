@@ -1,6 +1,6 @@
 // A cache bounded by weight, of what was used least recently (approximately).
 
-export interface LruCacheOptions<Kept> {
+interface LruCacheOptions<Kept> {
   /** What a thing takes of the room; 1 if it is not said. The same each time. */
   readonly weightOf?: (kept: Kept) => number;
   /** Told of each thing that is here no more, also of one that was replaced. */
@@ -96,4 +96,20 @@ export class LruCache<Key, Kept> {
   #weightOf(kept: Kept): number {
     return this.#options.weightOf?.(kept) ?? 1;
   }
+}
+
+// What a pure function made of a text that comes again and again, such as a header or a principal.
+
+const rememberedTexts = 1_000;
+
+/** The same function; what it throws is not remembered. The caller bounds how long a text is. */
+export function remembering<Made>(make: (text: string) => Made): (text: string) => Made {
+  const known = new LruCache<string, { readonly made: Made }>(rememberedTexts);
+  return (text) => {
+    const found = known.get(text);
+    if (found !== undefined) return found.made;
+    const made = make(text);
+    known.set(text, { made });
+    return made;
+  };
 }

@@ -2,7 +2,7 @@
 // every change once.
 import type { ServiceError } from "@grpc/grpc-js";
 import { backoffMs } from "../base/backoff.ts";
-import { later } from "../base/later.ts";
+import { later } from "../base/clock.ts";
 import type { WatchRequest, WatchResponse } from "../generated/public-contract.ts";
 import { failureOf, unreachable, type CallErrorCode, type HoldfastError } from "./call-errors.ts";
 import type { World } from "./client-calls.ts";

@@ -1,11 +1,10 @@
 // One node of a region's Raft group, running: its data, its driver, its peers, its clock. What the
 // rest of the process sees of it is raft-group.ts.
 import { setTimeout as pause } from "node:timers/promises";
-import type { Clock } from "../base/clock.ts";
+import { later, type Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { refuseCall } from "../base/errors.ts";
 import type { EpochMs, LogIndex, NodeId } from "../base/ids.ts";
-import { later } from "../base/later.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../machine/command.ts";
 import { ownFeatureLevel } from "../machine/feature-level.ts";
 import type { Entry } from "../raft/input.ts";
@@ -41,9 +40,8 @@ import type {
   ProposalOptions,
   RaftGroup,
 } from "./raft-group.ts";
-import { readRoundsOfALife } from "./node-reads.ts";
+import { readRoundsOfALife, type ReadRounds } from "./read-rounds.ts";
 import type { NodeStatus } from "./node-status.ts";
-import type { ReadRounds } from "./read-rounds.ts";
 import { recoveredState } from "./recovered-state.ts";
 import type { PeerReport } from "./peers/report-codec.ts";
 import type { RegionClock } from "./region-clock.ts";

@@ -6,7 +6,51 @@ import { committedByLeader } from "../raft/read-index.ts";
 import type { RaftState } from "../raft/state.ts";
 import type { Proposals } from "./proposals.ts";
 import type { BarrierOptions } from "./raft-group.ts";
-import { Turnstile, type Passage } from "./turnstile.ts";
+import type { Clock } from "../base/clock.ts";
+import type { Entropy } from "../base/entropy.ts";
+
+// Lets callers through in their order, and gives the event loop a turn after so much work. Those
+// who have waited for one barrier would otherwise all go on at once, ahead of every heartbeat.
+
+/** What a caller does next, in reads: some ten milliseconds for all of one turn. */
+const work = { read: 1, write: 8, page: 16, turn: 256 } as const;
+
+type Passage = "read" | "write" | "page";
+
+class Turnstile {
+  readonly #atEndOfTurn: (callback: () => void) => void;
+  /** Since the loop was last given a turn here, however many it has had by itself. */
+  #spent = 0;
+  readonly #waiting: { readonly passage: Passage; readonly goOn: () => void }[] = [];
+
+  constructor(atEndOfTurn: (callback: () => void) => void) {
+    this.#atEndOfTurn = atEndOfTurn;
+  }
+
+  get waitingCount(): number {
+    return this.#waiting.length;
+  }
+
+  /** Calls `goOn`: at once, unless it is the loop's turn. */
+  pass(passage: Passage, goOn: () => void): void {
+    if (this.#spent >= work.turn) {
+      this.#waiting.push({ passage, goOn });
+      return;
+    }
+    this.#spent += work[passage];
+    if (this.#spent >= work.turn) this.#atEndOfTurn(this.#open);
+    goOn();
+  }
+
+  readonly #open = (): void => {
+    this.#spent = 0;
+    while (this.#spent < work.turn) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      this.pass(next.passage, next.goOn);
+    }
+  };
+}
 
 /** Readers that may wait for the next round; more are refused, never queued. */
 const waitingMax = 20_000;
@@ -32,7 +76,7 @@ interface Round {
   readonly startedMs: number;
 }
 
-export interface ReadRoundsParts {
+interface ReadRoundsParts {
   readonly monotonicMs: () => number;
   /** Asks the core; it answers with `ready` or `failed`, or not at all if a message was lost. */
   readonly ask: (readId: number) => void;
@@ -198,4 +242,31 @@ export class ReadRounds {
     this.#next = [];
     this.#parts.ask(readId);
   }
+}
+
+// The read rounds of one life of a node: numbered so that no later one takes an answer for its own.
+
+/** Room for 2^32 rounds in each life of a process, and for two million lives drawn at random. */
+const readsOfALife = 2 ** 32;
+const readLives = 2 ** 21 - 1;
+/** A read round without an answer for this many ticks was lost on the way. */
+const readLostTicks = 3;
+
+interface NodeReadsParts {
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  readonly timing: { readonly tickMs: number };
+}
+
+export function readRoundsOfALife(
+  { clock, entropy, timing }: NodeReadsParts,
+  ask: (readId: number) => void,
+): ReadRounds {
+  return new ReadRounds({
+    monotonicMs: () => clock.monotonicMs(),
+    ask,
+    atEndOfTurn: setImmediate,
+    lostAfterMs: readLostTicks * timing.tickMs,
+    firstReadId: entropy.below(readLives) * readsOfALife,
+  });
 }

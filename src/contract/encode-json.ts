@@ -1,6 +1,6 @@
 // From values to AWS JSON 1.1, by shape. Absent members are left out, never `null`; a timestamp is
 // written with its three decimals, which `JSON.stringify` would drop.
-import { jsonText } from "../base/json-text.ts";
+import { jsonText } from "../base/bytes.ts";
 import { malformed } from "./guarded-json.ts";
 import { namedMembers, type Members, type Shape } from "./shape.ts";
 

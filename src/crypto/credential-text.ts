@@ -13,7 +13,7 @@ export interface AccessKeyPair {
   readonly secretAccessKey: string;
 }
 
-export interface MintedToken {
+interface MintedToken {
   /** `hft_<id: 22 base62>_<secret: 43 base62>_<checksum: 6 base62>` */
   readonly token: string;
   readonly id: string;
@@ -21,7 +21,7 @@ export interface MintedToken {
 }
 
 /** What a token says of itself. */
-export type TokenClaim = Pick<MintedToken, "id" | "secretSha256">;
+type TokenClaim = Pick<MintedToken, "id" | "secretSha256">;
 
 const base32 = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 const base62 = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -58,7 +58,7 @@ export function readToken(text: string): TokenClaim | undefined {
   return checksum === checksumOf(body) ? { id, secretSha256: digestOfSecret(secret) } : undefined;
 }
 
-export interface ShownToken {
+interface ShownToken {
   /** SHA-256 of all of it. */
   readonly sha256: Uint8Array;
   readonly claim: TokenClaim | undefined;
@@ -105,4 +105,38 @@ function inBase62(bytes: Uint8Array, width: number): string {
     rest /= 62n;
   }
   return text;
+}
+
+// What somebody in a session signs in with, as text: the three parts that AWS gives, and for gRPC
+// one token that holds them all.
+
+export interface SessionKeys extends AccessKeyPair {
+  /** What the session is, sealed by the region. */
+  readonly sessionToken: string;
+}
+
+const bearerForm = /^hfs_(ASIA[A-Z2-7]{16})_([\w-]{40})_([\w-]{1,8192})$/;
+
+/** `ASIA` and sixteen characters of base 32: by it SDKs and people know that it does not last. */
+export function mintSessionKey(entropy: Pick<Entropy, "bytes">): AccessKeyPair {
+  return { ...mintAccessKey(entropy), accessKeyId: mintId("ASIA", entropy) };
+}
+
+/**
+ * `hfs_<access key id>_<secret>_<session token>`. The session token alone proves nothing: it goes
+ * over the wire with every signed request, and may have been written down by a proxy.
+ */
+export function bearerOf({ accessKeyId, secretAccessKey, sessionToken }: SessionKeys): string {
+  const secret = secretAccessKey.replaceAll("+", "-").replaceAll("/", "_");
+  return `hfs_${accessKeyId}_${secret}_${sessionToken}`;
+}
+
+/** Nothing for a text that was never such a token. */
+export function readBearer(text: string): SessionKeys | undefined {
+  const [, accessKeyId, secret, sessionToken] = bearerForm.exec(text) ?? [];
+  if (accessKeyId === undefined || secret === undefined || sessionToken === undefined) {
+    return undefined;
+  }
+  const secretAccessKey = secret.replaceAll("-", "+").replaceAll("_", "/");
+  return { accessKeyId, secretAccessKey, sessionToken };
 }

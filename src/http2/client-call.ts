@@ -1,10 +1,9 @@
 // One call of gRPC as its caller has it: messages are bytes, and it ends exactly once.
 import { assert } from "../base/assert.ts";
 import { wrong } from "./frame-parser.ts";
-import { headerBlock } from "./header-block.ts";
-import type { Field } from "./header-decoder.ts";
+import { headerBlock, type Field } from "./header-decoder.ts";
 import type { Http2Stream, StreamListener } from "./http2-stream.ts";
-import { messageHeadBytes, MessageReader } from "./message-reader.ts";
+import { messageHeadBytes, MessageReader } from "./grpc-call.ts";
 
 export type CallEnding =
   /** Status 0 is success. */

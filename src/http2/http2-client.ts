@@ -3,14 +3,11 @@
 import type { Duplex } from "node:stream";
 import { assert } from "../base/assert.ts";
 import { ClientCall, endingOf, type CallOwner, type CallRequest } from "./client-call.ts";
-import { ConnectionTime, type KeepAlive } from "./connection-time.ts";
-import { FrameParser, misplaced, wrong, type FrameListener } from "./frame-parser.ts";
-import { preface } from "./frame-reader.ts";
+import { ConnectionTime, type KeepAlive } from "./http2-connection.ts";
+import { FrameParser, misplaced, wrong, preface, type FrameListener } from "./frame-parser.ts";
 import { ConnectionError, errorCode, flag, frameType } from "./frames.ts";
 import { HeaderDecoder } from "./header-decoder.ts";
-import { windowBytes } from "./http2-stream.ts";
-import { OpenStreams } from "./open-streams.ts";
-import { Outbox } from "./outbox.ts";
+import { windowBytes, OpenStreams, Outbox } from "./http2-stream.ts";
 import type { Settings } from "./settings.ts";
 
 export interface ClientLimits {

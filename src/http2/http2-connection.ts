@@ -2,18 +2,34 @@
 // and how it ends. DESIGN.md says which limit meets which attack.
 import type { Duplex } from "node:stream";
 import { LruCache } from "../base/lru-cache.ts";
-import { TokenBuckets } from "../base/token-buckets.ts";
+import { TokenBuckets, type BucketSettings } from "../base/token-buckets.ts";
 import type { LimitName, OnLimit } from "../observability/limit-names.ts";
-import { ConnectionTime } from "./connection-time.ts";
 import { FrameParser, misplaced, type FrameListener } from "./frame-parser.ts";
 import { ConnectionError, errorCode, flag, frameType, type ErrorCode } from "./frames.ts";
 import { HeaderDecoder } from "./header-decoder.ts";
-import { windowBytes, type Http2Stream } from "./http2-stream.ts";
-import { OpenStreams } from "./open-streams.ts";
-import { Outbox } from "./outbox.ts";
-import type { PortLimits } from "./port-limits.ts";
+import { windowBytes, OpenStreams, Outbox, type Http2Stream } from "./http2-stream.ts";
 import { requestHead, type RequestHead } from "./request-head.ts";
 import type { Settings } from "./settings.ts";
+import { answerWithoutCall } from "./grpc-call.ts";
+
+// What a port allows each of its connections. Callers and the other nodes of a region get different
+// figures: DESIGN.md has both, and says which limit meets which attack.
+
+type Rate = Omit<BucketSettings, "keys">;
+
+export interface PortLimits {
+  /** At a time. */
+  readonly streams: number;
+  /** What a stream takes of a body that nobody reads; `firstWindow` at least. */
+  readonly windowBytes: number;
+  /** Requests that have not come whole, and answers that were not taken. */
+  readonly heldBytes: number;
+  /** Streams that were broken off, by the far end or for its faults: work that came to nothing. */
+  readonly brokenStreams: Rate;
+  /** Frames that ask for nothing, beyond those that come with every call. */
+  readonly idleFrames: Rate;
+  readonly keepAlive: KeepAlive;
+}
 
 /** So many streams that were ended here are remembered, beyond all that may be open at a time. */
 const brokenRemembered = 1_000;
@@ -284,5 +300,140 @@ export class Http2Connection implements FrameListener {
     this.#streams.endAll();
     this.#outbox.flush();
     this.#socket.end();
+  }
+}
+
+// What time does to a connection of HTTP/2: it falls silent, it grows too old, and when it is over
+// the far end is given a while to hang up.
+
+export interface KeepAlive {
+  /** A far end that has said nothing for so long is asked whether it is there. */
+  readonly silentMs: number;
+  /** It is gone when it then says nothing for so long. */
+  readonly answerMs: number;
+  /** Each of the two may be noticed so much later. */
+  readonly lookEveryMs: number;
+}
+
+/** For calls under way when the connection has become too old. */
+const graceMs = 30_000;
+/** For the far end to read the last of what was said, and to hang up. */
+const farewellMs = { whenSaid: 2_000, most: 30_000 } as const;
+
+export class ConnectionTime {
+  readonly #keepAlive: KeepAlive;
+  readonly #ageMs: number;
+  readonly #bornMs = performance.now();
+  #hasSpoken = false;
+  #heardMs = this.#bornMs;
+  #pingedMs: number | undefined;
+  #lookedMs = this.#bornMs;
+  #agedMs: number | undefined;
+  #overMs: number | undefined;
+
+  /** `ageMs`: when it is too old. */
+  constructor(keepAlive: KeepAlive, ageMs: number) {
+    this.#keepAlive = keepAlive;
+    this.#ageMs = ageMs;
+  }
+
+  /** Nothing is listened to any more. */
+  get isOver(): boolean {
+    return this.#overMs !== undefined;
+  }
+
+  end(): void {
+    this.#overMs = performance.now();
+  }
+
+  /** Something came from the far end. */
+  hear(): void {
+    this.#hasSpoken = true;
+  }
+
+  /** Whether a connection that is over has waited for long enough to be hung up on. */
+  hasTakenLeave(nowMs: number, unsaidBytes: number): boolean {
+    return nowMs - (this.#overMs ?? nowMs) >= farewellMs[unsaidBytes === 0 ? "whenSaid" : "most"];
+  }
+
+  /** `aged`: it takes no more calls. `outlived`: those under way have had their time, too. */
+  ageAt(nowMs: number): "young" | "aged" | "outlived" {
+    if (nowMs - this.#bornMs < this.#ageMs) return "young";
+    this.#agedMs ??= nowMs;
+    return nowMs - this.#agedMs >= graceMs ? "outlived" : "aged";
+  }
+
+  /** `silent`: it is time to ask whether anybody is there. `gone`: nobody has answered. */
+  silenceAt(nowMs: number): "none" | "silent" | "gone" {
+    const { silentMs, answerMs, lookEveryMs } = this.#keepAlive;
+    // Time in which this process stood still does not count yet: the answer may wait to be read.
+    const listenedMs = Math.min(nowMs, this.#lookedMs + lookEveryMs);
+    this.#lookedMs = nowMs;
+    if (this.#hasSpoken) {
+      this.#hasSpoken = false;
+      this.#heardMs = nowMs;
+      this.#pingedMs = undefined;
+    }
+    if (this.#pingedMs !== undefined) {
+      return listenedMs - this.#pingedMs >= answerMs ? "gone" : "none";
+    }
+    if (nowMs - this.#heardMs < silentMs) return "none";
+    this.#pingedMs = nowMs;
+    return "silent";
+  }
+}
+
+// The connections of one port of gRPC: each is looked after while it lasts, and all end together.
+
+type PortOptions = Omit<ConnectionOptions, "accept">;
+
+export class ServedConnections {
+  readonly #options: PortOptions;
+  readonly #connections = new Set<Http2Connection>();
+  #looking: NodeJS.Timeout | undefined;
+  #onClosed: (() => void) | undefined;
+
+  constructor(options: PortOptions) {
+    this.#options = options;
+  }
+
+  /** `socket` has shaken hands, and has said nothing since. `accept` is given calls of gRPC. */
+  serve(socket: Duplex, accept: ConnectionOptions["accept"]): void {
+    const connection = new Http2Connection(socket, {
+      ...this.#options,
+      accept: (stream, head) => {
+        if (head.contentType.startsWith("application/grpc")) accept(stream, head);
+        else answerWithoutCall(stream, [[":status", "415"]]);
+      },
+    });
+    this.#connections.add(connection);
+    socket.once("close", () => {
+      this.#connections.delete(connection);
+      this.#tellClosed();
+    });
+    this.#looking ??= setInterval(() => {
+      for (const each of this.#connections) each.look(performance.now());
+    }, this.#options.limits.keepAlive.lookEveryMs).unref();
+    if (this.#onClosed !== undefined) connection.close();
+  }
+
+  /** Takes no new calls; resolves when those under way have ended, and every connection. */
+  shutdown(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onClosed = resolve;
+      for (const connection of this.#connections) connection.close();
+      this.#tellClosed();
+    });
+  }
+
+  /** Ends every connection in the middle of a word. */
+  cut(): void {
+    for (const connection of this.#connections) connection.cut();
+  }
+
+  #tellClosed(): void {
+    if (this.#onClosed === undefined || this.#connections.size > 0) return;
+    clearInterval(this.#looking);
+    this.#onClosed();
   }
 }

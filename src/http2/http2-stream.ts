@@ -1,17 +1,22 @@
 // One stream of HTTP/2: what is to be said on it, as far as the far end takes it, and how much may
 // still come.
+import type { Duplex } from "node:stream";
 import {
   errorCode,
   flag,
   frameBytesMost,
   frameType,
   windowMost,
+  ConnectionError,
+  firstWindow,
+  frameHeadBytes,
   type ErrorCode,
 } from "./frames.ts";
-import type { Outbox } from "./outbox.ts";
+import { wrong } from "./frame-parser.ts";
+import { ownSettings, type OwnSettings, type Settings } from "./settings.ts";
 
 /** What the streams of a connection share. */
-export interface Shared extends StreamEvents {
+interface Shared extends StreamEvents {
   readonly outbox: Outbox;
   /** What each of them takes of a body that nobody reads. */
   readonly windowBytes: number;
@@ -22,7 +27,7 @@ export interface Shared extends StreamEvents {
 }
 
 /** What a connection hears of its streams. */
-export interface StreamEvents {
+interface StreamEvents {
   /** Told of each frame of a body that was sent: the far end may say something to it. */
   readonly onBodySent?: () => void;
   /** Told when the last word of an answer was said. */
@@ -219,4 +224,206 @@ export function windowBytes(bytes: number): Buffer {
   const content = Buffer.allocUnsafe(4);
   content.writeUInt32BE(bytes);
   return content;
+}
+
+// The streams of a connection, at either end, and the windows that say how much may be sent on
+// them (RFC 9113 5.2).
+
+/** Of all streams together; what comes over it is read at once, and counted as `heldBytes`. */
+const receiveWindowLeast = 1_048_576;
+
+export class OpenStreams {
+  readonly #streams = new Map<number, Http2Stream>();
+  readonly #shared: Shared;
+  readonly #wholeWindow: number;
+  #receiveWindow: number;
+  /** What the far end takes of a stream at first. */
+  #streamWindow = firstWindow;
+
+  /** Tells the far end what this one takes, which is how a connection begins. */
+  constructor(outbox: Outbox, own: OwnSettings, events: StreamEvents) {
+    this.#shared = {
+      outbox,
+      windowBytes: own.windowBytes,
+      sendWindow: firstWindow,
+      heldBytes: 0,
+      ...events,
+    };
+    this.#wholeWindow = Math.max(receiveWindowLeast, own.windowBytes);
+    this.#receiveWindow = this.#wholeWindow;
+    outbox.frame(frameType.settings, 0, 0, ownSettings(own));
+    outbox.frame(frameType.windowUpdate, 0, 0, windowBytes(this.#wholeWindow - firstWindow));
+  }
+
+  get size(): number {
+    return this.#streams.size;
+  }
+
+  get heldBytes(): number {
+    return this.#shared.heldBytes;
+  }
+
+  /** Whether something of one more body would leave now. */
+  get hasRoom(): boolean {
+    return this.#shared.sendWindow > 0 && !this.#shared.outbox.isFull;
+  }
+
+  get(id: number): Http2Stream | undefined {
+    return this.#streams.get(id);
+  }
+
+  values(): Iterable<Http2Stream> {
+    return this.#streams.values();
+  }
+
+  open(id: number): Http2Stream {
+    const stream = new Http2Stream(id, this.#streamWindow, this.#shared);
+    this.#streams.set(id, stream);
+    return stream;
+  }
+
+  end(stream: Http2Stream): void {
+    this.#streams.delete(stream.id);
+    stream.end();
+  }
+
+  endAll(): void {
+    for (const stream of this.values()) this.end(stream);
+  }
+
+  /** Goes by what the far end has said of itself, and tells it so. */
+  settle({ windowBytes: window = this.#streamWindow, tableBytes }: Settings): void {
+    for (const stream of this.values()) {
+      if (!stream.widen(window - this.#streamWindow)) throw tooWide();
+    }
+    this.#streamWindow = window;
+    if (tableBytes !== undefined) this.#shared.outbox.limitHeaderTable(tableBytes);
+    this.#shared.outbox.frame(frameType.settings, flag.acknowledged, 0, Buffer.alloc(0));
+    this.advance();
+  }
+
+  /** So much has come. The window of all is widened again before the far end has to wait. */
+  narrow(bytes: number): void {
+    this.#receiveWindow -= bytes;
+    if (this.#receiveWindow < 0) throw tooWide();
+    if (2 * this.#receiveWindow >= this.#wholeWindow) return;
+    const taken = windowBytes(this.#wholeWindow - this.#receiveWindow);
+    this.#shared.outbox.frame(frameType.windowUpdate, 0, 0, taken);
+    this.#receiveWindow = this.#wholeWindow;
+  }
+
+  /** The far end takes more: of all streams if `id` is 0. Tells of a fault of that stream alone. */
+  widen(id: number, bytes: number): ErrorCode | undefined {
+    if (id === 0) this.#widenAll(bytes);
+    const stream = this.#streams.get(id);
+    if (stream === undefined) return undefined;
+    if (bytes === 0) return errorCode.protocol;
+    if (!stream.widen(bytes)) return errorCode.flowControl;
+    while (stream.advance());
+    return undefined;
+  }
+
+  /** One frame of each stream in turn, as long as the far end takes any. */
+  advance(): void {
+    let moving = [...this.values()];
+    while (moving.length > 0) moving = moving.filter((stream) => stream.advance());
+  }
+
+  #widenAll(bytes: number): void {
+    if (bytes === 0) throw wrong("a window is widened by nothing");
+    this.#shared.sendWindow += bytes;
+    if (this.#shared.sendWindow > windowMost) throw tooWide();
+    this.advance();
+  }
+}
+
+function tooWide(): ConnectionError {
+  return new ConnectionError(errorCode.flowControl, "more is sent than was asked for");
+}
+
+// What a connection says: all frames that one event brings about in one write. It leaves before the
+// next event is looked at, so the far end works meanwhile.
+
+/** More than this waits where it is until the far end has taken some. */
+const fullBytes = 262_144;
+const guessedBytesMost = 65_536;
+const nothing = Buffer.alloc(0);
+const initialTableBytes = 4_096;
+/** A dynamic table size update to 0 (RFC 7541 6.3): we never add to the table. */
+const emptyTable = Buffer.of(0x20);
+
+export class Outbox {
+  readonly #socket: Duplex;
+  readonly #onRoom: () => void;
+  #frames: Buffer = nothing;
+  #length = 0;
+  /** What the last write held: the next is likely to need as much room. */
+  #lastLength = 0;
+  #isTableUpdateDue = false;
+
+  /** `onRoom`: it may have been full, and is not any more. */
+  constructor(socket: Duplex, onRoom: () => void) {
+    this.#socket = socket.on("drain", onRoom);
+    this.#onRoom = onRoom;
+  }
+
+  get isFull(): boolean {
+    return this.#socket.writableLength + this.#length > fullBytes;
+  }
+
+  frame(type: number, flags: number, streamId: number, content: Uint8Array): void {
+    const at = this.#reserve(frameHeadBytes + content.length);
+    const frames = this.#frames;
+    frames.writeUIntBE(content.length, at, 3);
+    frames[at + 3] = type;
+    frames[at + 4] = flags;
+    frames.writeUInt32BE(streamId, at + 5);
+    frames.set(content, at + frameHeadBytes);
+  }
+
+  /** After the far end shrinks its table, the next block must confirm it (RFC 9113 4.3.1). */
+  limitHeaderTable(bytes: number): void {
+    this.#isTableUpdateDue ||= bytes < initialTableBytes;
+  }
+
+  /** As many frames as the block needs; `flags` without the one that ends headers. */
+  headers(flags: number, streamId: number, fields: Buffer): void {
+    const block = this.#isTableUpdateDue ? Buffer.concat([emptyTable, fields]) : fields;
+    this.#isTableUpdateDue = false;
+    let type: number = frameType.headers;
+    let ownFlags = flags;
+    for (let at = 0; ; at += frameBytesMost) {
+      const part = block.length > frameBytesMost ? block.subarray(at, at + frameBytesMost) : block;
+      const isLast = at + part.length === block.length;
+      this.frame(type, ownFlags | (isLast ? flag.endHeaders : 0), streamId, part);
+      if (isLast) return;
+      type = frameType.continuation;
+      ownFlags = 0;
+    }
+  }
+
+  /** Does not wait for more. */
+  readonly flush = (): void => {
+    if (this.#length === 0) return;
+    const wasFull = this.isFull;
+    const frames = this.#frames.subarray(0, this.#length);
+    this.#frames = nothing;
+    this.#lastLength = Math.min(this.#length, guessedBytesMost);
+    this.#length = 0;
+    const isTaken = this.#socket.writable && this.#socket.write(frames);
+    // A socket that takes all at once has nothing to drain, and says nothing.
+    if (isTaken && wasFull) process.nextTick(this.#onRoom);
+  };
+
+  #reserve(bytes: number): number {
+    const at = this.#length;
+    if (at === 0) process.nextTick(this.flush);
+    this.#length += bytes;
+    if (this.#length > this.#frames.length) {
+      const roomier = Buffer.allocUnsafe(Math.max(this.#length, 2 * at, this.#lastLength));
+      this.#frames.copy(roomier, 0, 0, at);
+      this.#frames = roomier;
+    }
+    return at;
+  }
 }

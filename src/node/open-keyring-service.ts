@@ -1,8 +1,7 @@
 // The region's keys on this node, as its configuration has them: where it fetches the unseal key,
 // and the socket on which its operator can bring one.
-import type { Clock } from "../base/clock.ts";
+import { later, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
-import { later } from "../base/later.ts";
 import { nodeSocketOf, type NodeOrder } from "../base/node-order.ts";
 import type { RaftGroup } from "../consensus/raft-group.ts";
 import { loadUnsealKeyFile } from "../crypto/unseal-key-file.ts";

@@ -1,7 +1,7 @@
 // Everything of a node that has to do with other regions, put together: its part in telling them,
 // the port where they call, and the operations for those who look after them.
-import { type Configuration, parseAddress } from "./config/config.ts";
-import { later } from "../base/later.ts";
+import { parseAddress, type Configuration } from "./config/config.ts";
+import { later } from "../base/clock.ts";
 import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
 import type { ReportedFinding } from "../generated/record-types.ts";
 import type { Log } from "../observability/log.ts";

@@ -1,6 +1,6 @@
 // What callers reach a node by: gRPC, and the AWS endpoint with health and metrics beside it.
 import { systemEntropy } from "../base/entropy.ts";
-import { later } from "../base/later.ts";
+import { later } from "../base/clock.ts";
 import type { WatchRequest } from "../generated/public-contract.ts";
 import {
   accessOperationNames,

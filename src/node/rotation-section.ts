@@ -1,6 +1,6 @@
 // The part of a node that rotates secrets while it leads, with what the log and the audit trail
 // hear of it.
-import { later } from "../base/later.ts";
+import { later } from "../base/clock.ts";
 import type { Log } from "../observability/log.ts";
 import { functionAt } from "../rotation/function-at.ts";
 import { RotationUpkeep } from "../rotation/rotation-upkeep.ts";

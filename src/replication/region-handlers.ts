@@ -3,7 +3,7 @@ import { describeRefusal, refuseCall } from "../base/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import { withoutOrigin } from "../secrets/rule-replicas.ts";
+import { withoutOrigin } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { decidingRegion } from "../services/identity-home.ts";
 import { changeRecords } from "../services/change-records.ts";

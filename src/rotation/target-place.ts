@@ -10,7 +10,7 @@ import {
   findRotationFunction,
   type FunctionPlace,
 } from "../services/rotation/rotation-functions.ts";
-import { openStored } from "../services/secrets/read-version.ts";
+import { openStored } from "../services/secrets/read-secret.ts";
 import { parseMembers, textAt } from "./functions/login.ts";
 import { RotationError } from "./functions/rotation-function.ts";
 

@@ -2,7 +2,7 @@
 import type { SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { RunState } from "./rotation.ts";
-import { isHiddenTombstone } from "./rule-replicas.ts";
+import { isHiddenTombstone } from "./placement.ts";
 import type { SecretChange, SecretRecord, StagingLabel, Tag, VersionId } from "./secret.ts";
 
 export type SecretEventKind =

@@ -10,6 +10,7 @@ import type { AccessNotes } from "./access-notes.ts";
 import type { AuthorizationParts, Authorize } from "./authorization/authorization.ts";
 import type { NodeTrail } from "./node-trail.ts";
 import type { FunctionRules } from "./function-address.ts";
+import { refuseCall } from "../base/errors.ts";
 
 export interface ServiceParts {
   readonly group: RaftGroup;
@@ -43,3 +44,12 @@ export type KeyStatus =
   | { readonly kind: "open" }
   /** The reason is for the operator of the node: nobody else is told. */
   | { readonly kind: "locked"; readonly reason: string };
+
+// The region's keys, for what cannot be done without them.
+
+/** Throws `node_locked`. */
+export function requireKeyring(keys: KeyringHolder): Keyring {
+  const keyring = keys.keyring();
+  if (keyring !== undefined) return keyring;
+  throw refuseCall("node_locked", {});
+}

@@ -8,8 +8,7 @@ import type { StateView } from "../machine/state-view.ts";
 import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
 import { changeRecords } from "./change-records.ts";
 import type { OperationCall } from "./operation-call.ts";
-import type { KeyringHolder } from "./parts.ts";
-import { requireKeyring } from "./require-keyring.ts";
+import { requireKeyring, type KeyringHolder } from "./parts.ts";
 
 const recordId = "region";
 

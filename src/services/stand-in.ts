@@ -7,11 +7,12 @@ import {
   isHolder,
   owedCopy,
   withNewHome,
+  isHiddenTombstone,
+  ruleOrigin,
   type Placement,
 } from "../secrets/placement.ts";
-import { isHiddenTombstone, ruleOrigin } from "../secrets/rule-replicas.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
-import { addressedRegion } from "./authorization/deciding-region.ts";
+import { addressedRegion } from "./authorization/question.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { OperationCall } from "./operation-call.ts";
 import type { SecretPage } from "./search/sorted-search.ts";

@@ -1,8 +1,8 @@
-import assert from "node:assert/strict";
 import { appendFile, readdir, readFile, rename, rm, truncate, writeFile } from "node:fs/promises";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import type { AuditTrail } from "../../src/audit/audit-trail.ts";
-import { openTrailFolder } from "../../src/audit/trail-folder.ts";
+import { openTrailFolder } from "../../src/audit/trail-writer.ts";
 import { verifyTrail } from "../../src/audit/verify-trail.ts";
 import { textOf } from "../../src/base/bytes.ts";
 import { SetTimers } from "../support/set-timers.ts";

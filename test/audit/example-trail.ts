@@ -2,7 +2,7 @@
 import type { AuditEvent } from "../../src/audit/audit-event.ts";
 import { AuditTrail, type AuditTrailParts } from "../../src/audit/audit-trail.ts";
 import { serviceEvent } from "../../src/audit/service-event.ts";
-import type { TrailFolder } from "../../src/audit/trail-folder.ts";
+import type { TrailFolder } from "../../src/audit/trail-writer.ts";
 import type { IsSigned } from "../../src/audit/trail-signature.ts";
 import {
   verifyTrail,
@@ -11,7 +11,7 @@ import {
 } from "../../src/audit/verify-trail.ts";
 import { concat, hex } from "../../src/base/bytes.ts";
 import { nodeId } from "../../src/base/ids.ts";
-import { later } from "../../src/base/later.ts";
+import { later } from "../../src/base/clock.ts";
 import { AuditSigner } from "../../src/crypto/audit-signer.ts";
 import { isSignedBy } from "../../src/crypto/curve-keys.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";

@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { beginningOf, wellFormed } from "../../src/base/fitting-text.ts";
+import assert from "node:assert/strict";
+import { beginningOf, wellFormed } from "../../src/base/bytes.ts";
 
 describe("wellFormed", () => {
   it("replaces halves of surrogate pairs, and nothing else", () => {

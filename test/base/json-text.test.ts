@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { jsonText } from "../../src/base/json-text.ts";
+import assert from "node:assert/strict";
+import { jsonText } from "../../src/base/bytes.ts";
 
 describe("jsonText", () => {
   it("writes every UTF-16 unit as JSON.stringify does", () => {

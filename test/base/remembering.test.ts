@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { remembering } from "../../src/base/remembering.ts";
+import assert from "node:assert/strict";
+import { remembering } from "../../src/base/lru-cache.ts";
 
 /** How often a text is made that is asked for twice, with so many others in between. */
 function timesMade(othersBetween: number): number {

@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import {
   boxOverheadBytes,
   nativeSecretbox,
@@ -8,7 +8,7 @@ import {
   portableSecretbox,
   secretbox,
   type Secretbox,
-} from "../../src/crypto/secretbox.ts";
+} from "../../src/crypto/sealed-blob.ts";
 
 const key = Uint8Array.from(randomBytes(32));
 const nonce = Uint8Array.from(randomBytes(nonceBytes));

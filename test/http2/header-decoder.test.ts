@@ -1,11 +1,10 @@
-import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { createServer, type AddressInfo } from "node:net";
 import { describe, it } from "mocha";
-import { FrameReader } from "../../src/http2/frame-reader.ts";
-import { headerBlock } from "../../src/http2/header-block.ts";
-import { HeaderDecoder, type Field } from "../../src/http2/header-decoder.ts";
+import assert from "node:assert/strict";
+import { FrameReader } from "../../src/http2/frame-parser.ts";
+import { headerBlock, HeaderDecoder, type Field } from "../../src/http2/header-decoder.ts";
 
 const decoder = () => new HeaderDecoder((fields) => fields);
 

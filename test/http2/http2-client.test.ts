@@ -1,8 +1,8 @@
-import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { errorCode, firstWindow, frameType } from "../../src/http2/frames.ts";
-import { withHead } from "../../src/http2/message-reader.ts";
+import { withHead } from "../../src/http2/grpc-call.ts";
 import { join, type Bytes } from "../fuzz/byte-mutator.ts";
 import { frame, literal } from "../fuzz/wire-inputs.ts";
 import { number32 } from "../transport/http2/far-end.ts";

@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { messageHeadBytes, MessageReader, withHead } from "../../src/http2/message-reader.ts";
+import assert from "node:assert/strict";
+import { messageHeadBytes, MessageReader, withHead } from "../../src/http2/grpc-call.ts";
 
 function readInParts(messages: readonly Buffer[]): readonly Buffer[] {
   const body = Buffer.concat(messages.map(withHead));

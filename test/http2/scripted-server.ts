@@ -1,10 +1,10 @@
 // Our client without a socket, and a server that says whatever a test wants, frame by frame.
 import { Duplex } from "node:stream";
 import { callHead, type CallRequest } from "../../src/http2/client-call.ts";
-import { FrameReader } from "../../src/http2/frame-reader.ts";
+import { FrameReader } from "../../src/http2/frame-parser.ts";
 import { firstWindow } from "../../src/http2/frames.ts";
 import { Http2Client, type ClientLimits } from "../../src/http2/http2-client.ts";
-import { withHead } from "../../src/http2/message-reader.ts";
+import { withHead } from "../../src/http2/grpc-call.ts";
 import { join, type Bytes } from "../fuzz/byte-mutator.ts";
 import { frame, literal } from "../fuzz/wire-inputs.ts";
 

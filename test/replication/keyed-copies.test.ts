@@ -1,10 +1,10 @@
-import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { OpenError } from "../../src/crypto/open-error.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { keyIdOf } from "../../src/secrets/data-keys.ts";
 import { rewrapSome } from "../../src/services/keys/rewrap.ts";
-import { requireKeyring } from "../../src/services/require-keyring.ts";
+import { requireKeyring } from "../../src/services/parts.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";

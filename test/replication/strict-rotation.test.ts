@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { later } from "../../src/base/later.ts";
+import assert from "node:assert/strict";
+import { later } from "../../src/base/clock.ts";
 import { inFourSteps } from "../../src/rotation/functions/four-steps.ts";
 import type {
   RotationCall,

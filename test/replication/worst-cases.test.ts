@@ -1,5 +1,5 @@
-import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { arnSuffix } from "../../src/base/arn.ts";
 import { sealParcel } from "../../src/crypto/region-parcel.ts";
 import type { LinkAnswer } from "../../src/replication/link-codec.ts";
@@ -8,7 +8,7 @@ import { publicKeysOf } from "../../src/replication/receiving/link-handlers.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { withNewHome } from "../../src/secrets/placement.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
-import { requireKeyring } from "../../src/services/require-keyring.ts";
+import { requireKeyring } from "../../src/services/parts.ts";
 import { counterOf, internal, type Fields } from "../../src/storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../src/storage/codecs/message-fields.ts";
 import { markTo } from "../../src/storage/codecs/placement-row.ts";

@@ -12,7 +12,7 @@ import type {
 import type { Command, CommandOutcome } from "../../src/machine/command.ts";
 import { defaultSecretLimits } from "../../src/secrets/limits.ts";
 import type { NewVersion, SealedValue, SecretRecord } from "../../src/secrets/secret.ts";
-import { provenByEntry } from "../../src/services/dispatch/proof-by-entry.ts";
+import { provenByEntry } from "../../src/services/dispatch/group-in-call.ts";
 import { SimGroup } from "./node-group.ts";
 import type { SimNode } from "./node-machine.ts";
 import type { Random } from "./node-random.ts";

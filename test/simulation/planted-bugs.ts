@@ -122,7 +122,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "answer of a leader without an entry or a round",
-    file: "src/services/dispatch/proof-by-entry.ts",
+    file: "src/services/dispatch/group-in-call.ts",
     find: "if (this.#readIn === undefined) return;",
     replace: "if (options.deadlineMs > 0) return;",
   },

@@ -1,6 +1,6 @@
 // The Authorization header of Signature Version 4, by a strict grammar: one way to write it.
 import { refuseCall, type RefusedError } from "../../base/errors.ts";
-import { remembering } from "../../base/remembering.ts";
+import { remembering } from "../../base/lru-cache.ts";
 
 export interface Authorization {
   readonly accessKeyId: string;

@@ -5,7 +5,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { assert } from "../../base/assert.ts";
 import { readShownToken } from "../../crypto/credential-text.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
-import { oneTimeCredential } from "../../services/authorization/standing.ts";
+import { oneTimeCredential } from "../../services/authorization/known-principals.ts";
 import { scopeText, signingKey, type Scope } from "./signature.ts";
 import { UsedSignatures } from "./used-signatures.ts";
 

@@ -2,8 +2,7 @@
 // trail too, those who may ask hear why.
 import { RefusedError, type Refusal, type RefusalCode } from "../../base/errors.ts";
 import type { Clock } from "../../base/clock.ts";
-import { readShownToken } from "../../crypto/credential-text.ts";
-import { readBearer } from "../../crypto/session-text.ts";
+import { readShownToken, readBearer } from "../../crypto/credential-text.ts";
 import type { AuthorizationParts } from "../../services/authorization/authorization.ts";
 import { whyRefused } from "../../services/authorization/refused-credential.ts";
 

@@ -7,16 +7,17 @@ import type { Clock } from "../../base/clock.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { LruCache } from "../../base/lru-cache.ts";
-import { readShownToken } from "../../crypto/credential-text.ts";
+import { readShownToken, readBearer, type SessionKeys } from "../../crypto/credential-text.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
-import { readBearer, type SessionKeys } from "../../crypto/session-text.ts";
 import type { AccessKeyRecord, PrincipalRecord } from "../../generated/record-types.ts";
-import type { KnownPrincipals } from "../../services/authorization/known-principals.ts";
+import {
+  endOf,
+  isSpent,
+  type KnownPrincipals,
+} from "../../services/authorization/known-principals.ts";
 import { openSession, sessionPrincipal } from "../../services/access/session-credentials.ts";
-import { endOf, isSpent } from "../../services/authorization/standing.ts";
-import type { KeyringHolder } from "../../services/parts.ts";
-import { requireKeyring } from "../../services/require-keyring.ts";
+import { requireKeyring, type KeyringHolder } from "../../services/parts.ts";
 import { decoySecretAccessKey, type CredentialStore, type Signer } from "./credential-store.ts";
 import { scopeText, signingKey, type Scope } from "./signature.ts";
 

@@ -1,7 +1,7 @@
 // When a request says it was signed, and whether that is now. SDKs match on these sentences and
 // correct their clock by the Date header of the answer.
 import { epochMs, type EpochMs } from "../../base/ids.ts";
-import { remembering } from "../../base/remembering.ts";
+import { remembering } from "../../base/lru-cache.ts";
 
 const toleranceMs = 5 * 60 * 1000;
 

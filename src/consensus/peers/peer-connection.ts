@@ -8,7 +8,7 @@ import type { EndSignal } from "../../base/call-end.ts";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import { callHead, type CallEnding } from "../../http2/client-call.ts";
 import { Http2Client, type ClientLimits } from "../../http2/http2-client.ts";
-import { withHead } from "../../http2/message-reader.ts";
+import { withHead } from "../../http2/grpc-call.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import {
   handshakeFailure,

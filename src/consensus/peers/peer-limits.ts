@@ -1,6 +1,6 @@
 // What a connection between nodes may take. Only a node of the cluster gets one, and it carries the
 // calls of all who ask that node, so these are bounds for a node gone wrong, not for a busy one.
-import type { PortLimits } from "../../http2/port-limits.ts";
+import type { PortLimits } from "../../http2/http2-connection.ts";
 
 /** Beyond so many, forwarded calls wait where they come from. */
 const streams = 32_768;

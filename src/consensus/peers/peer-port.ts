@@ -7,9 +7,8 @@ import { status, type MethodDefinition } from "@grpc/grpc-js";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { answerWithoutCall, GrpcCall, type GrpcCallOptions } from "../../http2/grpc-call.ts";
-import type { ConnectionOptions } from "../../http2/http2-connection.ts";
+import { ServedConnections, type ConnectionOptions } from "../../http2/http2-connection.ts";
 import { serveCall } from "../../http2/served-calls.ts";
-import { ServedConnections } from "../../http2/served-connections.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import {
   callerOf,

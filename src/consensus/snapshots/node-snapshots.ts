@@ -1,9 +1,8 @@
 // Connects snapshot sending and receiving to a running node's driver, store and peer links.
 import { setTimeout as pause } from "node:timers/promises";
-import type { Clock } from "../../base/clock.ts";
+import { later, type Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { NodeId, Term } from "../../base/ids.ts";
-import { later } from "../../base/later.ts";
 import { holdsUpTo } from "../../raft/snapshot.ts";
 import type { NodeStore } from "../../storage/node-store.ts";
 import type { RaftDriver } from "../driver.ts";

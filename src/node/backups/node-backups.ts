@@ -1,5 +1,5 @@
 // A node's part in backups: it makes them for callers, and on the region's schedule while it leads.
-import { later } from "../../base/later.ts";
+import { later } from "../../base/clock.ts";
 import { BackupService } from "../../services/cluster/create-backup.ts";
 import type { Parts, Surroundings } from "../node-parts.ts";
 import { openStore } from "./open-store.ts";

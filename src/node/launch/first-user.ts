@@ -6,7 +6,7 @@ import { renderEnvFile, variablesIn } from "../../base/env-file.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
 import { takeUp } from "../../services/access/first-start.ts";
-import { neverImplied } from "../../services/authorization/standing.ts";
+import { neverImplied } from "../../services/authorization/known-principals.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import type { Configuration } from "../config/config.ts";
 import type { NodeDirectory } from "./node-directory.ts";

@@ -4,7 +4,7 @@ import { createReadStream, statSync } from "node:fs";
 import { textOf } from "../../base/bytes.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
-import { later } from "../../base/later.ts";
+import { later } from "../../base/clock.ts";
 import type { UnsealChoice } from "../../base/offline-order.ts";
 import type { SealSource } from "../../base/seal-source.ts";
 import { KeyCommandError, type KeyCommand } from "../../crypto/key-command.ts";

@@ -2,8 +2,14 @@
 // secrets, one over the policies, and one question to the other region.
 import { arnIn } from "../../base/arn.ts";
 import type { KnownRegion, ReportedFinding, StoredRule } from "../../generated/record-types.ts";
-import { copyRegions, isOwed, isReplica, type RegionCopy } from "../../secrets/placement.ts";
-import { hasSameKeyIn, replicaKeyId } from "../../secrets/rule-replicas.ts";
+import {
+  copyRegions,
+  isOwed,
+  isReplica,
+  hasSameKeyIn,
+  replicaKeyId,
+  type RegionCopy,
+} from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { principalIn } from "../../services/principal-codec.ts";

@@ -4,7 +4,7 @@
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { requireKeyring } from "../../services/require-keyring.ts";
+import { requireKeyring } from "../../services/parts.ts";
 import { isLinkTrouble } from "../region-wire.ts";
 import type { RegionLinksParts } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";

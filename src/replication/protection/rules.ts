@@ -11,9 +11,9 @@ import {
   grown,
   isReplica,
   owedCopy,
+  isLinkedByRule,
   type Placement,
 } from "../../secrets/placement.ts";
-import { isLinkedByRule } from "../../secrets/rule-replicas.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 

@@ -6,8 +6,7 @@ import type { KnownRegion, ReadinessReport } from "../../generated/record-types.
 import { mayDo } from "../../keys/key-states.ts";
 import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import type { Placement } from "../../secrets/placement.ts";
-import { ruleOrigin } from "../../secrets/rule-replicas.ts";
+import { ruleOrigin, type Placement } from "../../secrets/placement.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { findKey, keySearch } from "../../services/keys/find-key.ts";
 import type { OperationCall } from "../../services/operation-call.ts";

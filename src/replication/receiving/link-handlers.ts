@@ -18,8 +18,7 @@ import { changeRecords, type PlannedRecords } from "../../services/change-record
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { propose } from "../../services/operation-call.ts";
-import type { ServiceParts } from "../../services/parts.ts";
-import { requireKeyring } from "../../services/require-keyring.ts";
+import { requireKeyring, type ServiceParts } from "../../services/parts.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
 import {
   counterOf,

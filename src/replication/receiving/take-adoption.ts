@@ -8,7 +8,7 @@ import { planUntilApplied } from "../../services/change-records.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { materialThatSeals } from "../../services/keys/key-material-of.ts";
 import { propose, type OperationCall } from "../../services/operation-call.ts";
-import { requireKeyring } from "../../services/require-keyring.ts";
+import { requireKeyring } from "../../services/parts.ts";
 import { paddingIn, sealVersion } from "../../services/secrets/request-value.ts";
 import { present, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";

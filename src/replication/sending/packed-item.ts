@@ -8,12 +8,13 @@ import { keyRefOf } from "../../crypto/sealed-blob.ts";
 import { labelledVersions } from "../../secrets/labels.ts";
 import {
   markOf,
+  isLinkedByRule,
+  replicaKeyId,
   type DocumentMark,
   type Placement,
   type RegionCopy,
 } from "../../secrets/placement.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
-import { isLinkedByRule, replicaKeyId } from "../../secrets/rule-replicas.ts";
 import type { SealedValue, SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { materialThatOpens } from "../../services/keys/key-material-of.ts";

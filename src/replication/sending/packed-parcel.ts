@@ -1,7 +1,7 @@
 // Many secrets for one parcel, with the values that the other region lacks.
 import type { IndexPlace } from "../../machine/state-view.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { requireKeyring } from "../../services/require-keyring.ts";
+import { requireKeyring } from "../../services/parts.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { packedItem, type OwedSecret, type PackedItem } from "./packed-item.ts";

@@ -5,7 +5,7 @@ import type { LinkKeys } from "../../crypto/link-keys.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexedName, IndexPlace } from "../../machine/state-view.ts";
 import { owedTerm } from "../../secrets/queries/index-entries.ts";
-import { replicaKeyId } from "../../secrets/rule-replicas.ts";
+import { replicaKeyId } from "../../secrets/placement.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
 import { identityHome } from "../identity-standing.ts";

@@ -7,7 +7,7 @@ import type { IndexPlace } from "../../machine/state-view.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
-import { requireKeyring } from "../../services/require-keyring.ts";
+import { requireKeyring } from "../../services/parts.ts";
 import { CopyComparison } from "./copy-comparison.ts";
 import { retryFailedReplicas } from "./failed-replicas.ts";
 import { knownRegions } from "../known-regions.ts";

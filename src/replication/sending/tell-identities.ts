@@ -6,7 +6,7 @@ import type { IdentityHome } from "../../generated/record-types.ts";
 import type { FoundRecord } from "../../machine/record-place.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { changeRecords } from "../../services/change-records.ts";
-import { requireKeyring } from "../../services/require-keyring.ts";
+import { requireKeyring } from "../../services/parts.ts";
 import { identityHomeId } from "../../services/identity-home.ts";
 import { mergeRevocation } from "../../services/access/revocations.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";

@@ -1,6 +1,6 @@
 // What a target's error means for a rotation, and how much of its text a person gets to see: the
 // target may be hostile, and may say back the password it was sent.
-import { beginningOf } from "../../base/fitting-text.ts";
+import { beginningOf } from "../../base/bytes.ts";
 import type { Login } from "./login.ts";
 import { RotationError, type LoginObstacle, type RotationFailure } from "./rotation-function.ts";
 

@@ -1,6 +1,6 @@
 // Work that ends when it is called off, or has taken too long. `AbortSignal.any` with an
 // `AbortSignal.timeout` does not do that: Node 20 collects the timeout as garbage before it fires.
-import { later } from "../../base/later.ts";
+import { later } from "../../base/clock.ts";
 
 /** Gives `work` a signal that fires with `signal` or after `limitMs`. Throws what `work` throws. */
 export async function withinLimit<Answer>(

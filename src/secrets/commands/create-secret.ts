@@ -3,8 +3,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../base/outcome.ts";
 import { changeTo, identityOf } from "../change.ts";
 import { textAfter } from "../given-text.ts";
-import type { Placement } from "../placement.ts";
-import { isHiddenTombstone } from "../rule-replicas.ts";
+import { isHiddenTombstone, type Placement } from "../placement.ts";
 import { mergeTags } from "../tags.ts";
 import { tokenUse, writeValue } from "../write-value.ts";
 import type {

@@ -3,8 +3,7 @@ import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../base/outcome.ts";
 import { changeTo, identityOf, isTarget, removed, withoutPolicy } from "../change.ts";
 import { dayMs, recoveryWindowDays as range } from "../limits.ts";
-import { owedCopy } from "../placement.ts";
-import { isLinkedByRule } from "../rule-replicas.ts";
+import { owedCopy, isLinkedByRule } from "../placement.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";
 
 export interface DeleteSecret extends SecretTarget {

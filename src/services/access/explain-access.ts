@@ -8,8 +8,8 @@ import { requireAllowed, type Handler } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { requireAccess } from "./change-access.ts";
 import { entityArn, entityId, parseEntity } from "./names.ts";
-import { questionOf } from "../authorization/deciding-region.ts";
-import { standingOf } from "../authorization/standing.ts";
+import { questionOf } from "../authorization/question.ts";
+import { standingOf } from "../authorization/known-principals.ts";
 import { supposedQuestions, type SupposedQuestion } from "./supposed-request.ts";
 
 export const explainDecisionById: Handler<"ExplainDecision"> = async (call, { decisionId }) => {

@@ -15,7 +15,7 @@ import { changeKeyRecords, putKey } from "../keys/change-key.ts";
 import { giveAlias } from "../keys/key-aliases.ts";
 import { newKey } from "../keys/new-key.ts";
 import type { OperationCall } from "../operation-call.ts";
-import { requireKeyring } from "../require-keyring.ts";
+import { requireKeyring } from "../parts.ts";
 import { stateTime } from "../state-time.ts";
 import { addAccessKey, addToken } from "./plan-credentials.ts";
 import {

@@ -10,7 +10,7 @@ import type { Entropy } from "../../base/entropy.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { OpenError } from "../../crypto/open-error.ts";
-import { bearerOf, mintSessionKey, type SessionKeys } from "../../crypto/session-text.ts";
+import { bearerOf, mintSessionKey, type SessionKeys } from "../../crypto/credential-text.ts";
 
 export interface SessionCredentials extends SessionKeys {
   /** For gRPC: all of the above in one. */

@@ -12,11 +12,9 @@ import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { CredentialUses } from "./credential-uses.ts";
 import { Decisions } from "./decisions.ts";
-import { KnownPrincipals } from "./known-principals.ts";
-import { questionOf } from "./deciding-region.ts";
-import type { Asking, Question } from "./question.ts";
+import { KnownPrincipals, standingOf } from "./known-principals.ts";
+import { questionOf, type Asking, type Question } from "./question.ts";
 import { whyRefused } from "./refused-credential.ts";
-import { standingOf } from "./standing.ts";
 import type { Caller } from "./caller.ts";
 
 /** What an action is about. */

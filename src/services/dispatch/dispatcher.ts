@@ -6,7 +6,7 @@ import { refuseCall, RefusedError } from "../../base/errors.ts";
 import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { Caller } from "../authorization/caller.ts";
-import { IndexNotingGroup, type NotedIndex } from "./noted-index.ts";
+import { IndexNotingGroup, provenByEntry, type NotedIndex } from "./group-in-call.ts";
 import { withKeyArn } from "../keys/find-key.ts";
 import type { Handler, OperationCall, Handlers } from "../operation-call.ts";
 import {
@@ -25,11 +25,9 @@ import {
 } from "../../contract/operations.ts";
 import { policyAction } from "../../contract/policy-action.ts";
 import { validateRequest } from "../../contract/validate-request.ts";
-import type { ServiceParts } from "../parts.ts";
+import { requireKeyring, type ServiceParts } from "../parts.ts";
 import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-codec.ts";
-import { provenByEntry } from "./proof-by-entry.ts";
 import type { RateLimits } from "../rate-limits.ts";
-import { requireKeyring } from "../require-keyring.ts";
 import { addressedCaller } from "../stand-in.ts";
 import { requireOwnName } from "../node-caller.ts";
 

@@ -6,8 +6,8 @@ import { decide, type AttachedPolicy } from "../../access/decide.ts";
 import { assert } from "../../base/assert.ts";
 import { refuseCall } from "../../base/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { questionOf } from "../authorization/deciding-region.ts";
-import { standingOf } from "../authorization/standing.ts";
+import { questionOf } from "../authorization/question.ts";
+import { standingOf } from "../authorization/known-principals.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { keyResource } from "./find-key.ts";
 

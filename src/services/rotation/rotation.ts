@@ -35,7 +35,7 @@ import { encodePrincipal } from "../principal-codec.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { requireRotatable } from "../keys/key-of-secret.ts";
 import { sealFor } from "../secrets/seal-for-secret.ts";
-import { openStored } from "../secrets/read-version.ts";
+import { openStored } from "../secrets/read-secret.ts";
 import { findRotationFunction, resolveFunctionName } from "./rotation-functions.ts";
 
 /**

@@ -15,7 +15,7 @@ import { requireAllowed, type OperationCall } from "../operation-call.ts";
 import type { Resource } from "../authorization/authorization.ts";
 import type { ServiceParts } from "../parts.ts";
 import type { OperationName } from "../../contract/operations.ts";
-import { addressedRegion } from "../authorization/deciding-region.ts";
+import { addressedRegion } from "../authorization/question.ts";
 import { isVisible } from "../stand-in.ts";
 
 /** AWS's validator takes `!` too, which managed secrets have in their names. */

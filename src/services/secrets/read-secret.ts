@@ -5,10 +5,16 @@ import { RefusedError } from "../../base/errors.ts";
 import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
 import { findBehindBarrier, findSecret, requireAllowedSecretId } from "./find-secret.ts";
-import { requireAllowed, type Handler } from "../operation-call.ts";
-import { readVersion } from "./read-version.ts";
+import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { shownPlacement } from "./replication.ts";
 import { describedMembers, stagesByVersion } from "./shown-secret.ts";
+import { assert } from "../../base/assert.ts";
+import type { Plaintext } from "../../base/plaintext.ts";
+import { OpenError } from "../../crypto/open-error.ts";
+import { chooseVersion, type VersionChoice } from "../../secrets/queries/get-secret-value.ts";
+import { openingMaterial } from "../keys/key-of-secret.ts";
+import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 
 /** AWS: GetSecretValue. Throws `decryption_failed` too, when what is stored does not open. */
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
@@ -52,3 +58,62 @@ export const getRandomPassword: Handler<"GetRandomPassword"> = async (call, requ
   using password = outcome.reply;
   return { randomPassword: textOf(password.reveal()) };
 };
+
+// One version of a secret with its value in the clear: what GetSecretValue and BatchGetSecretValue
+// answer.
+
+/**
+ * Reads in one turn, so that the record and the value it names are of one state: hand in a record
+ * that was found in this very turn. Notes that the version was read.
+ *
+ * Throws `secret_deleted`, `version_not_found`, `label_not_on_version`, `label_not_found`,
+ * `kms_access_denied`, and `decryption_failed` when its key may not be used or does not open it.
+ */
+export function readVersion(
+  call: OperationCall,
+  secret: SecretRecord,
+  choice: VersionChoice,
+): ResponseOf<"GetSecretValue"> {
+  const chosen = chooseVersion(secret, choice);
+  if (!chosen.ok) throw new RefusedError(chosen.refusal);
+
+  const { versionId, version, labels } = chosen.reply;
+  const stored = call.parts.group.view.sealedValue(secret.name, versionId);
+  assert(stored !== undefined, "a version has a value");
+  using plaintext = openStored(call, { secret, versionId, stored });
+  call.parts.accessNotes.note(secret, versionId);
+  const { arn, name } = secret;
+  const versionStages = labels.length === 0 ? undefined : labels;
+  const createdDate = version.createdAt;
+  // In the form it was given in. The answer's bytes are its own: the plaintext is wiped.
+  if (stored.kind === "binary") {
+    const secretBinary = new Uint8Array(plaintext.reveal());
+    return { arn, name, versionId, versionStages, createdDate, secretBinary };
+  }
+  const secretString = textOf(plaintext.reveal());
+  assert(secretString !== undefined, "a string was sealed as UTF-8");
+  return { arn, name, versionId, versionStages, createdDate, secretString };
+}
+
+interface StoredVersion {
+  readonly secret: SecretRecord;
+  readonly versionId: VersionId;
+  readonly stored: SealedValue;
+}
+
+/** The plaintext is the caller's to wipe. Throws `kms_access_denied` and `decryption_failed`. */
+export function openStored(
+  call: OperationCall,
+  { secret, versionId, stored }: StoredVersion,
+): Plaintext {
+  const { arn, versions } = secret;
+  const version = versions.get(versionId);
+  assert(version !== undefined, "a value belongs to a version");
+  const under = openingMaterial(call, version.keyRef, { arn, versionId });
+  try {
+    return call.keyring.openValue({ arn, versionId, kind: stored.kind }, stored, under);
+  } catch (cause) {
+    if (!(cause instanceof OpenError)) throw cause;
+    throw new RefusedError({ code: "decryption_failed", facts: {} }, { cause });
+  }
+}

@@ -14,10 +14,12 @@ import {
   owedCopy,
   ownSecret,
   primaryRegionOf,
+  explicitCopies,
+  isLinkedByRule,
+  madeExplicit,
   type Placement,
   type RegionCopy,
 } from "../../secrets/placement.ts";
-import { explicitCopies, isLinkedByRule, madeExplicit } from "../../secrets/rule-replicas.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { findLiveSecret, findOwnSecret } from "./find-secret.ts";

@@ -8,7 +8,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../base/errors.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
 import { mayBeRetry } from "../../secrets/commands/create-secret.ts";
-import { isHiddenTombstone } from "../../secrets/rule-replicas.ts";
+import { isHiddenTombstone } from "../../secrets/placement.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";

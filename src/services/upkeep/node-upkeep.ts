@@ -1,7 +1,7 @@
 // What a node sees to by itself as long as it runs: telling the leader of reads, of credentials in
 // use and of its audit trail, and, while it is the leader, taking up what a new region begins with,
 // ending what has outlived its recovery window, and rotating and ending keys.
-import { later } from "../../base/later.ts";
+import { later } from "../../base/clock.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/audit-signer.ts";

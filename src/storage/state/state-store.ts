@@ -6,11 +6,11 @@ import { textOf } from "../../base/bytes.ts";
 import { epochMs, type LogIndex, type NodeId } from "../../base/ids.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { JoinTokenRecord, MemberRecord, RemovedNode } from "../../machine/member-record.ts";
-import {
-  type FoundRecord,
-  type RecordPlace,
-  type RecordRange,
-  type StoredRecord,
+import type {
+  FoundRecord,
+  RecordPlace,
+  RecordRange,
+  StoredRecord,
 } from "../../machine/record-place.ts";
 import {
   eventsKept,
@@ -61,8 +61,7 @@ import {
   decodeStoredSecret,
   decodeValue,
 } from "../codecs/row-codec.ts";
-import { RememberedRow } from "./remembered-row.ts";
-import { RememberedRows } from "./remembered-rows.ts";
+import { RememberedRow, RememberedRows } from "./remembered-rows.ts";
 import { rowNumber, withChange } from "./state-digest.ts";
 import { encodeRow, rowKeyOf, type RowOfState } from "./stored-row.ts";
 

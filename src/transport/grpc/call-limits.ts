@@ -1,7 +1,7 @@
 // Counts the limits that gRPC keeps by itself, and tells nobody of: messages that are too long, and
 // connections on which no more calls can begin.
 import { firstWindow } from "../../http2/frames.ts";
-import type { PortLimits } from "../../http2/port-limits.ts";
+import type { PortLimits } from "../../http2/http2-connection.ts";
 import type { OnLimit } from "../../observability/limit-names.ts";
 import type { BareStatus } from "./bare-status.ts";
 

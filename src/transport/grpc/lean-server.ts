@@ -9,7 +9,7 @@ import type {
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { GrpcCall } from "../../http2/grpc-call.ts";
-import { ServedConnections } from "../../http2/served-connections.ts";
+import { ServedConnections } from "../../http2/http2-connection.ts";
 import type { Http2Stream } from "../../http2/http2-stream.ts";
 import type { RequestHead } from "../../http2/request-head.ts";
 import { serveCall, type ServedMethod } from "../../http2/served-calls.ts";

@@ -2,7 +2,7 @@
 // every gRPC library looks. All trailers together stay under 4 KiB, which is what nginx
 // buffers by default: beyond that the caller gets a 502 instead of the status.
 import type { status } from "@grpc/grpc-js";
-import { beginningOf, wellFormed } from "../../base/fitting-text.ts";
+import { beginningOf, wellFormed } from "../../base/bytes.ts";
 import type { Refusal, RefusalCode } from "../../base/errors.ts";
 import { google } from "../../generated/rpc-status.js";
 

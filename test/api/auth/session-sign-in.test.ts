@@ -1,6 +1,6 @@
 // Somebody in a session signs in, by a signature or by a token, as long as the session is good.
-import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import type { Principal } from "../../../src/access/principal.ts";
 import type { Session } from "../../../src/access/session.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
@@ -14,7 +14,7 @@ import {
   sessionCredentials,
   type SessionCredentials,
 } from "../../../src/services/access/session-credentials.ts";
-import { requireKeyring } from "../../../src/services/require-keyring.ts";
+import { requireKeyring } from "../../../src/services/parts.ts";
 import { actingAs, addRole } from "../../services/access/known-role.ts";
 import {
   refusalOf,

@@ -1,10 +1,10 @@
 // While a region is upgraded, our own HTTP/2 meets grpc-js at either end.
-import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { connect } from "node:tls";
 import { promisify } from "node:util";
 import { Metadata, Server, status, type ServerDuplexStream } from "@grpc/grpc-js";
 import { afterEach, before, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { CallEnd } from "../../../src/base/call-end.ts";
 import { hostAndPort } from "../../../src/base/host-and-port.ts";
 import { nodeId } from "../../../src/base/ids.ts";
@@ -30,7 +30,7 @@ import {
 } from "../../../src/consensus/peers/peer-service.ts";
 import { callHead } from "../../../src/http2/client-call.ts";
 import { Http2Client } from "../../../src/http2/http2-client.ts";
-import { messageHeadBytes } from "../../../src/http2/message-reader.ts";
+import { messageHeadBytes } from "../../../src/http2/grpc-call.ts";
 import { peerAuthority } from "../../support/peer-certificates.ts";
 import { identityOf } from "../running-region.ts";
 import { serverCredentials } from "./grpc-js-peer.ts";

@@ -1,7 +1,6 @@
 // A region of one without wires: the production log, storage, consensus and state machine, and a
 // way to propose.
-import { systemClock } from "../../../src/base/clock.ts";
-import { later } from "../../../src/base/later.ts";
+import { systemClock, later } from "../../../src/base/clock.ts";
 import type { CompactionLimits } from "../../../src/consensus/compaction.ts";
 import { RaftDriver } from "../../../src/consensus/driver.ts";
 import { Proposals } from "../../../src/consensus/proposals.ts";

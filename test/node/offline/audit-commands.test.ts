@@ -1,12 +1,12 @@
 // The commands on audit trails, over real files.
-import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
-import { openTrailFolder } from "../../../src/audit/trail-folder.ts";
+import assert from "node:assert/strict";
+import { openTrailFolder } from "../../../src/audit/trail-writer.ts";
 import type { AuditHeadFact } from "../../../src/base/offline-order.ts";
 import { follow } from "../../../src/node/offline/follow-audit.ts";
 import { searchAudit } from "../../../src/node/offline/search-audit.ts";

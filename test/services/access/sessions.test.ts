@@ -1,14 +1,19 @@
 // Somebody becomes a role for a while: who may, for how long, and how it is ended.
-import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import type { Principal } from "../../../src/access/principal.ts";
 import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
 import { openSession, sessionPrincipal } from "../../../src/services/access/session-credentials.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
-import { requireKeyring } from "../../../src/services/require-keyring.ts";
+import { requireKeyring } from "../../../src/services/parts.ts";
 import { policyText } from "../../access/example-policy.ts";
-import { administrator, assertRefused, serviceNode, withSecret } from "../service-node.ts";
-import type { ServiceNode } from "../service-node.ts";
+import {
+  administrator,
+  assertRefused,
+  serviceNode,
+  withSecret,
+  type ServiceNode,
+} from "../service-node.ts";
 import { addRole } from "./known-role.ts";
 import { addUser } from "./known-user.ts";
 

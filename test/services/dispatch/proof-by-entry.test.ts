@@ -1,10 +1,10 @@
-import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { refuseCall } from "../../../src/base/errors.ts";
 import type { Term } from "../../../src/base/ids.ts";
 import type { RaftGroup } from "../../../src/consensus/raft-group.ts";
 import type { Command } from "../../../src/machine/command.ts";
-import { provenByEntry } from "../../../src/services/dispatch/proof-by-entry.ts";
+import { provenByEntry } from "../../../src/services/dispatch/group-in-call.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { SoloRaftGroup } from "../../support/solo-raft-group.ts";
 import { assertRefused } from "../service-node.ts";
