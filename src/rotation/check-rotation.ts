@@ -14,8 +14,7 @@ import {
   type Finding,
   type RotationFunction,
 } from "./functions/rotation-function.ts";
-import { HostedSecrets } from "./hosted-secrets.ts";
-import { inNameOf } from "./in-name.ts";
+import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
 
 export type FunctionAt = (place: FunctionPlace) => RotationFunction;
 

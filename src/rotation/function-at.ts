@@ -1,12 +1,20 @@
-// From where a rotation function is to the function itself.
-import { functionAddress, type FunctionRules } from "../services/function-address.ts";
+// Resolves a function's registration to the function: built in, or served over HTTPS or gRPC.
+import {
+  functionAddress,
+  type FunctionRules,
+  type HostRules,
+} from "../services/function-address.ts";
 import type { FunctionPlace } from "../services/rotation/rotation-functions.ts";
-import { checkedAddresses } from "./elsewhere/checked-addresses.ts";
-import { invokeGrpc } from "./elsewhere/grpc-function.ts";
-import { invokeLambda } from "./elsewhere/lambda-function.ts";
-import { functionElsewhere } from "./elsewhere/step-event.ts";
-import { builtInFunction } from "./functions/built-in-functions.ts";
-import { RotationError, type RotationFunction } from "./functions/rotation-function.ts";
+import { checkedAddresses } from "./external/post.ts";
+import { invokeGrpc } from "./external/grpc-function.ts";
+import { functionElsewhere, invokeLambda } from "./external/external-function.ts";
+import { alternatingUsers } from "./strategies/alternating-users.ts";
+import { enginesByName } from "./engines/engines-by-name.ts";
+import { randomValue } from "./functions/new-password.ts";
+import { oauthFunctionName, oauthRefreshToken } from "./external/oauth-refresh-token.ts";
+import { misconfigured, type RotationFunction } from "./functions/rotation-function.ts";
+import { singleUser } from "./strategies/single-user.ts";
+import { inOwnProcess } from "./engines/target-process.ts";
 
 /**
  * Throws `RotationError` for one that this release does not have, or may not call: what was allowed
@@ -17,14 +25,35 @@ export function functionAt(place: FunctionPlace, rules: FunctionRules): Rotation
   if (builtin !== undefined) {
     const found = builtInFunction(builtin, rules);
     if (found !== undefined) return found;
-    throw new RotationError("misconfigured", `This release has no rotation function ${builtin}.`);
+    throw misconfigured(`This release has no rotation function ${builtin}.`);
   }
   const address = functionAddress(place, rules);
-  if (typeof address === "string") throw new RotationError("misconfigured", address);
+  if (typeof address === "string") throw misconfigured(address);
   return functionElsewhere(name, async (step, call) => {
     const addresses = await checkedAddresses(address.host, rules);
     await (url === undefined
       ? invokeGrpc({ ...address, addresses, authorities }, step, call)
       : invokeLambda({ url, addresses, authorities }, step, call));
   });
+}
+
+const functions: readonly RotationFunction[] = [
+  ...Array.from(enginesByName, ([name, engine]) => [
+    singleUser(`${name}-single-user`, inOwnProcess(name, engine)),
+    alternatingUsers(`${name}-alternating-users`, inOwnProcess(name, engine)),
+  ]).flat(),
+  randomValue,
+];
+
+const byName = new Map(functions.map((each) => [each.name, each]));
+
+/** In the order in which a person should read them. */
+export const builtInFunctionNames: readonly string[] = [...byName.keys(), oauthFunctionName];
+
+/** `rules`: where a function may send HTTP requests. */
+export function builtInFunction(
+  name: string,
+  rules: HostRules = { plainOnLoopback: false, hosts: undefined },
+): RotationFunction | undefined {
+  return name === oauthFunctionName ? oauthRefreshToken(rules) : byName.get(name);
 }

@@ -3,23 +3,29 @@
 import { RefusedError, type RefusalCode } from "../base/errors.ts";
 import { featureLevel, tellingFeatureLevel } from "../machine/feature-level.ts";
 import { labelsOn } from "../secrets/labels.ts";
-import { emptyVersion, type RotationRun } from "../secrets/rotation.ts";
-import { currentLabel, pendingLabel, type SecretTarget } from "../secrets/secret.ts";
-import { changeRotation } from "../services/rotation/change-rotation.ts";
+import { emptyVersion, type RotationRun, type SecretRotation } from "../secrets/rotation.ts";
+import {
+  currentLabel,
+  pendingLabel,
+  type SecretRecord,
+  type SecretTarget,
+} from "../secrets/secret.ts";
 import { requireRotatable, versionsUnderOtherKeys } from "../services/keys/key-of-secret.ts";
+import { callWith, type OperationCall } from "../services/operation-call.ts";
+import { principalIn } from "../services/principal-codec.ts";
+import { changeRotation } from "../services/rotation/change-rotation.ts";
 import { updateSecretVersionStage } from "../services/secrets/change-secret.ts";
 import { findSecret } from "../services/secrets/find-secret.ts";
-import { callWith, type OperationCall } from "../services/operation-call.ts";
 import { getRandomPassword, getSecretValue } from "../services/secrets/read-secret.ts";
 import { putSecretValue } from "../services/secrets/write-secret.ts";
-import { RotationError } from "./functions/rotation-function.ts";
-import type {
-  PasswordWish,
-  SecretsPort,
-  StageChange,
-  VersionSelection,
-} from "./functions/secrets-port.ts";
-import { requireUnderWay } from "./overtaken.ts";
+import {
+  misconfigured,
+  RotationError,
+  type PasswordWish,
+  type SecretsPort,
+  type StageChange,
+  type VersionSelection,
+} from "./functions/rotation-function.ts";
 import { afterSuccess, beforeTelling } from "./run-outcome.ts";
 
 export interface HostedSecretsParts {
@@ -149,8 +155,7 @@ export class HostedSecrets implements SecretsPort {
       requireRotatable(callInName(), secret);
     } catch (error) {
       if (!(error instanceof RefusedError || error instanceof RotationError)) throw error;
-      throw new RotationError(
-        "misconfigured",
+      throw misconfigured(
         "The value is encrypted under a key that is no longer the secret's, and the principal " +
           "who configured the rotation may not decrypt it. Re-encrypt it with " +
           '"holdfast secret update NAME --kms-key KEY", then rotate again.',
@@ -167,4 +172,42 @@ export class HostedSecrets implements SecretsPort {
       return afterSuccess(rotation, run, now);
     });
   }
+}
+
+/** As after a takeover of what the administrator of another region had set up. */
+const nobodyAnswers =
+  "The rotation reads another secret, and nobody of this region has set it up: abandon it, then " +
+  "give RotateSecret its rotation function again.";
+
+/** The same call, by them. Throws `RotationError`. */
+export function inNameOf(
+  { parts, caller, keyring }: OperationCall,
+  { principal: written }: SecretRotation,
+): OperationCall {
+  const principal = principalIn(written);
+  if (principal === undefined) throw misconfigured(nobodyAnswers);
+  const { requestId, deadlineMs, signal } = caller;
+  return { parts, caller: { requestId, deadlineMs, signal, principal }, keyring };
+}
+
+/** Somebody else has taken the rotation on, or ended it. Nothing is to be done about it. */
+export class OvertakenError extends Error {
+  override readonly name = "OvertakenError";
+}
+
+/** The run as it is now, if `attempt` is still the one under way. Throws `OvertakenError`. */
+export function requireUnderWay(
+  { rotation, deletion }: SecretRecord,
+  attempt: RotationRun,
+): { readonly rotation: NonNullable<SecretRecord["rotation"]>; readonly run: RotationRun } {
+  const run = rotation?.run;
+  const isSame =
+    run?.state === "running" &&
+    run.startedAt === attempt.startedAt &&
+    run.attempt === attempt.attempt &&
+    run.versionId === attempt.versionId;
+  if (!isSame || rotation === undefined || deletion !== undefined) {
+    throw new OvertakenError("the rotation is no longer this attempt's");
+  }
+  return { rotation, run };
 }

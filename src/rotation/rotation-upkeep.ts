@@ -8,8 +8,7 @@ import { isOnHold } from "../services/recovery-hold.ts";
 import { stateTime } from "../services/state-time.ts";
 import { countRotations, type RotationCounts } from "./rotation-counts.ts";
 import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
-import { targetPlace, type TargetPlace } from "./target-place.ts";
-import { Turns, turnsMost } from "./turns.ts";
+import { targetPlace, Turns, turnsMost, type TargetPlace } from "./turns.ts";
 
 export interface RotationUpkeepParts extends RotationHost {
   /** Told what is neither a success nor a refusal. */

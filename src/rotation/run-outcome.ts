@@ -1,13 +1,13 @@
 // What becomes of a rotation after a step that failed, and how it ends. Pure: the decisions that
 // everything else here only carries out.
-import { RefusedError, type RefusalCode } from "../base/errors.ts";
+import { RefusedError } from "../base/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../secrets/rotation.ts";
 import { attempted, failed, postponed, succeeded, told } from "../secrets/rotation-progress.ts";
 import type { VersionId } from "../secrets/secret.ts";
 import type { PlannedRotation } from "../services/rotation/change-rotation.ts";
 import { fittingReason } from "../services/rotation/rotation-history.ts";
-import { RotationError, type RotationFailure } from "./functions/rotation-function.ts";
+import { isTransient, RotationError, type RotationFailure } from "./functions/rotation-function.ts";
 
 /** Attempts of one rotation: what fits into a window of a day, with the waits between them. */
 const attemptsMost = 24;
@@ -28,27 +28,13 @@ export interface StepFailure {
   readonly problem: string;
 }
 
-/** What the region itself answers when it is worth asking again. */
-const passing: ReadonlySet<RefusalCode> = new Set([
-  "no_leader",
-  "outcome_unknown",
-  "timed_out",
-  "low_space",
-  "upgrade_under_way",
-  "records_changed",
-  "overloaded",
-  "rate_exceeded",
-  "node_locked",
-  "audit_unavailable",
-]);
-
 /** Of an error that nobody foresaw, the text stays here: it may be anything. */
 export function stepFailure(error: unknown): StepFailure {
   if (error instanceof RotationError) {
     return { failure: error.failure, problem: fittingReason(error.message) };
   }
   if (error instanceof RefusedError) {
-    const failure = passing.has(error.refusal.code) ? "transport" : "misconfigured";
+    const failure = isTransient(error) ? "transport" : "misconfigured";
     return { failure, problem: fittingReason(error.message) };
   }
   return { failure: "transport", problem: "The rotation function broke off unexpectedly." };

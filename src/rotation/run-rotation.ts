@@ -24,13 +24,12 @@ import {
   type FunctionPlace,
 } from "../services/rotation/rotation-functions.ts";
 import {
+  misconfigured,
   RotationError,
   type RotationCall,
   type RotationFunction,
 } from "./functions/rotation-function.ts";
-import { HostedSecrets } from "./hosted-secrets.ts";
-import { inNameOf } from "./in-name.ts";
-import { OvertakenError, requireUnderWay } from "./overtaken.ts";
+import { HostedSecrets, inNameOf, OvertakenError, requireUnderWay } from "./hosted-secrets.ts";
 import { afterFailure, isLate, nextAttempt, stepFailure } from "./run-outcome.ts";
 import { waitForCopies } from "./strict-arrival.ts";
 
@@ -175,7 +174,7 @@ function functionOf(
   const { group, identity, functionRules } = services;
   const place = findRotationFunction({ view: group.view, identity, functionRules }, functionArn);
   if (place !== undefined) return functionAt(place);
-  throw new RotationError("misconfigured", `There is no rotation function ${functionArn}.`);
+  throw misconfigured(`There is no rotation function ${functionArn}.`);
 }
 
 function stepsOf(

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { enginesByName } from "../../src/rotation/functions/engines/engines-by-name.ts";
-import type { TargetAnswer } from "../../src/rotation/functions/target-process.ts";
+import { enginesByName } from "../../src/rotation/engines/engines-by-name.ts";
+import type { TargetAnswer } from "../../src/rotation/engines/target-process.ts";
 import {
   installedFromTarball,
   installTimeoutMs,
@@ -147,10 +147,7 @@ describe("the package, installed from its tarball", function () {
     }).listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
-    const program = join(
-      installed.folder,
-      "dist/bundled/rotation/functions/target-process-main.js",
-    );
+    const program = join(installed.folder, "dist/bundled/rotation/engines/target-process-main.js");
     const child = fork(program, [`${process.pid}`], { execArgv: [] });
     try {
       for (const engine of enginesByName.keys()) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import { invokeLambda } from "../../src/rotation/elsewhere/lambda-function.ts";
+import { invokeLambda } from "../../src/rotation/external/external-function.ts";
 import { lambdaHost } from "../support/lambda-host.ts";
 import { MemorySecrets } from "../support/memory-secrets.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";

@@ -5,7 +5,7 @@ import type {
   SecretsPort,
   StageChange,
   VersionSelection,
-} from "../../src/rotation/functions/secrets-port.ts";
+} from "../../src/rotation/functions/rotation-function.ts";
 import {
   randomPassword,
   defaultPasswordRequest,

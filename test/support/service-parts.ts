@@ -1,5 +1,5 @@
 // What services in tests are given besides the node that they serve on.
-import { builtInFunctionNames } from "../../src/rotation/functions/built-in-functions.ts";
+import { builtInFunctionNames } from "../../src/rotation/function-at.ts";
 import type { SecretLimits } from "../../src/secrets/secret.ts";
 import { AccessNotes } from "../../src/services/access-notes.ts";
 import { accessOn } from "../../src/services/authorization/authorization.ts";

@@ -6,8 +6,10 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { HoldfastError, type HoldfastClient } from "../../src/client/client.ts";
-import type { RotationFunction } from "../../src/rotation/functions/rotation-function.ts";
-import type { SecretsPort } from "../../src/rotation/functions/secrets-port.ts";
+import type {
+  RotationFunction,
+  SecretsPort,
+} from "../../src/rotation/functions/rotation-function.ts";
 import type { RotationStep } from "../../src/secrets/rotation.ts";
 import type { Point } from "../rotation/scripted-rotation.ts";
 

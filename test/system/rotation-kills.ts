@@ -2,10 +2,10 @@
 // still, each at another point, and one death of the leader, of the database or of both hits all.
 import assert from "node:assert/strict";
 import { HoldfastError } from "../../src/client/client.ts";
-import { alternatingUsers } from "../../src/rotation/functions/alternating-users.ts";
-import { enginesByName } from "../../src/rotation/functions/engines/engines-by-name.ts";
+import { alternatingUsers } from "../../src/rotation/strategies/alternating-users.ts";
+import { enginesByName } from "../../src/rotation/engines/engines-by-name.ts";
 import type { RotationFunction } from "../../src/rotation/functions/rotation-function.ts";
-import { singleUser } from "../../src/rotation/functions/single-user.ts";
+import { singleUser } from "../../src/rotation/strategies/single-user.ts";
 import { turnsMost } from "../../src/rotation/turns.ts";
 import { points, type Point } from "../rotation/scripted-rotation.ts";
 import { PausingFunctions } from "./pausing-function.ts";

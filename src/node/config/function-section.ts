@@ -1,7 +1,7 @@
 // The `rotation` section of a node's configuration: which rotation functions elsewhere may be
 // called. All nodes of a region should say the same: the leader is the one that counts.
 import { z } from "zod";
-import { builtInFunctionNames } from "../../rotation/functions/built-in-functions.ts";
+import { builtInFunctionNames } from "../../rotation/function-at.ts";
 import type { FunctionRules } from "../../services/function-address.ts";
 
 export const rotationSection = z.strictObject({

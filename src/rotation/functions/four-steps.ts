@@ -1,13 +1,14 @@
-// What is the same in every rotation function: which version is pending, what is done already, when
-// a step has to end, and how labels move at the end (AWS: "Lambda rotation functions").
+// What all built-in functions share: the four steps around a pending version (AWS: "Lambda rotation
+// functions"), their time limit, and the findings of a check.
+import { later } from "../../base/clock.ts";
 import {
+  misconfigured,
   RotationError,
   type CheckCall,
   type Finding,
   type RotationCall,
   type RotationFunction,
 } from "./rotation-function.ts";
-import { withinLimit } from "./time-limit.ts";
 
 /** What differs from one kind of credential to the next. Values are the text of a version. */
 export interface CredentialKind {
@@ -52,8 +53,7 @@ export async function storePending(call: RotationCall, value: string): Promise<v
 async function currentValue({ secrets, secretArn }: CheckCall): Promise<string> {
   const value = await secrets.getSecretValue(secretArn, { versionStage: "AWSCURRENT" });
   if (value !== undefined) return value;
-  throw new RotationError(
-    "misconfigured",
+  throw misconfigured(
     "The secret has no text under AWSCURRENT to begin from: give it its first value, then rotate.",
   );
 }
@@ -67,8 +67,7 @@ async function unlessFinished(
     const labels = (await step.secrets.describeVersions()).get(step.clientRequestToken) ?? [];
     if (labels.includes("AWSCURRENT")) return;
     if (!labels.includes("AWSPENDING")) {
-      throw new RotationError(
-        "misconfigured",
+      throw misconfigured(
         `Version ${step.clientRequestToken} of the secret is not labelled AWSPENDING: ` +
           "start the rotation again.",
       );
@@ -118,7 +117,7 @@ function pendingValue({ secrets, secretArn, ...call }: RotationCall): Promise<st
 async function requirePendingValue(call: RotationCall): Promise<string> {
   const value = await pendingValue(call);
   if (value !== undefined) return value;
-  throw new RotationError("misconfigured", "The pending version has no value: run createSecret.");
+  throw misconfigured("The pending version has no value: run createSecret.");
 }
 
 async function moveCurrentLabel({ secrets, clientRequestToken }: RotationCall): Promise<void> {
@@ -129,4 +128,62 @@ async function moveCurrentLabel({ secrets, clientRequestToken }: RotationCall): 
     moveToVersionId: clientRequestToken,
     removeFromVersionId: holder,
   });
+}
+
+/**
+ * Gives `work` a signal that fires with `signal` or after `limitMs`. `AbortSignal.any` with
+ * `AbortSignal.timeout` would not do: Node.js 20 collects the timeout before it fires.
+ */
+export async function withinLimit<Answer>(
+  signal: AbortSignal,
+  limitMs: number,
+  work: (limited: AbortSignal) => Promise<Answer>,
+): Promise<Answer> {
+  const limit = new AbortController();
+  const end = (): void => {
+    limit.abort();
+  };
+  if (signal.aborted) end();
+  signal.addEventListener("abort", end, { once: true });
+  const stopWaiting = later(limitMs, end);
+  try {
+    return await work(limit.signal);
+  } finally {
+    stopWaiting();
+    signal.removeEventListener("abort", end);
+  }
+}
+
+/** The answer of a look that could try nothing at all: nobody knows then whether it works. */
+export const notUndoable = "Setting the password was not tried: it could not be undone.";
+
+export interface Look {
+  /** What is so when the look goes well. */
+  readonly what: string;
+  /** Throws `RotationError` when it is not so. Answers what it could not try, a sentence each. */
+  readonly look: () => Promise<readonly string[]>;
+}
+
+/** What comes after a look that fails is not tried: it would fail for the same reason. */
+export async function findingsOf(looks: readonly Look[]): Promise<readonly Finding[]> {
+  const findings: Finding[] = [];
+  for (const { what, look } of looks) {
+    if (findings.some(({ verdict }) => verdict === "fails")) {
+      findings.push({ verdict: "untried", sentence: what });
+      continue;
+    }
+    findings.push(...(await found(what, look)));
+  }
+  return findings;
+}
+
+async function found(what: string, look: Look["look"]): Promise<readonly Finding[]> {
+  try {
+    const untried = await look();
+    const rest = untried.map((sentence) => ({ verdict: "untried", sentence }) as const);
+    return untried.includes(notUndoable) ? rest : [{ verdict: "works", sentence: what }, ...rest];
+  } catch (error) {
+    if (!(error instanceof RotationError)) throw error;
+    return [{ verdict: "fails", sentence: `${what}: ${error.message}` }];
+  }
 }

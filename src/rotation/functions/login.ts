@@ -1,6 +1,6 @@
 // What the text of a database secret says (AWS: "JSON structure of AWS Secrets Manager secrets"):
 // where to log in, as whom, and which secret has the superuser. Keys we do not know are kept.
-import { RotationError } from "./rotation-function.ts";
+import { misconfigured } from "./rotation-function.ts";
 
 /** One way into one database. Invariant: no text has a NUL, which would end it on the wire. */
 export interface Login {
@@ -149,8 +149,4 @@ function parseJson(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-function misconfigured(message: string): RotationError {
-  return new RotationError("misconfigured", message);
 }

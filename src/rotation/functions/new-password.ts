@@ -1,8 +1,11 @@
-// Generates a password by the secret's own policy: `passwordLength` and `excludeCharacters`, from
-// its JSON fields or else from the rotation's metadata.
-import type { DatabaseEngine } from "./database-engine.ts";
+// Generates a password by the secret's own policy (`passwordLength` and `excludeCharacters`, from
+// its JSON fields or the rotation's metadata), and the function `random-value`, which does nothing
+// else.
+import type { DatabaseEngine } from "../strategies/database-engine.ts";
+import { inFourSteps } from "./four-steps.ts";
+import { withMembers } from "./json-members.ts";
 import { membersIfAny, textAt } from "./login.ts";
-import { RotationError, type CheckCall } from "./rotation-function.ts";
+import { misconfigured, type CheckCall } from "./rotation-function.ts";
 
 type EngineRules = Pick<DatabaseEngine, "passwordLength" | "forbiddenCharacters">;
 
@@ -29,8 +32,7 @@ export async function newPassword(
     .filter((each) => !isForbidden(each))
     .join("");
   if (allowed.length < 10) {
-    throw new RotationError(
-      "misconfigured",
+    throw misconfigured(
       "The secret's excludeCharacters must leave at least 10 characters for passwords.",
     );
   }
@@ -51,8 +53,20 @@ function lengthFrom(value: unknown): number {
   if (typeof length === "number" && Number.isInteger(length) && length >= min && length <= max) {
     return length;
   }
-  throw new RotationError(
-    "misconfigured",
-    `The secret's passwordLength must be a whole number from ${min} to ${max}.`,
-  );
+  throw misconfigured(`The secret's passwordLength must be a whole number from ${min} to ${max}.`);
 }
+
+export const randomValue = inFourSteps("random-value", {
+  async next(call, current) {
+    const password = await newPassword(call, current);
+    return "password" in (membersIfAny(current) ?? {})
+      ? withMembers(current, new Map([["password", password]]))
+      : password;
+  },
+  async set() {
+    // Only the readers of the secret use this value.
+  },
+  async test() {
+    // There is nowhere to log in.
+  },
+});

@@ -1,7 +1,6 @@
-// The contract between whoever runs a rotation and the function that changes one kind of credential
-// at its home, in the four steps of AWS Secrets Manager. Every step may be called again after a
-// crash, a timeout or a change of leader, so each is safe to repeat.
-import type { SecretsPort } from "./secrets-port.ts";
+// The contract between the leader and a function that changes one kind of credential, in the four
+// steps of AWS Secrets Manager. Any step may be repeated after a crash, a timeout or an election.
+import { RefusedError, type RefusalCode } from "../../base/errors.ts";
 
 /** One kind of credential that holdfast can rotate. */
 export interface RotationFunction {
@@ -109,4 +108,74 @@ export function isLoginRejection(error: unknown): error is RotationError {
 export function ignoreLasting(error: unknown): undefined {
   if (!isLasting(error)) throw error;
   return undefined;
+}
+
+/** The five calls that AWS's rotation functions make. Errors are `RefusedError`. */
+export interface SecretsPort {
+  /**
+   * AWS: GetSecretValue, of AWSCURRENT unless told otherwise. With both members, the version must
+   * have that label. Undefined when there is no such secret, version or label, or no text in it.
+   */
+  getSecretValue(secretId: string, selection?: VersionSelection): Promise<string | undefined>;
+
+  /** AWS: PutSecretValue, to the secret that is being rotated. */
+  putSecretValue(
+    clientRequestToken: string,
+    secretString: string,
+    versionStages: readonly string[],
+  ): Promise<void>;
+
+  /**
+   * AWS: ListSecretVersionIds, of the secret that is being rotated: its versions, the newest first,
+   * and their labels. Those without one may be missing, as from DescribeSecret.
+   */
+  describeVersions(): Promise<ReadonlyMap<string, readonly string[]>>;
+
+  /** AWS: UpdateSecretVersionStage, of the secret that is being rotated. */
+  updateVersionStage(change: StageChange): Promise<void>;
+
+  /** AWS: GetRandomPassword. */
+  getRandomPassword(wish: PasswordWish): Promise<string>;
+}
+
+export interface VersionSelection {
+  readonly versionId?: string | undefined;
+  readonly versionStage?: string | undefined;
+}
+
+export interface StageChange {
+  readonly versionStage: string;
+  readonly moveToVersionId?: string | undefined;
+  readonly removeFromVersionId?: string | undefined;
+}
+
+export interface PasswordWish {
+  readonly passwordLength: number;
+  readonly excludeCharacters: string;
+  readonly excludeLowercase?: boolean;
+  readonly excludeUppercase?: boolean;
+  readonly excludeNumbers?: boolean;
+  readonly excludePunctuation?: boolean;
+}
+
+const transientCodes: ReadonlySet<RefusalCode> = new Set([
+  "no_leader",
+  "outcome_unknown",
+  "timed_out",
+  "low_space",
+  "upgrade_under_way",
+  "records_changed",
+  "overloaded",
+  "rate_exceeded",
+  "node_locked",
+  "audit_unavailable",
+]);
+
+/** Whether the region rejected a request that is worth repeating. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof RefusedError && transientCodes.has(error.refusal.code);
+}
+
+export function misconfigured(message: string): RotationError {
+  return new RotationError("misconfigured", message);
 }

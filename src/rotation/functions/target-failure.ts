@@ -2,7 +2,12 @@
 // target may be hostile, and may say back the password it was sent.
 import { beginningOf } from "../../base/bytes.ts";
 import type { Login } from "./login.ts";
-import { RotationError, type LoginObstacle, type RotationFailure } from "./rotation-function.ts";
+import {
+  misconfigured,
+  RotationError,
+  type LoginObstacle,
+  type RotationFailure,
+} from "./rotation-function.ts";
 
 const meanings = {
   transport: ["transport"],
@@ -54,8 +59,7 @@ export interface FailureContext {
 
 /** Nothing was said yet: a server that speaks no TLS may be somebody in between. */
 export function withoutTls({ host, port }: Login): RotationError {
-  return new RotationError(
-    "misconfigured",
+  return misconfigured(
     `${host}:${port} does not speak TLS: set it up there, or put "ssl": false in the secret.`,
   );
 }

@@ -4,7 +4,7 @@ import { connect, type Socket } from "node:net";
 import { addAbortSignal, Duplex } from "node:stream";
 import type { Login } from "./login.ts";
 import { RotationError } from "./rotation-function.ts";
-import { withinLimit } from "./time-limit.ts";
+import { withinLimit } from "./four-steps.ts";
 
 /** For the connection, and again for the login on it. */
 export const connectLimitMs = 10_000;

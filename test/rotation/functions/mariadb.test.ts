@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { createConnection, escape } from "mysql2/promise";
-import { quotedAccount } from "../../../src/rotation/functions/engines/mysql-grants.ts";
+import { quotedAccount } from "../../../src/rotation/engines/mysql-accounts.ts";
 import { mariadbServer, type MariadbServer } from "../../support/mariadb-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { grantFor, revocations } from "../../../src/rotation/functions/engines/mysql-grants.ts";
+import { grantFor, revocations } from "../../../src/rotation/engines/mysql-accounts.ts";
 
 describe("rights of an account, written for another", () => {
   const from = { username: "app", host: "%" };

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { createConnection } from "mysql2/promise";
-import { ed25519Signature } from "../../../src/rotation/functions/engines/mariadb-ed25519.ts";
+import { ed25519Signature } from "../../../src/rotation/engines/mariadb-ed25519.ts";
 import { mariadbServer, mysqlServer, type MariadbServer } from "../../support/mariadb-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { refuseCall } from "../../../src/base/errors.ts";
-import { oauthRefreshToken } from "../../../src/rotation/functions/oauth-refresh-token.ts";
+import { oauthRefreshToken } from "../../../src/rotation/external/oauth-refresh-token.ts";
 import type { HostRules } from "../../../src/services/function-address.ts";
 import { serviceNode, token } from "../../services/service-node.ts";
 import { MemorySecrets } from "../../support/memory-secrets.ts";

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { createServer } from "node:tls";
 import { describe, it } from "mocha";
 import type { Connection } from "oracledb";
-import { oracleSession } from "../../../src/rotation/functions/engines/oracle.ts";
+import { oracleSession } from "../../../src/rotation/engines/oracle.ts";
 import type { Login } from "../../../src/rotation/functions/login.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { RotatedSecret } from "./rotated-secret.ts";

@@ -1,10 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import {
-  builtInFunction,
-  builtInFunctionNames,
-} from "../../../src/rotation/functions/built-in-functions.ts";
-import { randomValue } from "../../../src/rotation/functions/random-value.ts";
+import { builtInFunction, builtInFunctionNames } from "../../../src/rotation/function-at.ts";
+import { randomValue } from "../../../src/rotation/functions/new-password.ts";
 import type { RotationCall } from "../../../src/rotation/functions/rotation-function.ts";
 import { MemorySecrets } from "../../support/memory-secrets.ts";
 

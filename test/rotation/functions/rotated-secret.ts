@@ -1,6 +1,6 @@
 // A secret in memory that is taken through the four steps, one rotation after the other.
 import assert from "node:assert/strict";
-import { builtInFunction } from "../../../src/rotation/functions/built-in-functions.ts";
+import { builtInFunction } from "../../../src/rotation/function-at.ts";
 import type {
   Finding,
   RotationCall,

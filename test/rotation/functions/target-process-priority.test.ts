@@ -8,7 +8,7 @@ import { freePort } from "../../support/private-server.ts";
 
 describe("the process of a rotation target", () => {
   it("runs under nice 15, and does not raise its own priority", async () => {
-    const program = compiledProgram("rotation/functions/target-process-main");
+    const program = compiledProgram("rotation/engines/target-process-main");
     const child = spawn("nice", ["-n", "15", process.execPath, program, String(process.pid)], {
       stdio: ["ignore", "ignore", "ignore", "ipc"],
     });

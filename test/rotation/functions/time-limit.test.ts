@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, it } from "mocha";
-import { withinLimit } from "../../../src/rotation/functions/time-limit.ts";
+import { withinLimit } from "../../../src/rotation/functions/four-steps.ts";
 
 describe("work with a time limit", () => {
   const untilTold = (signal: AbortSignal) => once(signal, "abort");

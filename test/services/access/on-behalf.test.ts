@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
 import { RegionUnreachable } from "../../../src/replication/region-wire.ts";
-import { randomValue } from "../../../src/rotation/functions/random-value.ts";
+import { randomValue } from "../../../src/rotation/functions/new-password.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { FleetInProcess, type RegionInProcess } from "../../replication/fleet-in-process.ts";

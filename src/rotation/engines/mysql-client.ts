@@ -1,0 +1,175 @@
+// Logging in to MySQL and MariaDB. The server gets no file of ours, and no password in clear; only
+// MySQL's own `caching_sha2_password` is told it, under TLS, the first time after a change.
+import type { Connection } from "mysql2/promise";
+import { trustOf, type Login } from "../functions/login.ts";
+import { RotationError } from "../functions/rotation-function.ts";
+import {
+  codeOf,
+  failureFrom,
+  shownText,
+  withoutTls,
+  type Meaning,
+} from "../functions/target-failure.ts";
+import { connectLimitMs, connectTo } from "../functions/target-stream.ts";
+import { ed25519Signature } from "./mariadb-ed25519.ts";
+
+export interface MysqlClient extends AsyncDisposable {
+  /** Runs one statement and gives the first column of its rows. Failures are `RotationError`. */
+  readonly run: (statement: string, secrets?: readonly string[]) => Promise<readonly unknown[]>;
+  /** A text as it stands in a statement. */
+  readonly text: (text: string) => string;
+  readonly isMariadb: boolean;
+  /** The login was by MariaDB's ed25519 plugin. */
+  readonly usedEd25519: boolean;
+  /** The password has expired: the server accepts nothing but a new one. */
+  readonly isExpired: boolean;
+}
+
+interface Handshake {
+  greeting: string;
+  usedEd25519: boolean;
+}
+
+export async function openMysql(login: Login, signal: AbortSignal): Promise<MysqlClient> {
+  const handshake: Handshake = { greeting: "", usedEd25519: false };
+  const connection = await connected(login, handshake, signal);
+  const run: MysqlClient["run"] = async (statement, secrets = []) => {
+    try {
+      const [rows] = await connection.query({ sql: statement, rowsAsArray: true });
+      return Array.isArray(rows) ? rows.map((row) => (Array.isArray(row) ? row[0] : row)) : [];
+    } catch (thrown) {
+      const error = await causeOf(thrown, connection);
+      const hidden = [login.password, ...secrets];
+      throw failureFrom(error, { login, secrets: hidden, failureOf: failureOfStatement(error) });
+    }
+  };
+  const unlessExpired = (error: unknown): [] => {
+    if (error instanceof RotationError && error.failure === "misconfigured" && error.obstacle) {
+      return [];
+    }
+    throw error;
+  };
+  try {
+    // Then a backslash in a text means what `escape` takes it for, and binary hashes are readable.
+    await run("SET SESSION sql_mode = '' /*!80017 , print_identified_with_as_hex = ON */").catch(
+      unlessExpired,
+    );
+    await run("SET SESSION TRANSACTION READ WRITE").catch(unlessExpired);
+    const [version] = await run("SELECT VERSION()").catch(unlessExpired);
+    return {
+      run,
+      text: (text) => connection.escape(text),
+      isMariadb: (typeof version === "string" ? version : handshake.greeting).includes("MariaDB"),
+      usedEd25519: handshake.usedEd25519,
+      isExpired: version === undefined,
+      [Symbol.asyncDispose]: () => connection.end(),
+    };
+  } catch (error) {
+    connection.destroy();
+    throw error;
+  }
+}
+
+/** MariaDB reports "Operation ALTER USER failed", and has the reason among the warnings. */
+async function causeOf(error: unknown, connection: Connection): Promise<unknown> {
+  if (codeOf(error) !== "ER_CANNOT_USER") return error;
+  const [warnings] = await connection.query("SHOW WARNINGS").catch(() => [[]]);
+  const reasons = (warnings as { Code: number; Message: string }[])
+    .filter(({ Code }) => Code === 1819)
+    .map(({ Message }) => Message);
+  if (reasons.length === 0) return error;
+  return Object.assign(new Error(reasons.join(". ")), { errno: 1819, sqlState: "HY000" });
+}
+
+async function connected(
+  login: Login,
+  handshake: Handshake,
+  signal: AbortSignal,
+): Promise<Connection> {
+  const { createConnection } = await import("mysql2/promise");
+  const stream = await connectTo(login, signal);
+  const tls = { rejectUnauthorized: true, verifyIdentity: true, ...trustOf(login) };
+  stream.once("data", (bytes: Buffer) => (handshake.greeting = bytes.toString("latin1")));
+  const ed25519 = (nonce: Buffer): Buffer => {
+    handshake.usedEd25519 = true;
+    return ed25519Signature(login.password, nonce);
+  };
+  try {
+    const connection = await createConnection({
+      host: login.host,
+      port: login.port,
+      user: login.username,
+      password: login.password,
+      ...(login.dbname !== undefined && { database: login.dbname }),
+      ...(login.tls === "verified" && { ssl: tls }),
+      stream,
+      flags: ["-LOCAL_FILES", "CAN_HANDLE_EXPIRED_PASSWORDS"],
+      authPlugins: { client_ed25519: () => ed25519 },
+      connectTimeout: connectLimitMs,
+      charset: "UTF8MB4_GENERAL_CI",
+    });
+    // Whoever waits for a statement hears of a lost connection there.
+    connection.on("error", () => undefined);
+    return connection;
+  } catch (error) {
+    stream.destroy();
+    if (codeOf(error) === "HANDSHAKE_NO_SSL_SUPPORT") throw withoutTls(login);
+    const context = { login, secrets: [login.password], failureOf: failureOfLogin(error) };
+    throw unsupportedPlugin(error, login) ?? failureFrom(error, context);
+  }
+}
+
+function unsupportedPlugin(error: unknown, { host, port }: Login): RotationError | undefined {
+  const said = error instanceof Error ? error.message : "";
+  const [, plugin] = /authentication using (?:unknown plugin )?(\w+)/.exec(said) ?? [];
+  if (plugin === undefined) return undefined;
+  return new RotationError(
+    "misconfigured",
+    `${host}:${port} asks for the authentication plugin ${shownText(plugin, [])}. Holdfast ` +
+      "supports caching_sha2_password, sha256_password, mysql_native_password and ed25519.",
+    "barred",
+  );
+}
+
+/** By number, for the driver's names are MySQL's and wrong for MariaDB's errors. */
+type Meanings = readonly (readonly [Meaning, readonly number[]])[];
+
+/** Connections, memory, disk, shutdown, the network, locks, a read-only or unsynced server. */
+const passing = [
+  1021, 1037, 1038, 1040, 1041, 1043, 1053, 1114, 1135, 1152, 1158, 1159, 1160, 1161, 1180, 1205,
+  1213, 1317, 1836, 1927, 1969, 3024, 3032, 3100, 3101, 3169, 4031, 1047,
+];
+
+const ofLogin: Meanings = [
+  // Access denied. MySQL offers an unknown user a random plugin, which may not be loaded (1524).
+  ["refused", [1045, 1698, 1524]],
+  // Locked out after wrong passwords (MySQL, MariaDB).
+  ["barred", [3955, 3957, 4150]],
+  // No access to the database, an expired password, ACCOUNT LOCK (MySQL, MariaDB).
+  ["blocked", [1044, 1820, 1862, 3118, 4151]],
+  ["busy", [1203, 1226]],
+  ["transport", passing],
+];
+
+const ofStatement: Meanings = [
+  // The password policy, the password history.
+  ["refused", [1819, 3638]],
+  ["blocked", [1820]],
+  ["busy", [1226]],
+  ["transport", passing],
+];
+
+function meaningIn(meanings: Meanings, error: unknown): Meaning | undefined {
+  const { errno, sqlState } = error as { errno?: number; sqlState?: string };
+  if (errno === undefined || sqlState === undefined) return undefined;
+  return meanings.find(([, numbers]) => numbers.includes(errno))?.[0] ?? "misconfigured";
+}
+
+function failureOfLogin(error: unknown): (code: string) => Meaning | undefined {
+  return (code) => (code.startsWith("AUTH_SWITCH") ? "misconfigured" : meaningIn(ofLogin, error));
+}
+
+function failureOfStatement(error: unknown): (code: string, said: string) => Meaning | undefined {
+  return (_code, said) =>
+    said.includes("read-only option") ? "transport" : meaningIn(ofStatement, error);
+}

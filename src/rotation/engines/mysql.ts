@@ -1,0 +1,231 @@
+// MySQL and MariaDB: one protocol, one adapter, two names.
+import { systemEntropy } from "../../base/entropy.ts";
+import type {
+  Credential,
+  DatabaseEngine,
+  PasswordChange,
+  Session,
+  TwinChange,
+} from "../strategies/database-engine.ts";
+import { notUndoable } from "../functions/four-steps.ts";
+import { logIn } from "../strategies/log-in.ts";
+import { shown, type Login } from "../functions/login.ts";
+import { ignoreLasting, misconfigured, RotationError } from "../functions/rotation-function.ts";
+import {
+  tryPasswordOnThrowAway,
+  tryTwinOnThrowAway,
+  type ThrowAwayMeans,
+} from "../strategies/throw-away-login.ts";
+import {
+  accountsOf,
+  definitionOf,
+  dropUser,
+  grantFor,
+  quotedAccount,
+  revocations,
+  type Account,
+  type DescribedAccount,
+} from "./mysql-accounts.ts";
+import { openMysql, type MysqlClient } from "./mysql-client.ts";
+import {
+  alterUsers,
+  hasSeveralPasswords,
+  holdsPassword,
+  identification,
+  ownPlugin,
+  requireLongEnough,
+  setOwnPassword,
+  setPasswords,
+} from "./mysql-passwords.ts";
+
+const family = {
+  port: 3306,
+  cloneSuffix: "_clone",
+  // One account for each place that the user may come from.
+  changesInParts: true,
+  open,
+};
+
+export const mysql: DatabaseEngine = {
+  title: "MySQL",
+  engines: ["mysql", "aurora-mysql", "mariadb"],
+  longestNameBytes: 32,
+  ...family,
+};
+
+export const mariadb: DatabaseEngine = {
+  title: "MariaDB",
+  engines: ["mariadb", "mysql"],
+  longestNameBytes: 80,
+  ...family,
+};
+
+async function open(login: Login, signal: AbortSignal): Promise<Session> {
+  const client = await openMysql(login, signal);
+  const logsIn = async (credential: Credential): Promise<boolean> => {
+    const opened = await logIn(mysql, { ...login, ...credential, dbname: undefined }, signal);
+    if (opened instanceof RotationError) return false;
+    await opened[Symbol.asyncDispose]();
+    return true;
+  };
+  /** Undefined when the session may not read the accounts. */
+  const hasSeveral = (username: string) =>
+    hasSeveralPasswords(client, username).catch(ignoreLasting);
+  const session: Session = {
+    async prove() {
+      await client.run("SELECT NOW()");
+    },
+    holdsPassword: (credential) => holdsPassword(client, credential, logsIn),
+    hasSeveralLogins: (username) => hasSeveralPasswords(client, username),
+    async setPassword(change) {
+      const { username } = change;
+      await requireWritable(client, login);
+      if (username === login.username && (await hasSeveral(username)) !== true) {
+        await setOwnPassword(client, change);
+      } else await setPasswords(client, await accountsOf(client, username), change);
+    },
+    async setTwin(change) {
+      await requireWritable(client, login);
+      await setTwin(client, change);
+    },
+    async tryPassword(change) {
+      await requireWritable(client, login);
+      const several = await hasSeveral(change.username);
+      // An ALTER USER without options changes nothing, and needs the same privilege.
+      if (several === true) {
+        await alterUsers(client, await accountsOf(client, change.username), () => "");
+      }
+      if (change.username !== login.username) return await tryPasswordOnThrowAway(means, change);
+      return await tryOwnPassword(client, change, several);
+    },
+    tryTwin: (change) => tryTwinOnThrowAway(means, change),
+    [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
+  };
+  const means: ThrowAwayMeans = {
+    superuser: session,
+    logIn: (credential) => open({ ...login, ...credential }, signal),
+    exists: async (username) => (await accountsOf(client, username)).length > 0,
+    drop: (username) => dropUser(client, username),
+  };
+  return session;
+}
+
+/** Looks at all that can be known without making the change. */
+async function tryOwnPassword(
+  client: MysqlClient,
+  { password }: PasswordChange,
+  hasSeveral: boolean | undefined,
+): Promise<readonly string[]> {
+  await requireLongEnough(client, password);
+  if (hasSeveral !== undefined) return [notUndoable];
+  if (client.isMariadb) await ownPlugin(client);
+  return [
+    notUndoable,
+    "Accounts of the same name for other hosts cannot be seen, and would keep their password: " +
+      "if there are any, add masterarn to the secret.",
+  ];
+}
+
+/** A superuser can write to a read-only replica, and would change the password there alone. */
+async function requireWritable(client: MysqlClient, { host, port }: Login): Promise<void> {
+  if (client.isExpired) return;
+  const [isReadOnly] = await client.run("SELECT @@GLOBAL.read_only");
+  if (["0", "OFF"].includes(String(isReadOnly))) return;
+  throw new RotationError(
+    "transport",
+    `${host}:${port} runs with the --read-only option: the secret's host must be the primary.`,
+  );
+}
+
+/** Nothing here is undone when it stops halfway, so the password comes last. */
+export async function setTwin(client: MysqlClient, change: TwinChange): Promise<void> {
+  const { username, twin, rights } = change;
+  const twins = await accountsOf(client, twin);
+  if (twins.length === 0) {
+    throw misconfigured(`There is no account of ${shown(twin)} to copy.`);
+  }
+  const there = await accountsOf(client, username);
+  if (there.length === 0 || rights === "of_twin") {
+    await setPasswords(client, await makeClones(client, change, { twins, there }), change);
+    return;
+  }
+  // The clone is in use until this rotation ends: it keeps its hosts, plugins and password.
+  for (const first of there) {
+    const clone = twins.find(({ host }) => host === first.host);
+    if (clone !== undefined && !first.isLocked) await makeAlike(client, first, clone);
+  }
+  await setPasswords(client, there, change);
+}
+
+/** Returns the accounts with the plugins that they are to have. */
+async function makeClones(
+  client: MysqlClient,
+  { username, password }: TwinChange,
+  { twins, there }: Record<"twins" | "there", readonly DescribedAccount[]>,
+): Promise<readonly DescribedAccount[]> {
+  const clones: DescribedAccount[] = [];
+  for (const model of twins) {
+    const name = quotedAccount(username, model.host);
+    clones.push({ ...model, username, name });
+    if (!there.some(({ host }) => host === model.host)) {
+      // Nobody knows this password, and it meets every rule that the coming one meets.
+      const unknown = systemEntropy.uuid() + password;
+      const identified = await identification(client, model.methods, unknown);
+      await client.run(`CREATE USER ${name} ${identified}`, [unknown, password]);
+    }
+    const clone = { username, host: model.host, name, ...(await definitionOf(client, name)) };
+    await makeAlike(client, model, clone);
+  }
+  for (const { host, name } of there) {
+    if (!twins.some((model) => model.host === host)) await client.run(`DROP USER ${name}`);
+  }
+  return clones;
+}
+
+async function makeAlike(
+  client: MysqlClient,
+  from: DescribedAccount,
+  to: DescribedAccount,
+): Promise<void> {
+  for (const [index, clause] of from.options.entries()) {
+    if (clause !== undefined && clause !== to.options[index]) {
+      await client.run(`ALTER USER ${to.name} ${clause}`);
+    }
+  }
+  const grantsOf = async (account: DescribedAccount): Promise<readonly string[]> => {
+    const lines = await client.run(`SHOW GRANTS FOR ${account.name}`);
+    return lines.map((line) => grantFor(String(line), account, to));
+  };
+  const wanted = await grantsOf(from);
+  const grantMissing = async (): Promise<void> => {
+    const there = await grantsOf(to);
+    for (const grant of wanted) if (!there.includes(grant)) await client.run(grant);
+  };
+  // Granting first leaves a user in use without a gap. Revoking ALL takes too much, hence again.
+  await grantMissing();
+  for (const revoke of revocations(await grantsOf(to), wanted, to)) await client.run(revoke);
+  await grantMissing();
+  if (!client.isMariadb) await copyDefaultRoles(client, from, to);
+}
+
+/** MariaDB has them among the rights. MySQL keeps them apart, and before release 8 has none. */
+async function copyDefaultRoles(
+  { run, text }: MysqlClient,
+  from: Account,
+  to: DescribedAccount,
+): Promise<void> {
+  const [hasRoles] = await run(
+    "SELECT 1 FROM information_schema.TABLES " +
+      "WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME = 'default_roles'",
+  );
+  if (hasRoles === undefined) return;
+  const rolesOf = async ({ username, host }: Account): Promise<string> => {
+    const roles = await run(
+      "SELECT CONCAT(QUOTE(DEFAULT_ROLE_USER), '@', QUOTE(DEFAULT_ROLE_HOST)) " +
+        `FROM mysql.default_roles WHERE USER = ${text(username)} AND HOST = ${text(host)}`,
+    );
+    return roles.join(", ") || "NONE";
+  };
+  const wanted = await rolesOf(from);
+  if (wanted !== (await rolesOf(to))) await run(`SET DEFAULT ROLE ${wanted} TO ${to.name}`);
+}

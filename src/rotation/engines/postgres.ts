@@ -1,0 +1,217 @@
+// PostgreSQL, directly or behind a connection pooler such as PgBouncer.
+import { setTimeout as pause } from "node:timers/promises";
+import type {
+  Credential,
+  DatabaseEngine,
+  PasswordChange,
+  Session,
+  TwinChange,
+} from "../strategies/database-engine.ts";
+import { shown, type Login } from "../functions/login.ts";
+import { isLoginRejection, misconfigured, RotationError } from "../functions/rotation-function.ts";
+import { scramParametersOf, scramVerifier } from "./scram-verifier.ts";
+import { tryTwinOnThrowAway, type ThrowAwayMeans } from "../strategies/throw-away-login.ts";
+import { openPostgres, type PostgresClient } from "./postgres-client.ts";
+import {
+  isVerifierOf,
+  makeTwin,
+  newVerifier,
+  passwordStatement,
+  storedVerifier,
+  transactionSettings,
+  untimed,
+} from "./postgres-roles.ts";
+
+export const postgres: DatabaseEngine = {
+  title: "PostgreSQL",
+  engines: ["postgres", "postgresql", "aurora-postgresql"],
+  port: 5432,
+  longestNameBytes: 63,
+  cloneSuffix: "_clone",
+  async open(login, signal) {
+    const { dbname = "postgres" } = login;
+    const connect = (other?: Credential) => openPostgres({ ...login, ...other, dbname }, signal);
+    return new PostgresSession(await connect(), login, connect);
+  },
+};
+
+type Connect = (credential: Credential) => Promise<PostgresClient>;
+
+/** How long a pooler may take to notice a new password. */
+const poolerWait = { attempts: 4, pauseMs: 500 };
+
+class PostgresSession implements Session {
+  readonly #client: PostgresClient;
+  readonly #login: Login;
+  readonly #connect: Connect;
+
+  constructor(client: PostgresClient, login: Login, connect: Connect) {
+    this.#client = client;
+    this.#login = login;
+    this.#connect = connect;
+  }
+
+  async prove(): Promise<void> {
+    await untimed(this.#client, "SELECT now()");
+  }
+
+  async holdsPassword(credential: Credential): Promise<"all" | "none"> {
+    // What the server stores says nothing about a pooler that rejects it.
+    if (await this.#isPooled()) return "none";
+    const stored = await storedVerifier(this.#client, credential.username);
+    return stored !== undefined && isVerifierOf(stored, credential) ? "all" : "none";
+  }
+
+  /**
+   * A pooler with its own copy of the password goes on demanding the old one, and can no longer
+   * log in to the server with it. Then the old one is restored while this session is still open.
+   */
+  async setPassword(change: PasswordChange): Promise<void> {
+    const { username } = change;
+    const before = (await this.#isPooled()) ? await this.#formerVerifier(change) : undefined;
+    await this.#setVerifier(
+      "COMMIT",
+      username,
+      await newVerifier(this.#client, this.#login, change),
+    );
+    if (before === undefined || (await this.#poolerAccepts(change))) return;
+    await this.#setVerifier("COMMIT", username, before);
+    throw new RotationError(
+      "kept",
+      `The old password was restored. ${this.#stalePooler(username)}`,
+    );
+  }
+
+  async setTwin(change: TwinChange): Promise<void> {
+    await this.#client.together("COMMIT", () => this.#changeTwin(change));
+    if (!(await this.#isPooled()) || (await this.#poolerAccepts(change))) return;
+    throw new RotationError("kept", this.#stalePooler(change.username));
+  }
+
+  async tryPassword(change: PasswordChange): Promise<readonly string[]> {
+    const { username, former } = change;
+    await this.#setVerifier(
+      "ROLLBACK",
+      username,
+      await newVerifier(this.#client, this.#login, change),
+    );
+    if (!(await this.#isPooled())) return [];
+    // A pooler that has the password in plaintext invents a salt, which the server does not have.
+    const isOwn = username === this.#login.username;
+    await using user = await this.#connect({ username, password: former });
+    const stored = isOwn ? undefined : await storedVerifier(this.#client, username);
+    const expected = isOwn ? this.#client.handshake.scram : scramParametersOf(stored ?? "");
+    const offered = user.handshake.scram;
+    if (expected && offered && !Buffer.from(expected.salt).equals(offered.salt)) {
+      throw misconfigured(this.#stalePooler(username));
+    }
+    return [
+      "A connection pooler answers. If it has its own copy of this user's SCRAM secret, a " +
+        "rotation restores the old password and fails.",
+    ];
+  }
+
+  async tryTwin(change: TwinChange): Promise<readonly string[]> {
+    const client = this.#client;
+    await client.together("ROLLBACK", () => this.#changeTwin(change));
+    const exists = async (username: string): Promise<boolean> =>
+      (await untimed(client, `SELECT 1 FROM pg_roles WHERE rolname = ${client.text(username)}`))
+        .length > 0;
+    // pg_hba.conf may admit users by name, so only the real name shows whether it has a rule.
+    const rejection = await this.#rejectionOf(change);
+    const hasRule = rejection?.obstacle !== "barred";
+    if (!hasRule && (await exists(change.username))) throw rejection;
+    if (hasRule && !(await this.#isPooled())) return await this.#requireLogin(change);
+    // A rule for members of the first user applies once the clone exists, as does auth_query.
+    const means: ThrowAwayMeans = {
+      superuser: this,
+      logIn: async (credential) =>
+        new PostgresSession(await this.#connect(credential), this.#login, this.#connect),
+      exists,
+      drop: (username) =>
+        client.together("COMMIT", async () => {
+          await client.run(`DROP ROLE ${client.name(username)}`);
+        }),
+    };
+    return await tryTwinOnThrowAway(means, change).catch((error: unknown) => {
+      throw !hasRule && isLoginRejection(error) ? rejection : error;
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#client[Symbol.asyncDispose]();
+  }
+
+  /** An operator may have disabled the first user while its clone was in use. */
+  async #requireLogin({ username, rights }: TwinChange): Promise<readonly string[]> {
+    const query = `SELECT rolcanlogin FROM pg_roles WHERE rolname = ${this.#client.text(username)}`;
+    if (rights !== "own" || (await untimed(this.#client, query))[0] !== false) return [];
+    throw new RotationError("misconfigured", `${shown(username)} is NOLOGIN.`, "blocked");
+  }
+
+  async #changeTwin(change: TwinChange): Promise<void> {
+    const client = this.#client;
+    await client.run(transactionSettings);
+    await makeTwin(client, change);
+    const verifier = await newVerifier(client, this.#login, change);
+    await client.run(await passwordStatement(client, change.username, verifier));
+  }
+
+  /** A whole transaction in one message, which even a pooler in statement mode lets through. */
+  async #setVerifier(
+    end: "COMMIT" | "ROLLBACK",
+    username: string,
+    verifier: string,
+  ): Promise<void> {
+    const { run } = this.#client;
+    // A user that acts as another role may not change its own password in that role.
+    const role = username === this.#login.username ? "SET LOCAL ROLE NONE; " : "";
+    const statement = await passwordStatement(this.#client, username, verifier);
+    await run(`BEGIN READ WRITE; ${transactionSettings}; ${role}${statement}; ${end}`).catch(
+      async (error: unknown) => {
+        await run("ROLLBACK").catch(() => undefined);
+        throw error;
+      },
+    );
+  }
+
+  /** With the same salt where that is known: a pooler may have a copy of this very verifier. */
+  async #formerVerifier({ username, former }: PasswordChange): Promise<string> {
+    const { scram } = this.#client.handshake;
+    if (username === this.#login.username && scram) return scramVerifier(former, scram);
+    const stored = await storedVerifier(this.#client, username);
+    return stored ?? (await newVerifier(this.#client, this.#login, { username, password: former }));
+  }
+
+  async #poolerAccepts(credential: Credential): Promise<boolean> {
+    for (let attempt = 0; attempt < poolerWait.attempts; attempt += 1) {
+      await pause(attempt * poolerWait.pauseMs);
+      if ((await this.#rejectionOf(credential))?.failure !== "refused") return true;
+    }
+    return false;
+  }
+
+  async #rejectionOf({ username, password }: Credential): Promise<RotationError | undefined> {
+    try {
+      const client = await this.#connect({ username, password });
+      await client[Symbol.asyncDispose]();
+      return undefined;
+    } catch (error) {
+      if (isLoginRejection(error)) return error;
+      throw error;
+    }
+  }
+
+  async #isPooled(): Promise<boolean> {
+    const [processId] = await untimed(this.#client, "SELECT pg_backend_pid()");
+    return processId !== this.#client.handshake.processId;
+  }
+
+  #stalePooler(username: string): string {
+    const { host, port } = this.#login;
+    return (
+      `The connection pooler at ${host}:${port} does not take the password of ${shown(username)} ` +
+      "from the server: set auth_query, and remove the user from auth_file."
+    );
+  }
+}

@@ -1,0 +1,217 @@
+// Redis and Valkey, with ACL users. A user can have two passwords there: who still has the one
+// before the new keeps working until the next rotation. The server is told hashes only.
+import { createHash } from "node:crypto";
+import { systemEntropy } from "../../base/entropy.ts";
+import { isSameSecret } from "../../crypto/same-secret.ts";
+import type {
+  Credential,
+  DatabaseEngine,
+  PasswordChange,
+  Session,
+  TwinChange,
+} from "../strategies/database-engine.ts";
+import { shown } from "../functions/login.ts";
+import {
+  ignoreLasting,
+  isLasting,
+  isLoginRejection,
+  misconfigured,
+  RotationError,
+} from "../functions/rotation-function.ts";
+import { neighborsOf, openNodes, openRedis, placeOf, type RedisClient } from "./redis-client.ts";
+
+export const redis: DatabaseEngine = {
+  title: "Redis",
+  engines: ["redis", "valkey"],
+  port: 6379,
+  longestNameBytes: 128,
+  cloneSuffix: "_clone",
+  // Each node is told, and then told to save its users.
+  changesInParts: true,
+  keepsFormerPassword: true,
+  open: async (login, signal) => sessionOf(await openRedis(login, signal), signal),
+};
+
+function sessionOf(seed: RedisClient, signal: AbortSignal): Session {
+  /** Changes no node before all have shown that they know the user and can save a change. */
+  const onEveryNode = async (
+    username: string,
+    ...changes: readonly ((node: RedisClient) => Promise<unknown>)[]
+  ): Promise<readonly string[]> => {
+    await using nodes = await openNodes(seed, signal);
+    const untried = nodes.isComplete ? [] : [unseenNodes];
+    for (const node of nodes.clients) {
+      await requireUser(node, username, node === seed ? "logged_in" : "unknown");
+      untried.push(...(await save(node)));
+    }
+    for (const change of changes) {
+      for (const node of nodes.clients) await change(node);
+    }
+    return untried;
+  };
+  return {
+    prove: () => requirePassword(seed),
+    async holdsPassword({ username, password }) {
+      const held = (await rulesOf(seed, username))?.includes(hashRule(password));
+      return held === true ? "all" : "none";
+    },
+    hasSeveralLogins: async () =>
+      [...((await neighborsOf(seed)) ?? []), ...(seed.login.nodes ?? [])].length > 0,
+    async setPassword(change) {
+      await onEveryNode(
+        change.username,
+        (node) => setPassword(node, change, signal),
+        (node) => updateReplicationLogin(node, change),
+      );
+    },
+    async setTwin(change) {
+      await onEveryNode(change.twin, (node) => setTwin(node, change, signal));
+    },
+    tryPassword: ({ username }) =>
+      onEveryNode(username, ({ run }) => run("ACL", "SETUSER", username)),
+    tryTwin: (change) =>
+      onEveryNode(change.twin, async (node) => {
+        await rulesOfBoth(node, change);
+        await node.run("ACL", "SETUSER", change.twin);
+      }),
+    [Symbol.asyncDispose]: () => seed[Symbol.asyncDispose](),
+  };
+}
+
+const unseenNodes = "Replicas and cluster nodes were not looked for: that needs the command INFO.";
+
+async function setPassword(
+  node: RedisClient,
+  change: PasswordChange,
+  signal: AbortSignal,
+): Promise<void> {
+  const { username, password, former } = change;
+  await node.run("ACL", "SETUSER", username, "resetpass", hashRule(password), hashRule(former));
+  await save(node);
+  await testLogin(node, change, signal);
+}
+
+/** A replica that logs in to its primary as this user would be shut out by the next rotation. */
+async function updateReplicationLogin({ run }: RedisClient, change: PasswordChange): Promise<void> {
+  const setting = async (name: string): Promise<string> => {
+    const [, value = ""] = [await run("CONFIG", "GET", name).catch(ignoreLasting)].flat();
+    return String(value);
+  };
+  const isOfUser =
+    isSameSecret(Buffer.from(await setting("masterauth")), Buffer.from(change.former)) &&
+    ((await setting("masteruser")) || "default") === change.username;
+  if (!isOfUser) return;
+  await run("CONFIG", "SET", "masterauth", change.password);
+  await run("CONFIG", "REWRITE").catch(ignoreLasting);
+}
+
+async function setTwin(node: RedisClient, change: TwinChange, signal: AbortSignal): Promise<void> {
+  const { username, password, twin } = change;
+  const { own, ofTwin } = await rulesOfBoth(node, change);
+  const rules = (own ?? ofTwin).filter((rule) => !rule.startsWith("#") && rule !== "nopass");
+  // One command, so the user is at no moment without its rights.
+  await node.run("ACL", "SETUSER", username, "reset", ...rules, hashRule(password));
+  if (own !== undefined) {
+    const passwords = ofTwin.filter((rule) => rule.startsWith("#"));
+    await node.run("ACL", "SETUSER", twin, "reset", ...rules, ...passwords);
+  }
+  await save(node);
+  await testLogin(node, change, signal);
+}
+
+/** `own`: only of a first user that exists. Throws when that is off, and its clone is not. */
+async function rulesOfBoth(
+  node: RedisClient,
+  { username, twin, rights }: TwinChange,
+): Promise<{ own: readonly string[] | undefined; ofTwin: readonly string[] }> {
+  const own = rights === "own" ? await rulesOf(node, username) : undefined;
+  const ofTwin = (await rulesOf(node, twin)) ?? [];
+  if (own?.includes("off") !== true || ofTwin.includes("off")) return { own, ofTwin };
+  throw misconfigured(`${shown(username)} is off at ${placeOf(node.login)}.`);
+}
+
+/** A user that is `off` rejects every password, and stays so. */
+async function testLogin(
+  node: RedisClient,
+  { username, password }: Credential,
+  signal: AbortSignal,
+): Promise<void> {
+  if ((await rulesOf(node, username).catch(ignoreLasting))?.includes("off") === true) return;
+  const client = await openRedis({ ...node.login, username, password }, signal).catch(
+    (error: unknown) => {
+      // As `refused` it would pass for a password that the server has not taken.
+      throw isLoginRejection(error) ? new RotationError("transport", error.message) : error;
+    },
+  );
+  await client[Symbol.asyncDispose]();
+}
+
+function hashRule(password: string): string {
+  return `#${createHash("sha256").update(password).digest("hex")}`;
+}
+
+/** The rules of a user as `ACL LIST` has them: "user NAME on #… ~keys +get". */
+async function rulesOf(
+  { run }: RedisClient,
+  username: string,
+): Promise<readonly string[] | undefined> {
+  const lines = [await run("ACL", "LIST")].flat().map(String);
+  return lines
+    .map((line) => line.split(" "))
+    .find(([, name]) => name === username)
+    ?.slice(2);
+}
+
+async function requireUser(
+  node: RedisClient,
+  username: string,
+  known: "logged_in" | "unknown",
+): Promise<void> {
+  const listing = rulesOf(node, username);
+  const rules = await (known === "logged_in" ? listing.catch(ignoreLasting) : listing);
+  if (rules?.includes("nopass") === true) throw withAnyPassword(username);
+  if (rules !== undefined || known === "logged_in") return;
+  throw misconfigured(
+    `The replica or cluster node ${placeOf(node.login)} has no user ${shown(username)}: create it there.`,
+  );
+}
+
+/** A user with `nopass` is let in with any password: then none can be proved. */
+async function requirePassword({ run, login: { username } }: RedisClient): Promise<void> {
+  const isLetIn = await run("AUTH", username, systemEntropy.uuid()).then(
+    () => true,
+    (error: unknown) => {
+      if (isLoginRejection(error)) return false;
+      throw error;
+    },
+  );
+  if (isLetIn) throw withAnyPassword(username);
+}
+
+function withAnyPassword(username: string): RotationError {
+  return misconfigured(
+    `Redis lets ${shown(username)} in with any password: take nopass from the user.`,
+  );
+}
+
+/**
+ * Has the node write its users to the file that they come from. Where there is none, a restart
+ * forgets them like everything else: that is reported, and is no failure.
+ */
+async function save({ run, login }: RedisClient): Promise<readonly string[]> {
+  for (const [words, hasNoFile] of [
+    [["ACL", "SAVE"], /not configured to use an ACL file|unknown (sub)?command/i],
+    [["CONFIG", "REWRITE"], /without a config file|unknown (sub)?command/i],
+  ] as const) {
+    try {
+      await run(...words);
+      return [];
+    } catch (error) {
+      if (!isLasting(error)) throw error;
+      if (hasNoFile.test(error.message)) continue;
+      const problem = `${words.join(" ")} failed, so a restart would forget a new password`;
+      throw misconfigured(`${problem}: ${error.message}`);
+    }
+  }
+  return [`${placeOf(login)} has no file for its users: a restart forgets them.`];
+}

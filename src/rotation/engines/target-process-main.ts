@@ -1,0 +1,92 @@
+// The process that speaks with one target. The node tells it what to say, and ends it: nothing here
+// is worth keeping.
+import { constants, getPriority, setPriority } from "node:os";
+import { Worker } from "node:worker_threads";
+import { assert } from "../../base/assert.ts";
+import { sharedMonotonicMs } from "../../base/clock.ts";
+import { compiledProgram } from "../../base/package-folder.ts";
+import type { Session, TimedOrder } from "../strategies/database-engine.ts";
+import { enginesByName } from "./engines-by-name.ts";
+import { RotationError } from "../functions/rotation-function.ts";
+import type { TargetAnswer, TargetOrder } from "./target-process.ts";
+
+// Node opens its inspector on the first. The others are for the node, which may need this still.
+for (const signal of ["SIGUSR1", "SIGHUP", "SIGINT", "SIGTERM"]) {
+  process.on(signal, () => undefined);
+}
+new Worker(compiledProgram("rotation/engines/target-process-watch"), {
+  workerData: Number(process.argv[2]),
+});
+// A driver that is kept busy for nothing takes no time from the node.
+try {
+  // Only root may lower a nice value, and the node may have been started with a high one.
+  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+} catch {
+  // A sandbox may forbid the call. Rotation works at any priority.
+}
+
+let session: Session | undefined;
+
+process.on("message", (order: TargetOrder) => {
+  // What no driver should throw ends the process, as it does where nobody waits for it.
+  void answerTo(order).then((answer) => process.send?.(answer));
+});
+
+async function answerTo(order: TargetOrder): Promise<TargetAnswer> {
+  try {
+    return { result: await carryOut(order) };
+  } catch (error) {
+    if (!(error instanceof RotationError)) throw error;
+    return { failure: error.failure, problem: error.message, obstacle: error.obstacle };
+  }
+}
+
+async function carryOut(order: TargetOrder): Promise<unknown> {
+  if (order.kind === "open") {
+    const engine = enginesByName.get(order.engine);
+    assert(engine !== undefined, "the node names engines of its own release");
+    // The end of a step is the end of this process.
+    session = await engine.open(order.login, new AbortController().signal);
+    return [];
+  }
+  assert(session !== undefined, "whoever asks has logged in");
+  // Not every engine can read stored passwords, or has several logins for a user.
+  if (order.kind === "holdsPassword") {
+    return (await session.holdsPassword?.(order.credential)) ?? "none";
+  }
+  if (order.kind === "hasSeveralLogins") {
+    return (await session.hasSeveralLogins?.(order.username)) ?? false;
+  }
+  return await callSession(session, order);
+}
+
+async function callSession(
+  session: Session,
+  order: Exclude<TargetOrder, { kind: "open" | "holdsPassword" | "hasSeveralLogins" }>,
+): Promise<unknown> {
+  switch (order.kind) {
+    case "prove":
+      await session.prove();
+      return [];
+    case "setPassword":
+      requireInTime(order.change);
+      await session.setPassword(order.change);
+      return [];
+    case "setTwin":
+      requireInTime(order.change);
+      await session.setTwin(order.change);
+      return [];
+    case "tryPassword":
+      return await session.tryPassword(order.change);
+    case "tryTwin":
+      return await session.tryTwin(order.change);
+    case "close":
+      await session[Symbol.asyncDispose]();
+      return [];
+  }
+}
+
+function requireInTime({ untilMs = Infinity }: TimedOrder): void {
+  if (sharedMonotonicMs() <= untilMs) return;
+  throw new RotationError("transport", "The node was held up: the target was not told.");
+}

@@ -1,0 +1,196 @@
+// Sessions with a target, each held by another process: a target that is broken or hostile can hold
+// a driver for good, end it, or have it take all the memory there is. That must not be the node's.
+import { fork, type ChildProcess } from "node:child_process";
+import { compiledProgram } from "../../base/package-folder.ts";
+import type {
+  Credential,
+  DatabaseEngine,
+  PasswordChange,
+  Session,
+  TwinChange,
+} from "../strategies/database-engine.ts";
+import type { Login } from "../functions/login.ts";
+import {
+  RotationError,
+  type LoginObstacle,
+  type RotationFailure,
+} from "../functions/rotation-function.ts";
+
+/** What the process is told: one thing at a time, and each has one answer. */
+export type TargetOrder =
+  | { readonly kind: "open"; readonly engine: string; readonly login: Login }
+  | { readonly kind: "prove" | "close" }
+  | { readonly kind: "holdsPassword"; readonly credential: Credential }
+  | { readonly kind: "hasSeveralLogins"; readonly username: string }
+  | { readonly kind: "setPassword" | "tryPassword"; readonly change: PasswordChange }
+  | { readonly kind: "setTwin" | "tryTwin"; readonly change: TwinChange };
+
+export type TargetAnswer =
+  /** What the session's method returned. */
+  | { readonly result: unknown }
+  | {
+      readonly failure: RotationFailure;
+      readonly problem: string;
+      readonly obstacle: LoginObstacle | undefined;
+    };
+
+const program = compiledProgram("rotation/engines/target-process-main");
+
+/** A step follows the other at once, and most of what a process costs is its start. */
+const restMs = 5_000;
+const restingMost = 8;
+
+/** The longest at rest first. */
+const resting = new Set<TargetProcess>();
+
+/** The same engine, whose sessions are held by processes that know one target each. */
+export function inOwnProcess(engineName: string, engine: DatabaseEngine): DatabaseEngine {
+  return {
+    ...engine,
+    async open(login, signal) {
+      const place = `${login.host}:${login.port}`;
+      if (signal.aborted) {
+        throw new RotationError("transport", `${place} was not asked: the step is over.`);
+      }
+      const held = Array.from(resting).find((each) => each.place === place);
+      const target = held ?? new TargetProcess(place);
+      target.take(signal);
+      try {
+        await target.ask({ kind: "open", engine: engineName, login });
+      } catch (error) {
+        target.rest();
+        throw error;
+      }
+      return sessionIn(target);
+    },
+  };
+}
+
+function sessionIn(target: TargetProcess): Session {
+  return {
+    holdsPassword: (credential) => target.ask({ kind: "holdsPassword", credential }),
+    hasSeveralLogins: (username) => target.ask({ kind: "hasSeveralLogins", username }),
+    async prove() {
+      await target.ask({ kind: "prove" });
+    },
+    async setPassword(change) {
+      await target.ask({ kind: "setPassword", change });
+    },
+    async setTwin(change) {
+      await target.ask({ kind: "setTwin", change });
+    },
+    tryPassword: (change) => target.ask({ kind: "tryPassword", change }),
+    tryTwin: (change) => target.ask({ kind: "tryTwin", change }),
+    async [Symbol.asyncDispose]() {
+      // One that cannot even say goodbye has done what it was asked to all the same.
+      await target.ask({ kind: "close" }).then(
+        () => {
+          target.rest();
+        },
+        () => {
+          target.end();
+        },
+      );
+    },
+  };
+}
+
+interface Asked {
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (problem: RotationError) => void;
+}
+
+class TargetProcess {
+  readonly place: string;
+  readonly #child: ChildProcess;
+  #asked: Asked | undefined;
+  /** Why it is no more. */
+  #problem: RotationError | undefined;
+  #stopResting: () => void = () => undefined;
+  #leaveStep: () => void = () => undefined;
+
+  constructor(place: string) {
+    this.place = place;
+    // What a driver has to say when it breaks off may be anything that it was sent.
+    this.#child = fork(program, [`${process.pid}`], {
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+    });
+    this.#child.on("message", (answer: TargetAnswer) => {
+      this.#hear(answer);
+    });
+    this.#child.on("error", (error: NodeJS.ErrnoException) => {
+      this.#lose(`there is no process for it (${error.code ?? error.name})`);
+    });
+    this.#child.on("exit", (code, signal) => {
+      const how = signal ?? `exit code ${code ?? "unknown"}`;
+      this.#lose(`what it sent ended the driver (${how})`);
+    });
+  }
+
+  /** For a session that is over, whatever the target does, when `signal` fires. */
+  take(signal: AbortSignal): void {
+    this.#stopResting();
+    this.#child.ref();
+    this.#child.channel?.ref();
+    const end = (): void => {
+      this.end();
+    };
+    signal.addEventListener("abort", end, { once: true });
+    this.#leaveStep = () => {
+      signal.removeEventListener("abort", end);
+    };
+  }
+
+  /** Waits a while for the next session with this target, and holds up nobody who wants to end. */
+  rest(): void {
+    this.#leaveStep();
+    if (this.#problem !== undefined) return;
+    this.#child.unref();
+    this.#child.channel?.unref();
+    const patience = setTimeout(() => {
+      this.end();
+    }, restMs).unref();
+    this.#stopResting = () => {
+      clearTimeout(patience);
+      resting.delete(this);
+    };
+    resting.add(this);
+    const [longest] = resting;
+    if (resting.size > restingMost) longest?.end();
+  }
+
+  end(): void {
+    this.#stopResting();
+    this.#leaveStep();
+    // Whoever waits for an answer hears of it when the process has ended.
+    this.#child.kill("SIGKILL");
+  }
+
+  /** Throws what the session would. */
+  ask<Result>(order: TargetOrder): Promise<Result> {
+    return new Promise<unknown>((resolve, reject) => {
+      if (this.#problem !== undefined) {
+        reject(this.#problem);
+        return;
+      }
+      this.#asked = { resolve, reject };
+      // One that has ended meanwhile says so itself.
+      this.#child.send(order, () => undefined);
+    }) as Promise<Result>;
+  }
+
+  #hear(answer: TargetAnswer): void {
+    const asked = this.#asked;
+    this.#asked = undefined;
+    if ("failure" in answer) {
+      asked?.reject(new RotationError(answer.failure, answer.problem, answer.obstacle));
+    } else asked?.resolve(answer.result);
+  }
+
+  #lose(reason: string): void {
+    this.#problem ??= new RotationError("transport", `${this.place} cannot be asked: ${reason}.`);
+    this.#stopResting();
+    this.#leaveStep();
+    this.#asked?.reject(this.#problem);
+  }
+}

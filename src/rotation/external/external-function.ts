@@ -1,0 +1,89 @@
+// A rotation function that runs outside the node. Over HTTPS, its events and failures are Lambda's.
+import type { LookupAddress } from "node:dns";
+import { rootCertificates } from "node:tls";
+import { withinLimit } from "../functions/four-steps.ts";
+import { membersIfAny } from "../functions/login.ts";
+import {
+  RotationError,
+  type RotationCall,
+  type RotationFunction,
+} from "../functions/rotation-function.ts";
+import { post, type Reply } from "./post.ts";
+
+export type StepName = "createSecret" | "setSecret" | "testSecret" | "finishSecret";
+
+/** A call with the token by which PutSecretValue tells this rotation from any other. */
+export type TokenCall = RotationCall & { readonly rotationToken: string };
+
+/** As long as AWS Lambda gives a function. */
+const stepLimitMs = 15 * 60_000;
+
+/** The rotation function that has each step done by `invoke`, in its time. */
+export function functionElsewhere(
+  name: string,
+  invoke: (step: StepName, call: TokenCall) => Promise<void>,
+): RotationFunction {
+  const inTime =
+    (step: StepName) =>
+    (call: RotationCall): Promise<void> =>
+      withinLimit(call.signal, stepLimitMs, (signal) =>
+        invoke(step, { ...call, rotationToken: call.rotationToken ?? "", signal }),
+      );
+  return {
+    name,
+    createSecret: inTime("createSecret"),
+    setSecret: inTime("setSecret"),
+    testSecret: inTime("testSecret"),
+    finishSecret: inTime("finishSecret"),
+  };
+}
+
+export interface LambdaPlace {
+  readonly url: string;
+  /** Of its host. No other is asked for, so that nobody can answer with another one now. */
+  readonly addresses: readonly LookupAddress[];
+  readonly authorities: string | undefined;
+}
+
+/** Throws `RotationError`. Follows no redirect: who answers is who was registered. */
+export async function invokeLambda(
+  place: LambdaPlace,
+  step: StepName,
+  call: RotationCall & { readonly rotationToken: string },
+): Promise<void> {
+  const event = {
+    Step: step,
+    SecretId: call.secretArn,
+    ClientRequestToken: call.clientRequestToken,
+    RotationToken: call.rotationToken,
+  };
+  const { url, addresses, authorities } = place;
+  const reply = await post("The function", {
+    url,
+    addresses,
+    ca: authorities === undefined ? undefined : [...rootCertificates, authorities],
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(event),
+    // AWS ignores what a function returns; this much is read for what it says of a failure.
+    maxReplyBytes: 65_536,
+    signal: call.signal,
+  });
+  const problem = failureIn(reply);
+  if (problem !== undefined) {
+    throw new RotationError("transport", `The function failed in ${step}: ${problem}`);
+  }
+}
+
+/** What went wrong, in the function's own word for it: its message may hold what it must not. */
+function failureIn({ status, headers, body }: Reply): string | undefined {
+  // Lambda responds with 200 when the function itself failed.
+  const functionError = headers["x-amz-function-error"];
+  const { errorType, errorMessage } = membersIfAny(body) ?? {};
+  const isError = typeof errorType === "string" && errorMessage !== undefined;
+  if (isError) return errorType.slice(0, 100);
+  if (typeof functionError === "string") return functionError.slice(0, 100);
+  // AWS's runtime emulator tells these with status 200, and without that header.
+  if (typeof errorMessage === "string") return "Unhandled";
+  if (body.startsWith("Task timed out")) return "its time ran out.";
+  return status === 200 ? undefined : `it answered with HTTP status ${status}.`;
+}

@@ -1,0 +1,242 @@
+// What both strategies share: proving a password, logging in as the superuser, and fencing a
+// change. A login is the usual proof. For an account that is locked, expired or not allowed from
+// here, the server's error or its stored hash is the proof.
+import { inRegion, regionOf, storedSecretArn } from "../../base/arn.ts";
+import { sharedMonotonicMs } from "../../base/clock.ts";
+import { RefusedError } from "../../base/errors.ts";
+import type { DatabaseEngine, Session, TimedOrder } from "./database-engine.ts";
+import type { Look } from "../functions/four-steps.ts";
+import {
+  databaseOf,
+  isSameServer,
+  loginFrom,
+  parseMembers,
+  textAt,
+  type Login,
+  type SecretMembers,
+} from "../functions/login.ts";
+import {
+  ignoreLasting,
+  isLoginRejection,
+  misconfigured,
+  RotationError,
+  type CheckCall,
+  type RotationCall,
+} from "../functions/rotation-function.ts";
+
+/** One step's view of a database secret. */
+export interface Target {
+  readonly call: CheckCall;
+  readonly engine: DatabaseEngine;
+  readonly members: SecretMembers;
+}
+
+export type Access = AsyncDisposable &
+  (
+    | { readonly isProven: true; readonly session: Session; readonly problem?: undefined }
+    | { readonly isProven: boolean; readonly session?: undefined; readonly problem: RotationError }
+  );
+
+/** Returns a rejection, because strategies try one value after another. Throws any other error. */
+export async function logIn(
+  engine: DatabaseEngine,
+  login: Login,
+  signal: AbortSignal,
+): Promise<Session | RotationError> {
+  try {
+    return await engine.open(login, signal);
+  } catch (error) {
+    if (isLoginRejection(error)) return error;
+    throw error;
+  }
+}
+
+/** Logs in, or else tries to prove that the password is the account's all the same. */
+export async function authenticate(
+  { call, engine, members }: Target,
+  login: Login,
+): Promise<Access> {
+  const opened = await logIn(engine, login, call.signal);
+  if (!(opened instanceof RotationError)) {
+    const close = async (): Promise<void> => opened[Symbol.asyncDispose]();
+    return { isProven: true, session: opened, [Symbol.asyncDispose]: close };
+  }
+  const { username, password } = login;
+  const held =
+    opened.obstacle === "blocked"
+      ? "all"
+      : await askSuperuser(call, engine, members, (superuser) =>
+          superuser.holdsPassword?.({ username, password }),
+        );
+  const isProven = held === "all" || held === "some";
+  return { isProven, problem: opened, [Symbol.asyncDispose]: async () => undefined };
+}
+
+/** Runs a trivial read. An expired password or an exhausted quota does not disprove a login. */
+export async function proveSession(session: Session): Promise<void> {
+  await session.prove().catch((error: unknown) => {
+    if (!(error instanceof RotationError) || error.obstacle !== "blocked") throw error;
+  });
+}
+
+/**
+ * The error of testSecret. A target that does not know the password yet may be a replica that is
+ * behind, so the value stays the one to try.
+ */
+export function notAccepted({ failure, message }: RotationError): RotationError {
+  const kind = failure === "refused" ? "transport" : failure;
+  return new RotationError(kind, `The new password is not accepted: ${message}`);
+}
+
+/** The first looks of every check: the secret can be read, and logs in. */
+export function lookAtLogin(
+  call: CheckCall,
+  engine: DatabaseEngine,
+  current: string,
+): readonly Look[] {
+  return [
+    {
+      what: "The secret has what a login needs.",
+      look: async () => {
+        loginFrom(parseMembers(current), engine);
+        return [];
+      },
+    },
+    {
+      what: "The current value logs in.",
+      look: async () => {
+        const members = parseMembers(current);
+        await using access = await authenticate(
+          { call, engine, members },
+          loginFrom(members, engine),
+        );
+        if (access.session !== undefined) {
+          await proveSession(access.session);
+          return [];
+        }
+        if (!access.isProven) throw access.problem;
+        return [`The password is correct, but no session was opened: ${access.problem.message}`];
+      },
+    },
+  ];
+}
+
+/**
+ * Logs in as the superuser in `masterarn`. Its password goes only where its own secret says, which
+ * must be the user's server: otherwise a principal who may write the user's secret could capture
+ * it.
+ */
+export async function openSuperuser(
+  call: CheckCall,
+  engine: DatabaseEngine,
+  members: SecretMembers,
+): Promise<Session> {
+  const written = textAt(members, "masterarn");
+  if (written === undefined) throw misconfigured("masterarn key is missing from secret JSON");
+  const arn = arnHere(written, call);
+  const logInWith = (text: string): Promise<Session> =>
+    engine.open(superuserLogin(parseMembers(text), { members, engine, arn }), call.signal);
+  const current = await readSecret(call, arn);
+  try {
+    return await logInWith(current);
+  } catch (error) {
+    if (!isLoginRejection(error) || error.failure === "transport") throw error;
+    // The superuser's own rotation may be between setSecret and finishSecret.
+    const pending = await call.secrets
+      .getSecretValue(arn, { versionStage: "AWSPENDING" })
+      .catch(() => undefined);
+    const session =
+      pending !== undefined &&
+      pending !== current &&
+      (await logInWith(pending).catch(() => undefined));
+    if (session) return session;
+    throw misconfigured(`The superuser in masterarn cannot log in: ${error.message}`);
+  }
+}
+
+function superuserLogin(
+  own: SecretMembers,
+  { members, engine, arn }: { members: SecretMembers; engine: DatabaseEngine; arn: string },
+): Login {
+  if (textAt(own, "host") === undefined) {
+    throw misconfigured(`The secret in masterarn has no host, which its password is for: ${arn}`);
+  }
+  // The database is the user's, on the superuser's server.
+  const database = { dbname: databaseOf(members), authSource: undefined };
+  const login = loginFrom({ engine: members["engine"], ...own, ...database }, engine);
+  if (isSameServer(login, loginFrom(members, engine))) {
+    return { ...login, userDatabase: databaseOf(own) ?? "admin" };
+  }
+  throw misconfigured(
+    `The secret in masterarn is for another host or port than the user's: ${arn}`,
+  );
+}
+
+export function hasSuperuser(members: SecretMembers): boolean {
+  return textAt(members, "masterarn") !== undefined;
+}
+
+/**
+ * Asks the superuser for something that a rotation can do without. Undefined when the secret names
+ * none, or one that lacks the rights.
+ */
+export async function askSuperuser<Answer>(
+  call: CheckCall,
+  engine: DatabaseEngine,
+  members: SecretMembers,
+  ask: (superuser: Session) => Promise<Answer> | undefined,
+): Promise<Answer | undefined> {
+  if (!hasSuperuser(members)) return undefined;
+  await using superuser = await openSuperuser(call, engine, members).catch(ignoreLasting);
+  return superuser && (await ask(superuser)?.catch(ignoreLasting));
+}
+
+/**
+ * Both secrets may have been written where another region was their home: copies have the ARN of
+ * the region they are in (AWS: "Replicate secrets").
+ */
+function arnHere(arn: string, { secretArn }: CheckCall): string {
+  if (!arn.startsWith("arn:")) return arn;
+  return inRegion(storedSecretArn(arn), regionOf(storedSecretArn(secretArn)));
+}
+
+async function readSecret({ secrets }: CheckCall, arn: string): Promise<string> {
+  const value = await secrets.getSecretValue(arn).catch((error: unknown) => {
+    if (!(error instanceof RefusedError) || error.refusal.code !== "access_denied") throw error;
+    throw misconfigured(`The secret in masterarn may not be read: ${error.message}`);
+  });
+  if (value !== undefined) return value;
+  throw misconfigured(`The secret in masterarn is not there, or has no text: ${arn}`);
+}
+
+/**
+ * Says, right before the target is changed, until when that may begin. A leader that is paused then
+ * finds its order refused when it wakes up: by now another may have given the next one.
+ */
+export type Confirm = () => Promise<Required<TimedOrder>>;
+
+const orderMs = 2_000;
+
+export function confirmOf(call: RotationCall, how?: "again"): Confirm {
+  return async () => {
+    const untilMs = sharedMonotonicMs() + orderMs;
+    await call.confirm?.(how);
+    return { untilMs };
+  };
+}
+
+/** The target accepts the value already. Repeats a change that may have stopped halfway. */
+export async function completeChange(
+  call: RotationCall,
+  engine: DatabaseEngine,
+  change: (confirm: Confirm) => Promise<void>,
+): Promise<void> {
+  if (engine.changesInParts !== true) return;
+  try {
+    await change(confirmOf(call, "again"));
+  } catch (error) {
+    if (!(error instanceof RotationError) || error.failure === "transport") throw error;
+    if (engine.keepsFormerPassword === true) throw new RotationError("kept", error.message);
+    // Only the new value works now, so the secret must get it. testSecret has the last word.
+  }
+}

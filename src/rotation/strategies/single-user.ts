@@ -1,0 +1,247 @@
+// The strategy "single user": a user changes its own password (AWS: "Rotation strategies"). From
+// then until the secret says so too, who still has the old value is turned away.
+import type { DatabaseEngine, Session } from "./database-engine.ts";
+import { findingsOf, inFourSteps, notUndoable } from "../functions/four-steps.ts";
+import { withMembers } from "../functions/json-members.ts";
+import {
+  askSuperuser,
+  authenticate,
+  completeChange,
+  confirmOf,
+  hasSuperuser,
+  lookAtLogin,
+  notAccepted,
+  openSuperuser,
+  proveSession,
+  type Access,
+  type Confirm,
+  type Target,
+} from "./log-in.ts";
+import {
+  isSameServer,
+  loginFrom,
+  parseMembers,
+  shown,
+  type Login,
+  type LoginRules,
+} from "../functions/login.ts";
+import { newPassword } from "../functions/new-password.ts";
+import {
+  isLasting,
+  misconfigured,
+  RotationError,
+  type RotationCall,
+  type RotationFunction,
+} from "../functions/rotation-function.ts";
+import { withoutThrowAway } from "./throw-away-login.ts";
+
+export function singleUser(name: string, engine: DatabaseEngine): RotationFunction {
+  return inFourSteps(name, {
+    async next(call, current) {
+      loginFrom(parseMembers(current), engine);
+      return withMembers(
+        current,
+        new Map([["password", await newPassword(call, current, engine)]]),
+      );
+    },
+
+    set: (call, pending) => setPassword(call, { call, engine, members: parseMembers(pending) }),
+
+    test: (call, pending) => testPassword({ call, engine, members: parseMembers(pending) }),
+
+    check: (call, current) =>
+      findingsOf([
+        ...lookAtLogin(call, engine, current),
+        {
+          what: "The user may change its password, or the superuser in masterarn may.",
+          look: async () =>
+            tryChange(
+              { call, engine, members: parseMembers(current) },
+              await newPassword(call, current, engine),
+            ),
+        },
+      ]),
+  });
+}
+
+/**
+ * Some value of the secret must be the account's password. Without that proof, a principal who may
+ * write the secret could have the superuser hand over any account.
+ */
+async function setPassword(call: RotationCall, target: Target): Promise<void> {
+  const wanted = loginFrom(target.members, target.engine);
+  const { username, password } = wanted;
+  const problems: string[] = [];
+  for await (const { from, login, former } of candidates(call, target.engine, wanted)) {
+    await using access = await authenticate(target, login);
+    if (access.problem !== undefined && !access.isProven) {
+      if (login !== wanted) problems.push(`${from}: ${access.problem.message}`);
+      continue;
+    }
+    const change = (confirm: Confirm): Promise<void> =>
+      byUserOrSuperuser(target, access, async (session) =>
+        session.setPassword({ username, password, former, ...(await confirm()) }),
+      );
+    if (login !== wanted) {
+      await change(confirmOf(call));
+      return;
+    }
+    // An account that accepts any password has not been given this one.
+    if (access.session !== undefined) await proveSession(access.session);
+    await completeChange(call, target.engine, change);
+    return;
+  }
+  throw misconfigured(
+    `No value of the secret logs in as ${shown(username)}, so none can set the next. ` +
+      problems.join(" "),
+  );
+}
+
+/** The most likely password first, because wrong ones count toward the account's lockout. */
+async function* candidates(
+  call: RotationCall,
+  engine: DatabaseEngine,
+  wanted: Login,
+): AsyncGenerator<FormerValue & { readonly former: string }> {
+  let isFirst = true;
+  for await (const value of formerLogins(call, engine, wanted)) {
+    const former = value.login.password;
+    const pending = { from: "AWSPENDING", login: wanted, former };
+    if (isFirst && call.isTargetUntouched !== true) yield pending;
+    yield { ...value, former };
+    if (isFirst && call.isTargetUntouched === true) yield pending;
+    isFirst = false;
+  }
+}
+
+async function testPassword(target: Target): Promise<void> {
+  const { call, engine, members } = target;
+  const login = loginFrom(members, engine);
+  const { username, password } = login;
+  await using access = await authenticate(target, login);
+  if (access.session !== undefined) await proveSession(access.session);
+  else if (!access.isProven) throw notAccepted(access.problem);
+  if (engine.changesInParts !== true) return;
+  const held = await askSuperuser(call, engine, members, async (superuser) =>
+    (await superuser.hasSeveralLogins?.(username)) === true
+      ? superuser.holdsPassword?.({ username, password })
+      : "all",
+  );
+  if (held !== "some") return;
+  throw misconfigured(`Only some accounts or nodes of ${shown(username)} have the new password.`);
+}
+
+/** Returns what could not be tried. */
+async function tryChange(target: Target, password: string): Promise<readonly string[]> {
+  const { call, engine, members } = target;
+  const login = loginFrom(members, engine);
+  const change = { username: login.username, password, former: login.password };
+  await using access = await authenticate(target, login);
+  const [untried, by] = await byUserOrSuperuser(
+    target,
+    access,
+    async (session) => [await session.tryPassword(change), session] as const,
+  );
+  if (untried.length === 0 || by !== access.session || !hasSuperuser(members)) return untried;
+  // A superuser can try more than the user, on a throw-away login for example.
+  const opened = await openSuperuser(call, engine, members).catch(withoutThrowAway);
+  if (!("tryPassword" in opened)) return untried.includes(notUndoable) ? opened : untried;
+  await using superuser = opened;
+  return await superuser.tryPassword(change);
+}
+
+/**
+ * Has the user make the change. The superuser in `masterarn` does it when the user cannot, or
+ * would reach only one of several logins.
+ */
+async function byUserOrSuperuser<Answer>(
+  { call, engine, members }: Target,
+  access: Access,
+  change: (session: Session) => Promise<Answer>,
+): Promise<Answer> {
+  if (!hasSuperuser(members)) {
+    if (access.session === undefined) throw access.problem;
+    return await change(access.session);
+  }
+  if (access.session !== undefined && !(await hasSeveralLogins({ call, engine, members }))) {
+    try {
+      return await change(access.session);
+    } catch (error) {
+      const isBlocked = error instanceof RotationError && error.obstacle === "blocked";
+      if (!isLasting(error) && !isBlocked) throw error;
+    }
+  }
+  await using superuser = await openSuperuser(call, engine, members);
+  return await change(superuser);
+}
+
+async function hasSeveralLogins({ call, engine, members }: Target): Promise<boolean> {
+  if (engine.changesInParts !== true) return false;
+  const { username } = loginFrom(members, engine);
+  const answer = await askSuperuser(call, engine, members, (superuser) =>
+    superuser.hasSeveralLogins?.(username),
+  );
+  return answer === true;
+}
+
+export interface FormerValue {
+  /** Where the secret has it, for a person. */
+  readonly from: string;
+  readonly login: Login;
+}
+
+/** Beside the current and the previous value: targets lock users out after some wrong passwords. */
+const othersMost = 3;
+
+/**
+ * The current value; the previous one, which is what works when a rotation was undone, or ended
+ * between the target and the secret; and then the newest others: what rotations may have set before
+ * they were given up, and what worked before people wrote new values by hand.
+ */
+export async function* formerLogins(
+  call: RotationCall,
+  rules: LoginRules,
+  wanted: Login,
+): AsyncGenerator<FormerValue, void> {
+  const { secrets, secretArn } = call;
+  const tried = new Set([wanted.password]);
+  for (const versionStage of ["AWSCURRENT", "AWSPREVIOUS"]) {
+    const value = await secrets.getSecretValue(secretArn, { versionStage });
+    if (value === undefined) continue;
+    const login = loginFrom(parseMembers(value), rules);
+    requireSameUser(versionStage, login, wanted);
+    tried.add(login.password);
+    yield { from: versionStage, login };
+  }
+  const triedMost = tried.size + othersMost;
+  for (const versionId of (await secrets.describeVersions()).keys()) {
+    const value = await secrets.getSecretValue(secretArn, { versionId });
+    const login = value === undefined ? undefined : loginIfAny(value, rules);
+    if (login === undefined || !isSameUser(login, wanted) || tried.has(login.password)) continue;
+    tried.add(login.password);
+    yield { from: `version ${versionId}`, login };
+    if (tried.size === triedMost) return;
+  }
+}
+
+/** A version that never was current may hold anything. */
+function loginIfAny(value: string, rules: LoginRules): Login | undefined {
+  try {
+    return loginFrom(parseMembers(value), rules);
+  } catch (error) {
+    if (error instanceof RotationError) return undefined;
+    throw error;
+  }
+}
+
+/** Else a value could be written that has one user's login change another's password. */
+function requireSameUser(versionStage: string, login: Login, wanted: Login): void {
+  if (isSameUser(login, wanted)) return;
+  throw misconfigured(
+    `The pending value is for another user, host or port than the one under ${versionStage}.`,
+  );
+}
+
+function isSameUser(login: Login, wanted: Login): boolean {
+  return login.username === wanted.username && isSameServer(login, wanted);
+}
