@@ -1,7 +1,7 @@
 // New nodes on their way into their regions: each waits until somebody leads, gets a ticket and is
 // started with it.
 import { setTimeout as pause } from "node:timers/promises";
-import { HoldfastError } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { ClusterRegion } from "./cluster-file.ts";
 import { writeStart } from "./node-config.ts";
 import { nodePlaces } from "./places.ts";

@@ -4,7 +4,7 @@ import { fork, type ChildProcess } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { HoldfastError } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import {
   askSupervisor,
   NotSupervised,

@@ -1,8 +1,16 @@
 // `npm start`, `npm stop` and `npm run status`. scripts/run.mjs calls this once all is built.
 import { relative } from "node:path";
-import { HoldfastError } from "../../src/client/client.ts";
-import { parseCommand, UsageError, type CommandName, type StartCommand } from "./arguments.ts";
-import type { GrowCommand, StatusCommand, StopCommand, Surroundings } from "./arguments.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
+import {
+  parseCommand,
+  UsageError,
+  type CommandName,
+  type StartCommand,
+  type GrowCommand,
+  type StatusCommand,
+  type StopCommand,
+  type Surroundings,
+} from "./arguments.ts";
 import { ControlRefused, NotSupervised } from "./control.ts";
 import { statusTable, welcomeText } from "./fleet-text.ts";
 import { FleetNotReady, FleetRefused, LocalFleet } from "./local-fleet.ts";

@@ -4,7 +4,7 @@ import { closeSync, openSync } from "node:fs";
 import { once } from "node:events";
 import type { NodeRole } from "./cluster-file.ts";
 import type { NodeHealth } from "./node-health.ts";
-import { nodeOptions } from "../../src/base/node-options.ts";
+import { nodeOptions } from "../../src/contract/local/launch-order.ts";
 import { decideRestart, describeExit, type Exit } from "./restart-policy.ts";
 
 export interface NodeProcessOptions {

@@ -2,7 +2,8 @@
 // public API, with the administrator's token.
 import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { HoldfastClient, HoldfastError } from "../../src/client/client.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { ClusterNode } from "./cluster-file.ts";
 import { readEnvFile } from "./env-file.ts";
 import type { NodeStart } from "./node-config.ts";

@@ -1,7 +1,7 @@
 // Nodes that stay down: one of them may have been removed from its region while it was away, and
 // then it must not be started again. Its region knows.
 import { setTimeout as pause } from "node:timers/promises";
-import { HoldfastError } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { ClusterRegion } from "./cluster-file.ts";
 import { memberIds } from "./region-calls.ts";
 

@@ -3,7 +3,7 @@
 // nobody waits for the records of strangers.
 import type { AuditTrail } from "../audit/audit-trail.ts";
 import type { AuditEvent } from "../audit/audit-event.ts";
-import { refuseCall, RefusedError } from "../base/errors.ts";
+import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
 import { TokenBuckets } from "../base/token-buckets.ts";
 import type { Clock } from "../base/clock.ts";
 import { callerOf, type Caller, type Origin } from "../services/authorization/caller.ts";

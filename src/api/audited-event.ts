@@ -10,7 +10,7 @@ import type { Principal } from "../access/principal.ts";
 import type { Session } from "../access/session.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
-import { RefusedError } from "../base/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import type { Origin } from "../services/authorization/caller.ts";
 import { decisionIn } from "./auth/refused-sign-ins.ts";
 import { internalError, wireStatus } from "./wire-status.ts";

@@ -1,6 +1,6 @@
 // Counts what callers ask, what it comes to, and the limits that they run into, around what is
 // written down of them.
-import { RefusedError } from "../base/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import type { DeadlineLimit } from "../observability/limit-names.ts";
 import type { NodeMetrics } from "../observability/node-metrics.ts";
 import type { Caller } from "../services/authorization/caller.ts";

@@ -1,7 +1,7 @@
 // Which limit a refusal is about, if about one: refusals are made where the limits are, by code
 // that knows nothing of metrics.
-import type { RateGroup } from "../base/crowding.ts";
-import type { Refusal, RefusalCode, RefusalFacts } from "../base/errors.ts";
+import type { RateGroup } from "../contract/errors/requests.ts";
+import type { Refusal, RefusalCode, RefusalFacts } from "../contract/errors/errors.ts";
 import type { LimitName } from "../observability/limit-names.ts";
 import { nestedTooDeeply, tooManyValues } from "../contract/guarded-json.ts";
 import { tooManyFields } from "./auth/wire-headers.ts";

@@ -7,7 +7,7 @@
 import { assert } from "../base/assert.ts";
 import { ownBytes } from "../base/bytes.ts";
 import type { Clock } from "../base/clock.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { AuditEvent, AuditFields } from "./audit-event.ts";
 import type { AuditSink } from "./audit-sink.ts";
 import { ChainedLines, eventText, type ChainHead } from "./chain.ts";

@@ -2,7 +2,7 @@
 import { lstatSync } from "node:fs";
 import { connect } from "node:net";
 import { dirname } from "node:path";
-import { longestOrder, type NodeAnswer, type NodeOrder } from "../base/node-order.ts";
+import { longestOrder, type NodeAnswer, type NodeOrder } from "../contract/local/node-order.ts";
 import type { FoundNode } from "./find-node.ts";
 
 /** The node does not do what it was asked for; the message says why. */

@@ -1,6 +1,6 @@
 // The argument and the options that every command that reads a backup has.
 import { Option, type Command } from "commander";
-import type { UnsealChoice } from "../base/offline-order.ts";
+import type { UnsealChoice } from "../contract/local/offline-order.ts";
 import { words } from "./server-flags.ts";
 
 export const backupArgumentHelp =

@@ -5,7 +5,7 @@ import {
   warningOf,
   type Finding,
   type Problem,
-} from "../base/doctor-finding.ts";
+} from "../contract/local/doctor-finding.ts";
 import type { BackupStatus, StatusResponse } from "../generated/public-contract.ts";
 import type { MemberSurvey, RegionSurvey } from "./region-survey.ts";
 

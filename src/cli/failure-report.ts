@@ -1,7 +1,8 @@
 // How a command ends when it does not succeed: one sentence, and an exit code for scripts.
 import { CommanderError, type Command } from "commander";
 import { oneLine, withoutCredentials } from "../base/terminal.ts";
-import { HoldfastError, SettingsError, type CallErrorCode } from "../client/client.ts";
+import { HoldfastError, type CallErrorCode } from "../client/call-errors.ts";
+import { SettingsError } from "../client/environment.ts";
 import { AnsweredNo } from "./answered-no.ts";
 import { NodeRefused, NodeUnreachable } from "./ask-node.ts";
 import { DownloadError } from "./backup-download.ts";

@@ -3,7 +3,7 @@
 import { statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { Option, type Command } from "commander";
-import { nodeSocketOf } from "../base/node-order.ts";
+import { nodeSocketOf } from "../contract/local/node-order.ts";
 import { parseJson } from "../base/structured-text.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../base/text-file.ts";
 import { UsageError } from "./usage-error.ts";

@@ -2,7 +2,8 @@
 import type { Command } from "commander";
 import { oneLine, printErr } from "../base/terminal.ts";
 import { decodeText } from "../base/text-file.ts";
-import { HoldfastError, type HoldfastClient } from "../client/client.ts";
+import { HoldfastError } from "../client/call-errors.ts";
+import type { HoldfastClient } from "../client/client.ts";
 import type { PolicyFinding } from "../generated/public-contract.ts";
 import { inFile, readGiven, readGivenText, type Given } from "./given-file.ts";
 import { UsageError } from "./usage-error.ts";

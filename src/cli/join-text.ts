@@ -1,7 +1,7 @@
 // What an operator does with a join token: a command to paste, or lines of a configuration file
 // in a region whose certificates the operator issues.
 import { shellWord } from "../base/env-file.ts";
-import { parseJoinToken } from "../base/join-token.ts";
+import { parseJoinToken } from "../contract/join-token.ts";
 import type { InviteMemberResponse } from "../generated/public-contract.ts";
 
 /** The command for a further machine. The shell there fills in that machine's own host name. */

@@ -1,6 +1,7 @@
 // The status of a region from each of its members directly. What one node knows of the others is a
 // second old, and a restart takes less.
-import { HoldfastClient, HoldfastError, type ClientOptions } from "../client/client.ts";
+import { HoldfastClient, type ClientOptions } from "../client/client.ts";
+import { HoldfastError } from "../client/call-errors.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
 
 export interface MemberSurvey {

@@ -1,8 +1,9 @@
 // The plan for putting one secret from a backup into the running region. Every step is an API call
 // made with the caller's own token, so it is authorized and audited like any other. The plan comes
 // from the region's present state: a run that was interrupted is finished by running it again.
-import type { BackedUpSecret, BackedUpVersion } from "../base/offline-order.ts";
-import { HoldfastError, type HoldfastClient, type ReplyFrom } from "../client/client.ts";
+import type { BackedUpSecret, BackedUpVersion } from "../contract/local/offline-order.ts";
+import { HoldfastError } from "../client/call-errors.ts";
+import type { HoldfastClient, ReplyFrom } from "../client/client.ts";
 import { UsageError } from "./usage-error.ts";
 
 export interface RestoreStep {

@@ -2,7 +2,8 @@
 import type { Command } from "commander";
 import { oneLine, printOut, printValue } from "../base/terminal.ts";
 import { maxFileBytes } from "../base/text-file.ts";
-import { HoldfastClient, HoldfastError, type ClientOptions } from "../client/client.ts";
+import { HoldfastClient, type ClientOptions } from "../client/client.ts";
+import { HoldfastError } from "../client/call-errors.ts";
 import { optionsFromEnvironment, readSetting } from "../client/environment.ts";
 import { AnsweredNo } from "./answered-no.ts";
 import { awsJson } from "./aws-json.ts";

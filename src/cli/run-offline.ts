@@ -8,7 +8,7 @@ import {
   type BackedUpSecret,
   type ExtractSecretOrder,
   type OfflineOrder,
-} from "../base/offline-order.ts";
+} from "../contract/local/offline-order.ts";
 import { compiledProgram } from "../base/package-folder.ts";
 import type { GlobalOptions } from "./run-command.ts";
 

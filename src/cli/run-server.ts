@@ -5,8 +5,7 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
-import type { LaunchEvent, LaunchOrder } from "../base/launch-order.ts";
-import { nodeOptions } from "../base/node-options.ts";
+import { type LaunchEvent, type LaunchOrder, nodeOptions } from "../contract/local/launch-order.ts";
 import { compiledProgram } from "../base/package-folder.ts";
 import { OfflineFailure } from "./run-offline.ts";
 

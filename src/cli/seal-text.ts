@@ -1,5 +1,5 @@
 // How one node stands to the region's keys, for a person and for a program.
-import type { SealKind, SealState } from "../base/node-order.ts";
+import type { SealKind, SealState } from "../contract/local/node-order.ts";
 import { printOut } from "../base/terminal.ts";
 import { memberTable } from "./tables.ts";
 

@@ -3,7 +3,11 @@
 import { isIPv6 } from "node:net";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { defaultBasePort, type HostAndBasePort, type NodeFlags } from "../base/launch-order.ts";
+import {
+  defaultBasePort,
+  type HostAndBasePort,
+  type NodeFlags,
+} from "../contract/local/launch-order.ts";
 import { wholeNumber } from "./argument-values.ts";
 
 export function flag(flags: string, description: string): Option {

@@ -1,7 +1,7 @@
 // What `holdfast server` prints for the operator. Tokens and shares appear only on a terminal.
 import { join } from "node:path";
 import { shellQuoted, shellWord } from "../base/env-file.ts";
-import type { LaunchOrder, ReadyEvent } from "../base/launch-order.ts";
+import type { LaunchOrder, ReadyEvent } from "../contract/local/launch-order.ts";
 import { joinCommand } from "./join-text.ts";
 
 type Order = Exclude<LaunchOrder, { kind: "run" }>;

@@ -1,6 +1,6 @@
 // What a call can come to besides an answer, and whether it may be made again.
 import { status, type ServiceError } from "@grpc/grpc-js";
-import type { RefusalCode } from "../base/errors.ts";
+import type { RefusalCode } from "../contract/errors/errors.ts";
 import { retryWishMs } from "./retry-wish.ts";
 
 /** Refusals of the server, and what only a caller can see: nobody answers, or not in our words. */

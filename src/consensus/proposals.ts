@@ -2,7 +2,7 @@
 // when an entry is applied at its index: with the outcome if it is the entry that was proposed,
 // with a definite refusal if another leader's entry has taken the place, and otherwise not before
 // its deadline, when nobody can tell yet.
-import { refuseCall, type RefusedError } from "../base/errors.ts";
+import { refuseCall, type RefusedError } from "../contract/errors/errors.ts";
 import { logIndex, type LogIndex, type Term } from "../base/ids.ts";
 import type { CommandOutcome } from "../machine/command.ts";
 import { knownLeader, type RaftState } from "../raft/state.ts";

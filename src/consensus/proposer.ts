@@ -1,7 +1,7 @@
 // The way of a command from whoever proposes it to the core: all of one turn of the event loop go
 // into the log together, a change of the membership goes alone.
 import type { Clock } from "../base/clock.ts";
-import { refuseCall, type RefusedError } from "../base/errors.ts";
+import { refuseCall, type RefusedError } from "../contract/errors/errors.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
 import type { ChangeMembership } from "../machine/membership.ts";
 import type { Input } from "../raft/input.ts";

@@ -1,7 +1,7 @@
 // What the rest of a node sees of consensus: propose, wait until a read is safe, hand a request to
 // the leader. Everything ends in success, a definite refusal, or an honest "outcome unknown".
 import type { EndSignal } from "../base/call-end.ts";
-import type { Refusal } from "../base/errors.ts";
+import type { Refusal } from "../contract/errors/errors.ts";
 import type { EpochMs, LogIndex, NodeId, Term } from "../base/ids.ts";
 import type { Command, CommandOutcome, Reply, ReplyTo } from "../machine/command.ts";
 import type { QueryView } from "../machine/state-view.ts";

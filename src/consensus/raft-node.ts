@@ -3,7 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { later, type Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { EpochMs, LogIndex, NodeId } from "../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../machine/command.ts";
 import { ownFeatureLevel } from "../machine/feature-level.ts";

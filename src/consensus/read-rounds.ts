@@ -1,6 +1,6 @@
 // Reads that wait to be safe. All that come while a round is under way share the next one, so any
 // number of readers cost one exchange with a quorum at a time (thesis 6.4).
-import { refuseCall, type RefusedError } from "../base/errors.ts";
+import { refuseCall, type RefusedError } from "../contract/errors/errors.ts";
 import { logIndex, type LogIndex } from "../base/ids.ts";
 import { committedByLeader } from "../raft/read-index.ts";
 import type { RaftState } from "../raft/state.ts";

@@ -1,6 +1,6 @@
 // JSON from strangers: how deep, how much and with which keys is checked before anything is built.
 import { textOf } from "../base/bytes.ts";
-import { refuseCall, type RefusedError } from "../base/errors.ts";
+import { refuseCall, type RefusedError } from "./errors/errors.ts";
 
 export interface JsonLimits {
   /** Objects and lists inside each other. */

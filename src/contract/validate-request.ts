@@ -1,6 +1,6 @@
 // The constraints of the service model, checked with the sentences of AWS: every violation of a
 // request in one refusal. What a member means, and what fits the state, is for the services.
-import { refuseCall, type RefusedError } from "../base/errors.ts";
+import { refuseCall, type RefusedError } from "./errors/errors.ts";
 import { beginningOf } from "../base/bytes.ts";
 import { operations, type DraftOf, type OperationName, type RequestOf } from "./operations.ts";
 import { checkTokens } from "./request-tokens.ts";

@@ -5,7 +5,7 @@ import { createHash, createHmac } from "node:crypto";
 import { assert } from "../base/assert.ts";
 import { concat, hex } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
-import type { SealSource } from "../base/seal-source.ts";
+import type { SealSource } from "../contract/seal-source.ts";
 import { contextOf } from "./context.ts";
 import { purposes } from "./purpose.ts";
 import { isSameSecret } from "./same-secret.ts";

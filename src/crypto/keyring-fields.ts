@@ -1,7 +1,7 @@
 // The sealed keys of a region as crypto makes and opens them. The replicated state has the same
 // shape under its own name (keys/keyring-record.ts): neighbours do not import one another.
 import type { ClusterId, EpochMs } from "../base/ids.ts";
-import type { SealSource } from "../base/seal-source.ts";
+import type { SealSource } from "../contract/seal-source.ts";
 
 export interface RootSealFields {
   readonly sealId: string;

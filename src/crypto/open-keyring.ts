@@ -1,7 +1,7 @@
 // Making a region's keys and opening them: unseal key, root key, and what the root key seals.
 import type { Entropy } from "../base/entropy.ts";
 import type { EpochMs } from "../base/ids.ts";
-import type { SealSource } from "../base/seal-source.ts";
+import type { SealSource } from "../contract/seal-source.ts";
 import { AuditSigner } from "./audit-signer.ts";
 import {
   KeyringError,

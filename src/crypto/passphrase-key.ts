@@ -4,7 +4,7 @@
 import { scrypt } from "node:crypto";
 import { concat, utf8 } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
-import type { SealSource } from "../base/seal-source.ts";
+import type { SealSource } from "../contract/seal-source.ts";
 import { contextOf } from "./context.ts";
 import { KeyringError } from "./keyring-fields.ts";
 import { purposes } from "./purpose.ts";

@@ -3,7 +3,7 @@
 import { createHmac, hkdfSync } from "node:crypto";
 import { utf8 } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
-import type { SealSource } from "../base/seal-source.ts";
+import type { SealSource } from "../contract/seal-source.ts";
 import { contextOf } from "./context.ts";
 import { KeyringError, type KeyringHome, type RootSealFields } from "./keyring-fields.ts";
 import { openKey } from "./keyring.ts";

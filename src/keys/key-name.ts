@@ -1,7 +1,7 @@
 // How keys are called: `<id>`, `arn:aws:kms:<region>:<account>:key/<id>`, `alias/<name>`, and the
 // ARN of an alias (AWS: KMS Developer Guide, "Key identifiers").
 import type { RegionIdentity } from "../base/arn.ts";
-import { accept, refuse, type Outcome } from "../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 
 /** How a caller named a key. */
 export type KeyReference =

@@ -1,7 +1,7 @@
 // The life of a KMS-like key: what may be done to it in which state (AWS: KMS Developer Guide, "Key
 // states of AWS KMS keys"), and what it becomes.
 import { epochMs, type EpochMs } from "../base/ids.ts";
-import { accept, refuse, type Outcome } from "../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import type { Key } from "../generated/record-types.ts";
 
 export type KeyState = Key["state"];

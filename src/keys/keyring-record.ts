@@ -1,7 +1,7 @@
 // The region's keys as the replicated state holds them: every one sealed, none readable without the
 // unseal key that stays outside the store.
 import type { ClusterId, EpochMs } from "../base/ids.ts";
-import type { SealSource } from "../base/seal-source.ts";
+import type { SealSource } from "../contract/seal-source.ts";
 
 /** The root key under an unseal key. It may be replaced, and the root key stays what it is. */
 export interface RootSeal {

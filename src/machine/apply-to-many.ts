@@ -1,7 +1,7 @@
 // Commands that concern many secrets: the same small change to each, in the order they are named.
 // They refuse nothing: what does not fit a secret leaves that one alone.
 import { unreachable } from "../base/assert.ts";
-import { accept } from "../base/outcome.ts";
+import { accept } from "../contract/errors/errors.ts";
 import { noteAccess, type NoteAccesses } from "../secrets/commands/note-accesses.ts";
 import { purgeSecret, type PurgeSecrets } from "../secrets/commands/purge-secrets.ts";
 import { rewrapSecret, type RewrapDataKeys } from "../secrets/commands/rewrap-data-keys.ts";

@@ -2,7 +2,7 @@
 // comes to the same rows: no clock, no chance, nothing but the view and the command.
 import { assert } from "../base/assert.ts";
 import type { EpochMs } from "../base/ids.ts";
-import { accept, refuse, type Outcome } from "../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import { changeRotation } from "../secrets/commands/change-rotation.ts";
 import { createSecret } from "../secrets/commands/create-secret.ts";
 import { deleteResourcePolicy } from "../secrets/commands/delete-resource-policy.ts";

@@ -1,7 +1,7 @@
 // Writes records, all or none. Whoever plans a change says what it read; if any of that is another
 // by now, nothing is written, and the change is planned again. Thus a rule over several records is
 // checked once, by its service, and holds as if the change had been alone.
-import { accept, refuse } from "../base/outcome.ts";
+import { accept, refuse } from "../contract/errors/errors.ts";
 import type { AppliedAndCounted } from "./applied.ts";
 import type { RecordPlace } from "./record-place.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";

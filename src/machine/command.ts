@@ -1,7 +1,7 @@
 // Everything the log can carry, and what each comes to. A command is complete: whoever applies it
 // needs no clock, no chance and no key.
 import type { EpochMs } from "../base/ids.ts";
-import type { Outcome } from "../base/outcome.ts";
+import type { Outcome } from "../contract/errors/errors.ts";
 import type { ChangeRotation, ChangeRotationReply } from "../secrets/commands/change-rotation.ts";
 import type { CreateSecret, CreateSecretReply } from "../secrets/commands/create-secret.ts";
 import type {
@@ -25,7 +25,6 @@ import type {
   UpdateVersionStage,
   UpdateVersionStageReply,
 } from "../secrets/commands/update-version-stage.ts";
-
 import type { ChangeRecords, ChangeRecordsReply } from "./change-records.ts";
 import type {
   InitializeKeys,

@@ -1,7 +1,7 @@
 // Commands on the region's own keys: making them, once, and putting their root key under another
 // seal.
-import { accept } from "../base/outcome.ts";
-import type { SealSource } from "../base/seal-source.ts";
+import { accept } from "../contract/errors/errors.ts";
+import type { SealSource } from "../contract/seal-source.ts";
 import type { KeyringRecord, RootSeal } from "../keys/keyring-record.ts";
 import type { Applied } from "./applied.ts";
 import type { Command } from "./command.ts";

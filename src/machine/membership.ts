@@ -2,9 +2,8 @@
 // members are reached. A refused change leaves the configuration as it was; whoever stops being a
 // member is burned in the same step.
 import { unreachable } from "../base/assert.ts";
-import type { Refusal } from "../base/errors.ts";
+import { type Refusal, accept, refuse } from "../contract/errors/errors.ts";
 import { epochMs, type EpochMs, type NodeId } from "../base/ids.ts";
-import { accept, refuse } from "../base/outcome.ts";
 import { isSameSecret } from "../crypto/same-secret.ts";
 import { members, type Configuration } from "../raft/configuration.ts";
 import {

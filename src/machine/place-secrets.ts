@@ -1,6 +1,6 @@
 // Changes the placement of secrets, and with it records of the region: how far another region has
 // been heard is written in the same batch as what it said.
-import { accept, refuse } from "../base/outcome.ts";
+import { accept, refuse } from "../contract/errors/errors.ts";
 import { placeSecret, type PlacedSecret } from "../secrets/commands/place-secret.ts";
 import type { AppliedAndCounted } from "./applied.ts";
 import { changedRows, countersAfter } from "./changed-rows.ts";

@@ -1,6 +1,6 @@
 // What the place of a secret forbids, checked where every node does the same: a command that was
 // planned before another region took over must not come through after it.
-import { refuse } from "../base/outcome.ts";
+import { refuse } from "../contract/errors/errors.ts";
 import { isReplica, explicitCopies } from "../secrets/placement.ts";
 import type { SecretRecord, SecretTarget } from "../secrets/secret.ts";
 import type { CommandKind } from "./command.ts";

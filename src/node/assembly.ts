@@ -3,7 +3,7 @@
 // round.
 import { systemClock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import { compactionLimits } from "../consensus/compaction.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../consensus/raft-group.ts";
 import { RaftNode } from "../consensus/raft-node.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { url as inspectorUrl } from "node:inspector";
 import { parseArgs } from "node:util";
 import { InvariantViolation } from "../base/assert.ts";
-import type { LaunchEvent, LaunchOrder } from "../base/launch-order.ts";
+import type { LaunchEvent, LaunchOrder } from "../contract/local/launch-order.ts";
 import { createLog, type Log } from "../observability/log.ts";
 import { startNode, type RunningNode } from "./assembly.ts";
 import { loadConfiguration, type Configuration } from "./config/config.ts";

@@ -2,7 +2,7 @@
 // and the socket on which its operator can bring one.
 import { later, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
-import { nodeSocketOf, type NodeOrder } from "../base/node-order.ts";
+import { nodeSocketOf, type NodeOrder } from "../contract/local/node-order.ts";
 import type { RaftGroup } from "../consensus/raft-group.ts";
 import { loadUnsealKeyFile } from "../crypto/unseal-key-file.ts";
 import type { Log } from "../observability/log.ts";

@@ -11,13 +11,13 @@ import {
   listenerHandlers,
 } from "../replication/receiving/announce-listener.ts";
 import { answerLink } from "../replication/receiving/answer-link.ts";
-import type { RegionServiceParts } from "../replication/receiving/link-handlers.ts";
-import { identityHandlers } from "../replication/identity-handlers.ts";
+import type { RegionServiceParts } from "../replication/region-card.ts";
+import { identityHandlers } from "../replication/operations/identity-handlers.ts";
 import { knownRegions } from "../replication/known-regions.ts";
-import { protectionHandlers } from "../replication/protection/protection-handlers.ts";
+import { protectionHandlers } from "../replication/operations/protection-handlers.ts";
 import { RegionProtection } from "../replication/protection/region-protection.ts";
 import { lagOf, type RegionLag } from "../replication/sending/region-lag.ts";
-import { regionHandlers } from "../replication/region-handlers.ts";
+import { regionHandlers } from "../replication/operations/region-handlers.ts";
 import { RegionLinks } from "../replication/sending/region-links.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { arnSuffix } from "../base/arn.ts";
 import { hasSameBytes, utf8 } from "../base/bytes.ts";
 import type { EndSignal } from "../base/call-end.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { homeRegionOf, markOf } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";

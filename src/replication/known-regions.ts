@@ -1,11 +1,12 @@
 // The other regions that this one knows, and where its own nodes listen for them.
-import { refuseCall } from "../base/errors.ts";
 import { nodeId } from "../base/ids.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
+import type { LinkPublicKeys } from "../crypto/link-keys.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { members } from "../raft/configuration.ts";
-import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import type { OperationCall } from "../services/operation-call.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 
 /** More than these know each other nowhere. */
 export const knownRegionsMax = 32;
@@ -44,4 +45,8 @@ export function requireHeardOf({ parts }: Pick<OperationCall, "parts">, region: 
     ({ name }) => parts.group.view.record({ table: name, id: region }) !== undefined,
   );
   if (!isHeardOf) throw refuseCall("region_unknown", { region });
+}
+
+export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPublicKeys {
+  return { agreement: agreementKey, signing: signingKey };
 }

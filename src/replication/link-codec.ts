@@ -66,3 +66,7 @@ export function decodeLinkAnswer<Call extends LinkCall>(
 ): LinkAnswer<Call> {
   return decodeAs(calls[call][1] as Codec<object>, bytes, "another region's answer");
 }
+
+export type ItemAnswer = Fields<"ItemAnswer">;
+
+export const outcomes = internal.ItemOutcome;

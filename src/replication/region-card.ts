@@ -1,13 +1,16 @@
 // Who a region is, as it tells others: name, cluster, keys, authority and where it is reached.
 import type { RegionIdentity as HomeIdentity } from "../base/arn.ts";
-import { refuseCall } from "../base/errors.ts";
-import type { EpochMs } from "../base/ids.ts";
+import type { EndSignal } from "../base/call-end.ts";
+import type { EpochMs, ClusterId } from "../base/ids.ts";
+import type { WaitOptions } from "../consensus/raft-group.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { LinkKeys } from "../crypto/link-keys.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
+import { ownAddresses } from "./known-regions.ts";
+import type { Caller } from "../services/authorization/caller.ts";
+import type { ServiceParts } from "../services/parts.ts";
 import type { Fields } from "../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../storage/codecs/message-fields.ts";
-import { ownAddresses } from "./known-regions.ts";
-import type { RegionServiceParts } from "./receiving/link-handlers.ts";
 
 export async function ownCard(
   { services, clusterId, authority }: Omit<RegionServiceParts, "onHeard">,
@@ -47,4 +50,16 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
     known.signingKey.length === 32;
   if (!isWhole) throw refuseCall("region_join_impossible", { reason: "malformed" });
   return known;
+}
+
+export interface RegionServiceParts {
+  readonly services: ServiceParts;
+  readonly clusterId: ClusterId;
+  /** The authority of this region's nodes, as PEM. */
+  readonly authority: string;
+  readonly caller: (options: WaitOptions) => Caller;
+  /** Another region was heard. */
+  readonly onHeard: (region: string) => void;
+  /** Aborts when the region that asks has hung up: what only reads may stop. */
+  readonly signal?: EndSignal | undefined;
 }

@@ -1,5 +1,5 @@
 // How one region asks another: over the network in a node, from hand to hand in tests.
-import { refuseCall, RefusedError } from "../base/errors.ts";
+import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
 import { OpenError } from "../crypto/open-error.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import { MalformedBytesError } from "../storage/codecs/internal-codec.ts";

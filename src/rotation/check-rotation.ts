@@ -1,5 +1,5 @@
 // CheckRotation: what a rotation will need, tried beforehand by the function that will do it.
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { requireInvocable } from "../services/rotation/rotation.ts";
 import { findLiveSecret } from "../services/secrets/find-secret.ts";

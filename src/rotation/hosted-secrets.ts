@@ -1,6 +1,6 @@
 // What a rotation function of this program may do to secrets: to its own whatever a rotation needs,
 // and to others what the principal may who configured the rotation.
-import { RefusedError, type RefusalCode } from "../base/errors.ts";
+import { RefusedError, type RefusalCode } from "../contract/errors/errors.ts";
 import { featureLevel, tellingFeatureLevel } from "../machine/feature-level.ts";
 import { labelsOn } from "../secrets/labels.ts";
 import { emptyVersion, type RotationRun, type SecretRotation } from "../secrets/rotation.ts";

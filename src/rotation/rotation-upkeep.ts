@@ -1,7 +1,7 @@
 // What the leader sees to by itself: rotations that are due are begun, and those under way go on.
 // All it knows is in the state, in the order in which it is due, so that a new leader takes over
 // where the last one stood, and a million secrets that are not due cost nothing.
-import { RefusedError } from "../base/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import type { IndexPlace } from "../machine/state-view.ts";
 import type { SecretTarget } from "../secrets/secret.ts";
 import { isOnHold } from "../services/recovery-hold.ts";

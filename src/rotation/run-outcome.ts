@@ -1,6 +1,6 @@
 // What becomes of a rotation after a step that failed, and how it ends. Pure: the decisions that
 // everything else here only carries out.
-import { RefusedError } from "../base/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../secrets/rotation.ts";
 import { attempted, failed, postponed, succeeded, told } from "../secrets/rotation-progress.ts";

@@ -2,7 +2,7 @@
 // written down after. It may break off anywhere; whoever takes the next attempt on begins anew with
 // the same version, whose value was stored before any target heard of it.
 import type { Entropy } from "../base/entropy.ts";
-import { refuseCall, RefusedError } from "../base/errors.ts";
+import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { WaitOptions } from "../consensus/raft-group.ts";
 import {

@@ -2,7 +2,7 @@
 // rest.
 import { assert } from "../base/assert.ts";
 import { textOf } from "../base/bytes.ts";
-import { RefusedError } from "../base/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import { currentLabel, type SecretRecord } from "../secrets/secret.ts";
 import { functionAddress, type FunctionRules } from "../services/function-address.ts";
 import type { OperationCall } from "../services/operation-call.ts";

@@ -1,6 +1,5 @@
 // How staging labels move. Every rule is here; commands only say what happened.
-import type { Refusal } from "../base/errors.ts";
-import { accept, refuse, type Outcome } from "../base/outcome.ts";
+import { type Refusal, accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import type { RotationRun } from "./rotation.ts";
 import {
   currentLabel,

@@ -1,7 +1,7 @@
 // What a caller may ask of a rotation: how often, in which window, by which function (AWS:
 // RotateSecret). What AWS says against each is in its words.
 import type { RegionIdentity } from "../base/arn.ts";
-import { accept, refuse, type Outcome } from "../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import { parseSchedule, type RotationRulesProblem, type Schedule } from "./schedule-expression.ts";
 
 /** As they were given, within the limits of the model. */

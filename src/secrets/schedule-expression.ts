@@ -1,7 +1,7 @@
 // When a secret is to be rotated, as callers write it: `rate(10 days)`, `cron(0 8 ? * SUN *)`.
 // AWS's dialect is narrower than cron's: on the hour, in UTC, at most every four hours (AWS:
 // Secrets Manager User Guide, "Schedule expressions").
-import type { RefusalFacts } from "../base/errors.ts";
+import type { RefusalFacts } from "../contract/errors/errors.ts";
 import {
   eachOf,
   monthDayNumbers,

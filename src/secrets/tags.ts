@@ -1,5 +1,5 @@
 // Tags of a secret: unique by key, in the order in which the keys first appeared.
-import { accept, refuse, type Outcome } from "../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import type { Tag } from "./secret.ts";
 
 /** AWS keeps these keys to itself, in any case ("Tagging your AWS resources"). */

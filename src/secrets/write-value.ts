@@ -2,7 +2,7 @@
 import { withMembers } from "../base/with-members.ts";
 import { hasSameBytes } from "../base/bytes.ts";
 import type { EpochMs } from "../base/ids.ts";
-import { accept, refuse, type Outcome } from "../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import { labelledVersions, moveLabels, type Labels } from "./labels.ts";
 import { pruneAgeMs } from "./limits.ts";
 import { withRotation } from "./moved-by-hand.ts";

@@ -1,6 +1,6 @@
 // Reading and writing the region's records. A change is planned on what is there, and planned again
 // when somebody else was faster: a plan reads as if it were alone, and must do nothing but plan.
-import { RefusedError } from "../base/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import type { RecordExpectation, RecordWrite } from "../machine/change-records.ts";
 import { recordKey } from "../machine/record-place.ts";
 import type { StateView } from "../machine/state-view.ts";

@@ -1,6 +1,6 @@
 // Which region decides about principals, policies and keys, where several have them alike. A region
 // that follows another refuses to change them: its copy would be replaced with the next word.
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { IdentityHome } from "../generated/record-types.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "./change-records.ts";

@@ -1,7 +1,7 @@
 // What a leader does by itself from time to time: one round after the other, each of which says
 // when the next is due. Another node takes over with the lead, and begins soon. No round runs
 // while the cluster is on hold.
-import { RefusedError } from "../base/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import type { ServiceParts } from "./parts.ts";
 import { isOnHold } from "./recovery-hold.ts";
 

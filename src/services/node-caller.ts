@@ -1,7 +1,7 @@
 // What a node does by itself, without anybody's call: under a principal of its own. It speaks for
 // no other node, whatever it writes down.
 import type { Principal } from "../access/principal.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { ReceivedRequest, WaitOptions } from "../consensus/raft-group.ts";
 import type { Caller } from "./authorization/caller.ts";

@@ -1,7 +1,7 @@
 // What a handler of an operation is given, and the steps that handlers share: ask whether the
 // caller may, propose, and turn a refusal into the error that leaves.
 import type { RequestFacts } from "../access/access-facts.ts";
-import { refuseCall, RefusedError } from "../base/errors.ts";
+import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
 import type { OperationName, RequestOf, ResponseOf } from "../contract/operations.ts";
 import { policyAction } from "../contract/policy-action.ts";
 import type { Keyring } from "../crypto/keyring.ts";

@@ -1,7 +1,7 @@
 // Where a listing goes on, as a token that only this region can have made, good for the same
 // listing by the same principal, for an hour.
 import { textOf, utf8 } from "../base/bytes.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import { digestOf } from "../crypto/digest.ts";
 import { OpenError } from "../crypto/open-error.ts";
 import type { OperationCall } from "./operation-call.ts";

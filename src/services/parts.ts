@@ -10,7 +10,7 @@ import type { AccessNotes } from "./access-notes.ts";
 import type { AuthorizationParts, Authorize } from "./authorization/authorization.ts";
 import type { NodeTrail } from "./node-trail.ts";
 import type { FunctionRules } from "./function-address.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 
 export interface ServiceParts {
   readonly group: RaftGroup;

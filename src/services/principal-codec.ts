@@ -1,7 +1,7 @@
 // A principal, and where its request came from, as one node writes it down for another, beside a
 // request that it forwards.
 import { utf8, textOf } from "../base/bytes.ts";
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { Principal } from "../access/principal.ts";
 import type { Session } from "../access/session.ts";
 import type { Origin } from "./authorization/caller.ts";

@@ -3,8 +3,8 @@
 // another was counted where it came in.
 import { TokenBuckets } from "../base/token-buckets.ts";
 import type { Clock } from "../base/clock.ts";
-import { RefusedError, type Refusal } from "../base/errors.ts";
-import type { RateGroup } from "../base/crowding.ts";
+import { RefusedError, type Refusal } from "../contract/errors/errors.ts";
+import type { RateGroup } from "../contract/errors/requests.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { OperationName } from "../contract/operations.ts";
 

@@ -1,7 +1,7 @@
 // A restored or forced cluster starts on hold, because the original may still be running and its
 // state may be out of date. It serves requests, but does nothing that reaches outside it or cannot
 // be undone: no rotation, purge, key maintenance, scheduled backup or contact with other regions.
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { recordTables, readRecord } from "../storage/codecs/record-table.ts";

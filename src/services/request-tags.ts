@@ -1,5 +1,5 @@
 // The tags in a request: complete, and each key once.
-import { refuseCall } from "../base/errors.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 import type { Tag } from "../secrets/secret.ts";
 
 /**

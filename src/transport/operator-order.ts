@@ -1,7 +1,7 @@
 // A line from a node's operator as an order, checked field by field: the socket is the operator's
 // own, and a slip of the hand is answered with a sentence like anybody else's.
 import { z } from "zod";
-import type { NodeOrder } from "../base/node-order.ts";
+import type { NodeOrder } from "../contract/local/node-order.ts";
 import { shareLimits } from "../crypto/key-shares.ts";
 
 const secretText = z.string().min(1).max(4_096);

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { chmodSync, lstatSync, mkdirSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { dirname } from "node:path";
-import { longestOrder, type NodeAnswer, type NodeOrder } from "../base/node-order.ts";
+import { longestOrder, type NodeAnswer, type NodeOrder } from "../contract/local/node-order.ts";
 import { parseOrder } from "./operator-order.ts";
 
 export interface OperatorSocketParts {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import type { AuditedCalls } from "../../src/api/audited-calls.ts";
 import { auditedMembers } from "../../src/api/audited-members.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";

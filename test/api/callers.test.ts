@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { systemEntropy } from "../../src/base/entropy.ts";
-import { nodeSocketOf } from "../../src/base/node-order.ts";
+import { nodeSocketOf } from "../../src/contract/local/node-order.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { rotationFunctionService } from "../../src/base/public-services.ts";
 import { askNode } from "../../src/cli/ask-node.ts";

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "mocha";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import type { CreateBackupResponse } from "../../src/generated/public-contract.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
@@ -136,7 +136,7 @@ describe("holdfast backup create", function () {
         yield* [];
         throw refuseCall("backup_under_way", {});
       },
-      /^This node is making a backup already/m,
+      /^A backup is already in progress on this node/m,
     ],
     [
       "in the middle of which the node fails",

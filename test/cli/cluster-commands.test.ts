@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 import { runHoldfast, type Run, type RunOptions } from "./run-holdfast.ts";
 

@@ -1,7 +1,7 @@
 // What the command line asks for, shows and refuses: lists, batches, policies, rotation, copies.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { arn, CommandBench, policy, type Asked } from "./command-bench.ts";
 
 describe("holdfast, the commands for secrets", function () {

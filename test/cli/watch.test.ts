@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import type { WatchRequest, WatchResponse } from "../../src/generated/public-contract.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
@@ -68,7 +68,7 @@ describe("holdfast secret watch", function () {
       String.raw`2018-04-11T20:05:45.713Z  removed  a\x1b[2Jb  eu-west-1:c0ffee:13`,
       "",
     ]);
-    assert.match(stderr, /^The position is not of this region's log/);
+    assert.match(stderr, /^The position was issued by another region/);
     assert.equal(exitCode, 1);
     assert.deepEqual(asked, {});
   });

@@ -4,8 +4,9 @@ import { once } from "node:events";
 import { inspect } from "node:util";
 import { describe, it } from "mocha";
 import { publicService } from "../../src/base/public-services.ts";
-import { refuseCall, type RefusalCode } from "../../src/base/errors.ts";
-import { HoldfastClient, HoldfastError, type ClientOptions } from "../../src/client/client.ts";
+import { refuseCall, type RefusalCode } from "../../src/contract/errors/errors.ts";
+import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import { realWorld, type World } from "../../src/client/client-calls.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 

@@ -1,13 +1,10 @@
 // The client and its cache against a region of three processes that change, lead and stop.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import {
-  HoldfastClient,
-  optionsFromEnvironment,
-  SecretCache,
-  type CacheEvent,
-  type ClientOptions,
-} from "../../src/client/client.ts";
+import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
+import { SecretCache } from "../../src/client/secret-cache.ts";
+import type { CacheEvent } from "../../src/client/cache-settings.ts";
 import { TestRegion, until } from "../system/test-region.ts";
 
 describe("a client of a real region", function () {

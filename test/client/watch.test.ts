@@ -2,9 +2,15 @@ import assert from "node:assert/strict";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, it } from "mocha";
-import { refuseCall, type RefusalCode, type RefusalFacts } from "../../src/base/errors.ts";
+import {
+  refuseCall,
+  type RefusalCode,
+  type RefusalFacts,
+} from "../../src/contract/errors/errors.ts";
 import { realWorld, type World } from "../../src/client/client-calls.ts";
-import { HoldfastClient, HoldfastError, type WatchOptions } from "../../src/client/client.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
+import type { WatchOptions } from "../../src/client/watch.ts";
 import type { WatchRequest, WatchResponse } from "../../src/generated/public-contract.ts";
 import type { WatchSecrets } from "../../src/transport/grpc/watch-handlers.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";

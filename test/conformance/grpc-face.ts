@@ -2,7 +2,7 @@
 // spelled the other way.
 import assert from "node:assert/strict";
 import type { MetadataValue, ServiceError } from "@grpc/grpc-js";
-import type { RefusalCode } from "../../src/base/errors.ts";
+import type { RefusalCode } from "../../src/contract/errors/errors.ts";
 import { google } from "../../src/generated/rpc-status.js";
 import { wireStatus } from "../../src/api/wire-status.ts";
 import { forGrpc } from "../system/aws-names.ts";

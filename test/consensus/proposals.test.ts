@@ -1,8 +1,7 @@
 import { strict as assert } from "node:assert";
 import { describe, it } from "mocha";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError, accept } from "../../src/contract/errors/errors.ts";
 import { logIndex, term, type Term } from "../../src/base/ids.ts";
-import { accept } from "../../src/base/outcome.ts";
 import { Proposals } from "../../src/consensus/proposals.ts";
 import type { CommandOutcome } from "../../src/machine/command.ts";
 

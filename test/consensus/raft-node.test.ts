@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { logIndex, nodeId, type NodeId } from "../../src/base/ids.ts";
 import type { RaftNode } from "../../src/consensus/raft-node.ts";
 import { commandAt, nameOf } from "../storage/example-data.ts";

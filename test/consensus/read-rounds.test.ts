@@ -1,6 +1,6 @@
 import { strict as assert } from "node:assert";
 import { beforeEach, describe, it } from "mocha";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { logIndex } from "../../src/base/ids.ts";
 import { ReadRounds } from "../../src/consensus/read-rounds.ts";
 import { follower, leader, n2, settledLeader } from "../raft/one-node.ts";

@@ -6,7 +6,7 @@ import { cp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, it } from "mocha";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { nodeId, type NodeId } from "../../src/base/ids.ts";
 import { compactionLimits } from "../../src/consensus/compaction.ts";
 import type { RaftNode } from "../../src/consensus/raft-node.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { nodeId } from "../../src/base/ids.ts";
-import type { RefusedError } from "../../src/base/errors.ts";
+import type { RefusedError } from "../../src/contract/errors/errors.ts";
 import { RunningRegion, soon } from "./running-region.ts";
 
 describe("a node that stops without a quorum", () => {

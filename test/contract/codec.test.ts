@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, it } from "mocha";
 import { textOf, utf8 } from "../../src/base/bytes.ts";
 import { epochMs } from "../../src/base/ids.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import {
   decodeRequest,
   decodeResponse,

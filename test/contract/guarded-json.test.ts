@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { parseGuardedJson, requestJsonLimits } from "../../src/contract/guarded-json.ts";
 
 describe("parseGuardedJson", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { decodeRequest, encodeRequest } from "../../src/contract/codec.ts";
 import type { DraftOf, OperationName } from "../../src/contract/operations.ts";
 import { checkTokens } from "../../src/contract/request-tokens.ts";

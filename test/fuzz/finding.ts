@@ -1,5 +1,5 @@
 // What must not come of an input, and how an answer is looked at.
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { wireStatus } from "../../src/api/wire-status.ts";
 import { canary } from "./corpus.ts";

@@ -8,7 +8,7 @@ import type { Target } from "./target.ts";
 import { runWatched } from "./watched-fuzz.ts";
 import { inputsFor, targets } from "./targets.ts";
 import { secretOperationNames } from "../../src/contract/operations.ts";
-import { RefusedError, refuseCall } from "../../src/base/errors.ts";
+import { RefusedError, refuseCall } from "../../src/contract/errors/errors.ts";
 
 /** Of all targets together; `npm run fuzz` runs more, from other seeds. */
 const inputs = 100_000;

@@ -1,5 +1,5 @@
 // What is compared with the model: somebody who answers calls in AWS JSON.
-import { describeRefusal, RefusedError } from "../../src/base/errors.ts";
+import { describeRefusal, RefusedError } from "../../src/contract/errors/errors.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
 import type { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";

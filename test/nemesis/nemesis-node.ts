@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { nodeOptions } from "../../src/base/node-options.ts";
+import { nodeOptions } from "../../src/contract/local/launch-order.ts";
 import { writeControl, type SyncFaults } from "./shim.ts";
 
 export interface NemesisNodeParts {

@@ -1,7 +1,7 @@
 // One drill: a home region dies under writes, another takes over, and the first comes back.
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
-import { HoldfastError } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import {
   holdsVersion,

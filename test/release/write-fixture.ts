@@ -8,7 +8,7 @@ import { dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
-import { optionsFromEnvironment } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import type { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../system/test-region.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { Principal } from "../../src/access/principal.ts";
 import type { Clock } from "../../src/base/clock.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { clusterId, epochMs, nodeId } from "../../src/base/ids.ts";
 import { RegionClock } from "../../src/consensus/region-clock.ts";
 import type { KnownRegion } from "../../src/generated/record-types.ts";
@@ -11,7 +11,7 @@ import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { MemoryState } from "../../src/machine/memory-state.ts";
 import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
 import { listenerHandlers } from "../../src/replication/receiving/announce-listener.ts";
-import { identityHandlers } from "../../src/replication/identity-handlers.ts";
+import { identityHandlers } from "../../src/replication/operations/identity-handlers.ts";
 import {
   decodeLinkAnswer,
   decodeLinkRequest,
@@ -21,7 +21,7 @@ import {
   type LinkCall,
   type LinkRequest,
 } from "../../src/replication/link-codec.ts";
-import { protectionHandlers } from "../../src/replication/protection/protection-handlers.ts";
+import { protectionHandlers } from "../../src/replication/operations/protection-handlers.ts";
 import { RegionProtection } from "../../src/replication/protection/region-protection.ts";
 import { ownLinkKeys } from "../../src/replication/sending/own-link-keys.ts";
 import {
@@ -29,14 +29,14 @@ import {
   type PushParts,
   type PushRound,
 } from "../../src/replication/sending/push-documents.ts";
-import { regionHandlers } from "../../src/replication/region-handlers.ts";
+import { regionHandlers } from "../../src/replication/operations/region-handlers.ts";
 import { RegionLinks } from "../../src/replication/sending/region-links.ts";
 import {
   linkHandlers,
   welcomeRegion,
   type LinkHandler,
-  type RegionServiceParts,
 } from "../../src/replication/receiving/link-handlers.ts";
+import type { RegionServiceParts } from "../../src/replication/region-card.ts";
 import { RegionUnreachable, type RegionWire } from "../../src/replication/region-wire.ts";
 import { accessHandlers } from "../../src/services/access/access-handlers.ts";
 import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";

@@ -3,7 +3,7 @@
 // wrong. In the end everybody talks again, and then certain things must hold.
 import assert from "node:assert/strict";
 import { arnSuffix } from "../../src/base/arn.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
 import { compareMarks, isReplica, type DocumentMark } from "../../src/secrets/placement.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";

@@ -2,7 +2,7 @@
 // them.
 import { randomUUID } from "node:crypto";
 import type { Principal } from "../../src/access/principal.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import type { DraftOf } from "../../src/contract/operations.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";

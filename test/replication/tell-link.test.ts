@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { RegionLinks } from "../../src/replication/sending/region-links.ts";
 import { assertRefused } from "../services/service-node.ts";

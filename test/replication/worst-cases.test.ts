@@ -4,7 +4,7 @@ import { arnSuffix } from "../../src/base/arn.ts";
 import { sealParcel } from "../../src/crypto/region-parcel.ts";
 import type { LinkAnswer } from "../../src/replication/link-codec.ts";
 import { packedItem } from "../../src/replication/sending/packed-item.ts";
-import { publicKeysOf } from "../../src/replication/receiving/link-handlers.ts";
+import { publicKeysOf } from "../../src/replication/known-regions.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { withNewHome } from "../../src/secrets/placement.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";

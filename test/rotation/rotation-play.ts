@@ -2,7 +2,7 @@
 // time, proposals that are lost or whose answer is, targets that take a value and do not say so.
 // After each rotation the target has to take what the secret says.
 import assert from "node:assert/strict";
-import { refuseCall, RefusedError } from "../../src/base/errors.ts";
+import { refuseCall, RefusedError } from "../../src/contract/errors/errors.ts";
 import { inFourSteps } from "../../src/rotation/functions/four-steps.ts";
 import {
   RotationError,

@@ -1,7 +1,7 @@
 // Rotations that break off when their target may have the new value, or that others end.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { RotationError } from "../../src/rotation/functions/rotation-function.ts";
 import { token } from "../services/service-node.ts";
 import { rotatingNode, ScriptedTarget, type RotatingNode } from "./scripted-rotation.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import type { Refusal } from "../../src/base/errors.ts";
+import type { Refusal } from "../../src/contract/errors/errors.ts";
 import { labelsOn, moveLabels, type LabelEvent } from "../../src/secrets/labels.ts";
 import type { SecretRecord, VersionId } from "../../src/secrets/secret.ts";
 import { label, labels, secretIn, stateOf, versionRecord } from "./example-secret.ts";

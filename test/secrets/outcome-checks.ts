@@ -1,7 +1,6 @@
 // What tests ask of the outcome of a command.
 import assert from "node:assert/strict";
-import type { RefusalCode } from "../../src/base/errors.ts";
-import type { Outcome } from "../../src/base/outcome.ts";
+import type { RefusalCode, Outcome } from "../../src/contract/errors/errors.ts";
 import type { SecretChange, SecretRecord } from "../../src/secrets/secret.ts";
 
 type Accepted<State, Reply> = Extract<Outcome<State, Reply>, { ok: true }>;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { describeRefusal } from "../../src/base/errors.ts";
+import { describeRefusal } from "../../src/contract/errors/errors.ts";
 import {
   isRotationFunction,
   isRotationRole,

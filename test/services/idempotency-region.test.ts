@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, describe, it } from "mocha";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import type { NodeId } from "../../src/base/ids.ts";
 import type { RaftNode } from "../../src/consensus/raft-node.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";

@@ -1,7 +1,7 @@
 // What is wrong with the secret is told before what is wrong with the request by itself: AWS looks
 // for the secret, and whether it is deleted, before it compares parameters or asks for a key.
 import { beforeEach, describe, it } from "mocha";
-import type { RefusalCode } from "../../src/base/errors.ts";
+import type { RefusalCode } from "../../src/contract/errors/errors.ts";
 import type { DraftOf } from "../../src/contract/operations.ts";
 import {
   assertRefused,

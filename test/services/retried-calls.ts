@@ -1,7 +1,7 @@
 // What AWS promises of calls that are sent again, as rows: what was there, what is sent twice, and
 // what may not be sent under the same token.
 import assert from "node:assert/strict";
-import type { RefusalCode } from "../../src/base/errors.ts";
+import type { RefusalCode } from "../../src/contract/errors/errors.ts";
 import type { DraftOf, ResponseOf } from "../../src/contract/operations.ts";
 import { token } from "./service-node.ts";
 

@@ -1,7 +1,11 @@
 // One node as the services see it: a dispatcher over a real state machine with real keys.
 import assert from "node:assert/strict";
 import type { Principal } from "../../src/access/principal.ts";
-import { RefusedError, type RefusalCode, type RefusalFacts } from "../../src/base/errors.ts";
+import {
+  RefusedError,
+  type RefusalCode,
+  type RefusalFacts,
+} from "../../src/contract/errors/errors.ts";
 import { clusterId } from "../../src/base/ids.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { accessOn } from "../../src/services/authorization/authorization.ts";

@@ -3,7 +3,7 @@
 // log came to at the index it carries, and against all that was answered before the call began.
 import { Metadata, type ServiceError, type status } from "@grpc/grpc-js";
 import { backoffMs } from "../../src/base/backoff.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { failureOf, type Failure, type Repeatability } from "../../src/client/call-errors.ts";
 import { Routes } from "../../src/client/routes.ts";
 import { hasSameBytes } from "../../src/base/bytes.ts";

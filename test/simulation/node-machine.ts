@@ -1,6 +1,6 @@
 // One node: the production driver, proposals, reads, storage, recovery and snapshots, wired as
 // raft-node.ts wires them, over a simulated process, disk and network.
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { epochMs, logIndex, type LogIndex, type NodeId, type Term } from "../../src/base/ids.ts";
 import { RaftDriver } from "../../src/consensus/driver.ts";
 import { forwardToLeader, type ForwardLink } from "../../src/consensus/peers/forward.ts";

@@ -2,7 +2,7 @@
 // looks at all of it. What goes wrong here goes wrong because faults.ts says so.
 import { nodeId, type NodeId } from "../../src/base/ids.ts";
 import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import type { ForwardedAnswer, ForwardedRequest } from "../../src/consensus/raft-group.ts";
 import type { Message } from "../../src/raft/input.ts";
 import { CorruptionError } from "../../src/storage/corruption.ts";

@@ -1,7 +1,7 @@
 // What a node does for a client, in the order services/ does it: a write runs on the leader, is
 // planned and proposed, and proven by its entry; a read is answered behind its barrier.
 import { mintSecretArn, type SecretArn } from "../../src/base/arn.ts";
-import { RefusedError } from "../../src/base/errors.ts";
+import { RefusedError } from "../../src/contract/errors/errors.ts";
 import type {
   AppliedOutcome,
   ForwardedAnswer,

@@ -196,7 +196,7 @@ class Worker {
   readonly #process: ChildProcess;
 
   constructor(file: string) {
-    // Room for what soon is garbage, as nodes have it (src/base/node-options.ts).
+    // Room for what soon is garbage, as nodes have it (src/contract/local/launch-order.ts).
     const execArgv = ["--enable-source-maps", "--max-semi-space-size=32"];
     this.#process = fork(file, { execArgv });
   }

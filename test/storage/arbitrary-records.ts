@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { storedSecretArn } from "../../src/base/arn.ts";
 import { epochMs, logIndex, nodeId, term } from "../../src/base/ids.ts";
-import type { SealSource } from "../../src/base/seal-source.ts";
+import type { SealSource } from "../../src/contract/seal-source.ts";
 import type { KeyringRecord } from "../../src/keys/keyring-record.ts";
 import type { Command, Envelope } from "../../src/machine/command.ts";
 import type {

@@ -1,5 +1,5 @@
 // The seal of a root key in each of the ways in which its unseal key is had.
-import type { SealSource } from "../../src/base/seal-source.ts";
+import type { SealSource } from "../../src/contract/seal-source.ts";
 import type { ReplaceSeal } from "../../src/machine/keyring-commands.ts";
 
 const bytes = (first: number, length: number): Uint8Array =>

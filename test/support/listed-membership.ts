@@ -1,7 +1,7 @@
 // The members of a region without a log: a list that a test writes, and what was asked of it. Like
 // the real one it changes nothing on a node that does not lead.
 import type { Clock } from "../../src/base/clock.ts";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { clusterId, epochMs, logIndex, nodeId, type NodeId } from "../../src/base/ids.ts";
 import type { RaftGroup } from "../../src/consensus/raft-group.ts";
 import type {

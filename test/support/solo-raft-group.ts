@@ -1,7 +1,7 @@
 // A region of one without a log: what is proposed is applied at once. It follows when it is told
 // to, and then hands over to whomever the test names.
 import type { Clock } from "../../src/base/clock.ts";
-import { refuseCall } from "../../src/base/errors.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { AppliedListeners } from "../../src/consensus/applied-listeners.ts";
 import { logIndex, nodeId, term, type EpochMs, type LogIndex } from "../../src/base/ids.ts";
 import type {

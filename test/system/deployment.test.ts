@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { chmodSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { nodeOptions } from "../../src/base/node-options.ts";
-import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import { nodeOptions } from "../../src/contract/local/launch-order.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import {
   installedFromTarball,
   installTimeoutMs,

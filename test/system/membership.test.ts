@@ -93,7 +93,7 @@ describe("a region whose members change", function () {
     assert.deepEqual([tooFew.exitCode, unknown.exitCode, used.exitCode], [1, 1, 1]);
     assert.match(tooFew.stderr, /^Only 2 voters would be left, and with fewer than three/);
     assert.match(unknown.stderr, /^The region has no member nobody; "holdfast cluster members"/);
-    assert.match(used.stderr, /is, or once was, a member's/);
+    assert.match(used.stderr, /belongs to a current or former member/);
     assert.equal(Object.keys(await standings()).length, 3);
   });
 
@@ -142,7 +142,7 @@ describe("a region whose members change", function () {
     const withData = await runByHand(lost);
 
     assert.equal(invited.exitCode, 1);
-    assert.match(invited.stderr, /is, or once was, a member's/);
+    assert.match(invited.stderr, /belongs to a current or former member/);
     assert.equal(empty.code, 78);
     assert.equal(withData.code, 77, withData.log);
     assert.match(withData.log, /was removed from its region and stops for good/);
@@ -165,7 +165,10 @@ describe("a region whose members change", function () {
         return false;
       }
       assert.equal(refusals.length, 1, "one of two is refused");
-      assert.match(refusals[0] ?? "", /Another change .* is under way|is a voter already/);
+      assert.match(
+        refusals[0] ?? "",
+        /Another membership change is in progress|is a voter already/,
+      );
       return true;
     });
 

@@ -5,7 +5,8 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { HoldfastError, type HoldfastClient } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
+import type { HoldfastClient } from "../../src/client/client.ts";
 import type {
   RotationFunction,
   SecretsPort,

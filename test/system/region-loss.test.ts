@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
-import { HoldfastClient, HoldfastError } from "../../src/client/client.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import {

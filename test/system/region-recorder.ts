@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
-import { HoldfastClient, HoldfastError } from "../../src/client/client.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { ListOrphansResponse } from "../../src/generated/public-contract.ts";
 
 export interface Written {

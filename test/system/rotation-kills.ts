@@ -1,7 +1,7 @@
 // Rotations that are struck at every point of their way. As many as a leader runs at a time stand
 // still, each at another point, and one death of the leader, of the database or of both hits all.
 import assert from "node:assert/strict";
-import { HoldfastError } from "../../src/client/client.ts";
+import { HoldfastError } from "../../src/client/call-errors.ts";
 import { alternatingUsers } from "../../src/rotation/strategies/alternating-users.ts";
 import { enginesByName } from "../../src/rotation/engines/engines-by-name.ts";
 import type { RotationFunction } from "../../src/rotation/functions/rotation-function.ts";

@@ -10,7 +10,7 @@ import { status } from "@grpc/grpc-js";
 import { after, before, describe, it } from "mocha";
 import { administratorOf, mintCredentials } from "../../cluster/local/credentials.ts";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
-import { nodeSocketOf } from "../../src/base/node-order.ts";
+import { nodeSocketOf } from "../../src/contract/local/node-order.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { writeConfiguration } from "../conformance/one-node-region.ts";
 import { folderInMemory, type TemporaryFolder } from "../support/temporary-folder.ts";
@@ -99,7 +99,7 @@ describe("a region whose keys people open", function () {
     ] as const) {
       await assert.rejects(client.call(method, request), {
         code: status.UNAVAILABLE,
-        details: "This node is locked.",
+        details: "This node is sealed. Unseal it, or send the request to another node.",
       });
     }
     // Who asks is not even looked at.

@@ -6,7 +6,8 @@ import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "mocha";
-import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import {
   installedFromGit,
   installedFromTarball,

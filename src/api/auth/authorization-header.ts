@@ -1,5 +1,5 @@
 // The Authorization header of Signature Version 4, by a strict grammar: one way to write it.
-import { refuseCall, type RefusedError } from "../../base/errors.ts";
+import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import { remembering } from "../../base/lru-cache.ts";
 
 export interface Authorization {

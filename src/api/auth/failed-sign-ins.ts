@@ -3,7 +3,7 @@
 // made to wait, whatever others of the same network or key have done.
 import { setTimeout as pauseFor } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
-import { refuseCall, type RefusedError } from "../../base/errors.ts";
+import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import { TokenBuckets } from "../../base/token-buckets.ts";
 import type { OnLimit } from "../../observability/limit-names.ts";
 import { callerNetwork } from "./caller-network.ts";

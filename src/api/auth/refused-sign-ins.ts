@@ -1,6 +1,6 @@
 // Whoever is not let in is told no more than that, and an id. By the id, which stands in the audit
 // trail too, those who may ask hear why.
-import { RefusedError, type Refusal, type RefusalCode } from "../../base/errors.ts";
+import { RefusedError, type Refusal, type RefusalCode } from "../../contract/errors/errors.ts";
 import type { Clock } from "../../base/clock.ts";
 import { readShownToken, readBearer } from "../../crypto/credential-text.ts";
 import type { AuthorizationParts } from "../../services/authorization/authorization.ts";

@@ -4,7 +4,7 @@
 import type { Principal } from "../../access/principal.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { LruCache } from "../../base/lru-cache.ts";
 import { readShownToken, readBearer, type SessionKeys } from "../../crypto/credential-text.ts";

@@ -6,7 +6,7 @@
 // accepts the same signature for five seconds only, or again after a request that changed nothing:
 // some SDKs (JavaScript v2, .NET, PHP) give a retry the signature of the call before.
 import type { Principal } from "../../access/principal.ts";
-import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
 import { decodeRequest } from "../../contract/codec.ts";

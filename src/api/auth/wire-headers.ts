@@ -1,6 +1,6 @@
 // Header fields as they came over the wire. Node joins repeated fields, drops a second
 // Authorization and lets the first of two Hosts win, so nothing here looks at `request.headers`.
-import { refuseCall, type RefusedError } from "../../base/errors.ts";
+import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 
 export interface WireHeaders {
   /** By lower-case name; of a repeated field, the first. */

@@ -1,7 +1,7 @@
 // The commands on who may do what: principals, groups, policies, and what people sign in with. Each
 // is one operation of the Access service.
 import { Argument, Option, type Command } from "commander";
-import type { LintPolicyOrder } from "../../base/offline-order.ts";
+import type { LintPolicyOrder } from "../../contract/local/offline-order.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { PrincipalTag } from "../../generated/public-contract.ts";

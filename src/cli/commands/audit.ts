@@ -1,7 +1,8 @@
 // The commands on audit trails: on the files of any node, whether it runs or not.
 import type { Command } from "commander";
-import type { AuditHeadFact } from "../../base/offline-order.ts";
-import { HoldfastError, SettingsError } from "../../client/client.ts";
+import type { AuditHeadFact } from "../../contract/local/offline-order.ts";
+import { HoldfastError } from "../../client/call-errors.ts";
+import { SettingsError } from "../../client/environment.ts";
 import { isoTime, wholeNumber } from "../argument-values.ts";
 import { readGivenText } from "../given-file.ts";
 import { askRegion, runCommand } from "../run-command.ts";

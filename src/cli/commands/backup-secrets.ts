@@ -1,6 +1,6 @@
 // The commands for single secrets in a backup: list them, print one, put one back.
 import type { Command } from "commander";
-import type { BackedUpSecret, UnsealChoice } from "../../base/offline-order.ts";
+import type { BackedUpSecret, UnsealChoice } from "../../contract/local/offline-order.ts";
 import { oneLine, printable, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { backupArgumentHelp, unsealChoiceOf, withUnsealOptions } from "../backup-options.ts";

@@ -1,6 +1,6 @@
 // The commands for backups: make one, prove it, and bring a region back from it.
 import type { Command } from "commander";
-import type { UnsealChoice } from "../../base/offline-order.ts";
+import type { UnsealChoice } from "../../contract/local/offline-order.ts";
 import { printErr } from "../../base/terminal.ts";
 import { awsJson } from "../aws-json.ts";
 import { isStandardOutput, saveBackup } from "../backup-download.ts";

@@ -2,8 +2,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { oneLine, printErr, printOut } from "../../base/terminal.ts";
-import { isOutage } from "../../client/call-errors.ts";
-import { HoldfastError, type ClientOptions } from "../../client/client.ts";
+import { isOutage, HoldfastError } from "../../client/call-errors.ts";
+import type { ClientOptions } from "../../client/client.ts";
 import { AnsweredNo } from "../answered-no.ts";
 import { wholeNumber } from "../argument-values.ts";
 import { surveyRegion, type MemberSurvey, type RegionSurvey } from "../region-survey.ts";

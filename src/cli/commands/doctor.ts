@@ -10,13 +10,13 @@ import {
   findingsOf,
   type Finding,
   type NodeDiagnosis,
-} from "../../base/doctor-finding.ts";
+} from "../../contract/local/doctor-finding.ts";
 import { variablesIn } from "../../base/env-file.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
 import { oneLine, printOut } from "../../base/terminal.ts";
-import { isOutage } from "../../client/call-errors.ts";
-import { HoldfastError, SettingsError, type ClientOptions } from "../../client/client.ts";
-import { readSetting } from "../../client/environment.ts";
+import { isOutage, HoldfastError } from "../../client/call-errors.ts";
+import { SettingsError, readSetting } from "../../client/environment.ts";
+import type { ClientOptions } from "../../client/client.ts";
 import { askNode, NodeUnreachable } from "../ask-node.ts";
 import { checkRegion } from "../check-region.ts";
 import { exitCodes } from "../failure-report.ts";

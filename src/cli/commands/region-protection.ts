@@ -2,7 +2,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { printable, printErr } from "../../base/terminal.ts";
-import { HoldfastError, type HoldfastClient } from "../../client/client.ts";
+import { HoldfastError } from "../../client/call-errors.ts";
+import type { HoldfastClient } from "../../client/client.ts";
 import type {
   CheckReadinessResponse,
   ReadinessFinding,

@@ -2,7 +2,7 @@
 // operator can open: keys go over no port.
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import type { KeyProof, NextSeal, SealState } from "../../base/node-order.ts";
+import type { KeyProof, NextSeal, SealState } from "../../contract/local/node-order.ts";
 import { printOut } from "../../base/terminal.ts";
 import { decodeText } from "../../base/text-file.ts";
 import { AnsweredNo } from "../answered-no.ts";

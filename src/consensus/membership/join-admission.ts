@@ -2,7 +2,7 @@
 // the leader. The token is checked and burned where every node does the same: when it is applied.
 import { createHash } from "node:crypto";
 import { utf8 } from "../../base/bytes.ts";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";

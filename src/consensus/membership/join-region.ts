@@ -2,7 +2,12 @@
 // until one answers for certain.
 import { Metadata, status, type ServiceError } from "@grpc/grpc-js";
 import { backoffMs } from "../../base/backoff.ts";
-import { refuseCall, RefusedError, type Refusal, type RefusalCode } from "../../base/errors.ts";
+import {
+  refuseCall,
+  RefusedError,
+  type Refusal,
+  type RefusalCode,
+} from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import { addressesFrom, addressesTo, nodeFrom } from "../../storage/codecs/member-fields.ts";

@@ -1,9 +1,9 @@
 // What people ask of a region's membership, carried out by its leader: looks first whether the
 // region would outlive the change, proposes it, and waits until it is complete.
-import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { CommandOutcome } from "../../machine/command.ts";
-import type { MemberAddresses } from "../../machine/member-record.ts";
+import type { MemberAddresses, IntendedRole } from "../../machine/member-record.ts";
 import type {
   ChangeMembership,
   CreateJoinToken,
@@ -20,7 +20,6 @@ import type { PeerActivity } from "../peers/peer-activity.ts";
 import { hasCaughtUp, lagOf, type PromotionSettings } from "./promotion.ts";
 import type { WaitOptions } from "../raft-group.ts";
 import type {
-  IntendedRole,
   JoinTicket,
   Member,
   MembersView,

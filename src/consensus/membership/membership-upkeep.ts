@@ -1,7 +1,7 @@
 // What a leader sees to by itself, tick by tick: learners that have caught up become voters, and
 // whoever is reached elsewhere than its row says gets a new row. Whatever does not come about is
 // tried again; nobody waits for it.
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { CommandOutcome } from "../../machine/command.ts";
 import { announcingFeatureLevel, dataFeatureLevel } from "../../machine/feature-level.ts";

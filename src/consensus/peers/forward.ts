@@ -2,7 +2,7 @@
 // the leader authorizes it, stamps it and plans it. Each way it can end is told apart: refused,
 // answered, never arrived, or nobody knows.
 import { status, type ServiceError } from "@grpc/grpc-js";
-import { RefusedError, refuseCall, type Refusal } from "../../base/errors.ts";
+import { RefusedError, refuseCall, type Refusal } from "../../contract/errors/errors.ts";
 import { logIndex, type NodeId } from "../../base/ids.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import type { PeerLink } from "./peer-link.ts";

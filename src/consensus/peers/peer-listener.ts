@@ -3,7 +3,7 @@
 // else happens.
 import { status, type sendUnaryData } from "@grpc/grpc-js";
 import { CallEnd } from "../../base/call-end.ts";
-import { RefusedError, type Refusal } from "../../base/errors.ts";
+import { RefusedError, type Refusal } from "../../contract/errors/errors.ts";
 import { InvariantViolation } from "../../base/assert.ts";
 import { nodeId, type NodeId } from "../../base/ids.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";

@@ -7,7 +7,7 @@
 // leader therefore neither skips an interval nor takes a second backup in it.
 import { setTimeout as pause } from "node:timers/promises";
 import { backoffMs } from "../../base/backoff.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { BackupSchedule } from "../../generated/record-types.ts";
 import { isKnownToAll } from "../../machine/feature-level.ts";
 import type { Log } from "../../observability/log.ts";

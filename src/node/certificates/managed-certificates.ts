@@ -3,7 +3,7 @@
 // expired while it was down.
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { nodeUri } from "../../consensus/peers/peer-identity.ts";
 import type { CertificateProfile, PemPair } from "../../crypto/certificate-authority.ts";

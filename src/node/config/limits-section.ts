@@ -2,7 +2,7 @@
 // hold, how often somebody may fail to sign in. What it does not say is as AWS has it.
 import { createHash } from "node:crypto";
 import { z } from "zod";
-import type { RateGroup } from "../../base/crowding.ts";
+import type { RateGroup } from "../../contract/errors/requests.ts";
 import { defaultRegionSecretLimit, defaultSecretLimits } from "../../secrets/limits.ts";
 import type { ServiceLimits } from "../../services/parts.ts";
 import { defaultRequestRates } from "../../services/rate-limits.ts";

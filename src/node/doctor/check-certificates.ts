@@ -7,7 +7,7 @@ import {
   warningOf,
   type Finding,
   type Problem,
-} from "../../base/doctor-finding.ts";
+} from "../../contract/local/doctor-finding.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { nodeUri } from "../../consensus/peers/peer-identity.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";

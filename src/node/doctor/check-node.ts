@@ -10,10 +10,10 @@ import {
   type Finding,
   type NodeDiagnosis,
   type Problem,
-} from "../../base/doctor-finding.ts";
+} from "../../contract/local/doctor-finding.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { nodeSocketOf } from "../../base/node-order.ts";
+import { nodeSocketOf } from "../../contract/local/node-order.ts";
 import { commandSource, isKeySourceError } from "../../services/unsealing/unseal-key-sources.ts";
 import { diskSizeAt, spaceLimitsFor } from "../../storage/disk-space.ts";
 import { loadAdministrator, type Configuration } from "../config/config.ts";

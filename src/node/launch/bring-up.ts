@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { RefusedError } from "../../base/errors.ts";
-import type { LaunchEvent, ReadyEvent } from "../../base/launch-order.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { LaunchEvent, ReadyEvent } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { isKnownToAll } from "../../machine/feature-level.ts";
 import { members } from "../../raft/configuration.ts";

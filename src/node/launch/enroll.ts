@@ -3,9 +3,9 @@
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { request, type RequestOptions } from "node:https";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Refusal } from "../../base/errors.ts";
+import type { Refusal } from "../../contract/errors/errors.ts";
 import { hostAndPort } from "../../base/host-and-port.ts";
-import type { JoinToken } from "../../base/join-token.ts";
+import type { JoinToken } from "../../contract/join-token.ts";
 import { namedAuthorities } from "../../consensus/membership/join-token.ts";
 import { peerServerName } from "../../consensus/peers/peer-identity.ts";
 import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts";

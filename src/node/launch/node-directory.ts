@@ -5,7 +5,11 @@ import { ConfigurationError } from "../../base/configuration-error.ts";
 import { existsSync, readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
-import { defaultBasePort, type HostAndBasePort, type NodeFlags } from "../../base/launch-order.ts";
+import {
+  defaultBasePort,
+  type HostAndBasePort,
+  type NodeFlags,
+} from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import {
   checkConfiguration,

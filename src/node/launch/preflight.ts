@@ -6,7 +6,7 @@ import { accessSync, constants, mkdirSync } from "node:fs";
 import { connect, createServer, isIP, type AddressInfo, type Server } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { hostAndPort } from "../../base/host-and-port.ts";
-import { nodeSocketOf } from "../../base/node-order.ts";
+import { nodeSocketOf } from "../../contract/local/node-order.ts";
 import { peerServerName } from "../../consensus/peers/peer-identity.ts";
 import { type ConfigurationFile } from "../config/config.ts";
 import { TemporaryFailure } from "../exit.ts";

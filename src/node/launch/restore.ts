@@ -2,8 +2,8 @@
 // supplies the region, the account and the kind of seal for its configuration.
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { existsSync, readFileSync } from "node:fs";
-import { numberedNodeId } from "../../base/join-token.ts";
-import type { RestoreOrder } from "../../base/launch-order.ts";
+import { numberedNodeId } from "../../contract/join-token.ts";
+import type { RestoreOrder } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { type ConfigurationFile } from "../config/config.ts";
 import type { CheckedBackup } from "../offline/backup-facts.ts";

@@ -1,6 +1,6 @@
 // What the data of nodes that do not run holds, and which node's holds the most.
 import { hex } from "../../base/bytes.ts";
-import type { InspectDataOrder } from "../../base/offline-order.ts";
+import type { InspectDataOrder } from "../../contract/local/offline-order.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
 import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
 import { holdsData } from "../../storage/data-presence.ts";

@@ -4,7 +4,7 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { filesOfNode, parseTrailFileName, trailFileName } from "../../audit/trail-file-name.ts";
-import type { FollowAuditOrder } from "../../base/offline-order.ts";
+import type { FollowAuditOrder } from "../../contract/local/offline-order.ts";
 import { printOut } from "../../base/terminal.ts";
 import { eventsIn, lineOf, newest, type FoundEvent } from "./search-audit.ts";
 import { findTrails } from "./trail-files.ts";

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { systemClock } from "../../base/clock.ts";
-import type { ForceNewClusterOrder } from "../../base/offline-order.ts";
+import type { ForceNewClusterOrder } from "../../contract/local/offline-order.ts";
 import { printErr } from "../../base/terminal.ts";
 import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
 import { forceNewCluster } from "../../storage/force-new-cluster.ts";

@@ -1,7 +1,7 @@
 // `holdfast access policy lint`: the region's policy linter, on files and without a region.
 import { lintPolicy } from "../../access/policy-lint.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
-import { offlineExitCodes, type LintPolicyOrder } from "../../base/offline-order.ts";
+import { offlineExitCodes, type LintPolicyOrder } from "../../contract/local/offline-order.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { policyActions } from "../../contract/known-actions.ts";

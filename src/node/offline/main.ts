@@ -3,7 +3,7 @@
 // force-new-cluster`, `cluster make-administrator`, `audit verify`, `audit search`) with two
 // arguments, an order as JSON and the form of the output.
 import { InvariantViolation } from "../../base/assert.ts";
-import { offlineExitCodes, type OfflineOrder } from "../../base/offline-order.ts";
+import { offlineExitCodes, type OfflineOrder } from "../../contract/local/offline-order.ts";
 import { printErr, printOut, printValue } from "../../base/terminal.ts";
 import { exitCodeFor } from "../exit.ts";
 import { inspectData } from "./data-report.ts";

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { systemClock } from "../../base/clock.ts";
 import { systemEntropy } from "../../base/entropy.ts";
-import type { MakeAdministratorOrder } from "../../base/offline-order.ts";
+import type { MakeAdministratorOrder } from "../../contract/local/offline-order.ts";
 import { mintToken } from "../../crypto/credential-text.ts";
 import { OfflineRefusal, type Report } from "./report.ts";
 

@@ -6,7 +6,7 @@ import type {
   BackedUpVersion,
   ExtractSecretOrder,
   ListBackupOrder,
-} from "../../base/offline-order.ts";
+} from "../../contract/local/offline-order.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import type { Key } from "../../generated/record-types.ts";

@@ -2,7 +2,7 @@
 import { join, resolve } from "node:path";
 import { systemClock } from "../../base/clock.ts";
 import { nodeId, type ClusterId, type NodeId } from "../../base/ids.ts";
-import type { RestoreBackupOrder } from "../../base/offline-order.ts";
+import type { RestoreBackupOrder } from "../../contract/local/offline-order.ts";
 import {
   chainInNewCluster,
   positionInNewCluster,

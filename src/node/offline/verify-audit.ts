@@ -2,7 +2,7 @@
 // them is there.
 import type { IsSigned } from "../../audit/trail-signature.ts";
 import { verifyTrail, type VerifiedTrail } from "../../audit/verify-trail.ts";
-import type { VerifyAuditOrder } from "../../base/offline-order.ts";
+import type { VerifyAuditOrder } from "../../contract/local/offline-order.ts";
 import { isSignedBy } from "../../crypto/curve-keys.ts";
 import { OfflineRefusal, type Fact, type Report } from "./report.ts";
 import { findTrails, type FoundTrail } from "./trail-files.ts";

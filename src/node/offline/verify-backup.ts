@@ -3,7 +3,7 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemClock } from "../../base/clock.ts";
-import type { VerifyBackupOrder } from "../../base/offline-order.ts";
+import type { VerifyBackupOrder } from "../../contract/local/offline-order.ts";
 import { proveData, writeData } from "../../storage/backups/restored-data.ts";
 import { factsOf, readWholeBackup, withRows } from "./backup-facts.ts";
 import { proveUnsealKey } from "./backup-keys.ts";

@@ -1,6 +1,6 @@
 // What a region has of what it needs to take over from another: both ends of the link's `readiness`
 // call, and the conditions under which it accepts a rule's replica.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { without } from "../../base/without.ts";
 import type { KnownRegion, ReadinessReport } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";

@@ -1,7 +1,7 @@
 // Where a node listens for other regions: each node tells its leader, so that every region can say
 // how it is reached.
 import { nodeId } from "../../base/ids.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, Handlers } from "../../services/operation-call.ts";

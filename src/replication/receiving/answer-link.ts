@@ -1,7 +1,7 @@
 // One call by another region, from its bytes to those of the answer.
 import type { X509Certificate } from "node:crypto";
 import type { EndSignal } from "../../base/call-end.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { requireNotOnHold } from "../../services/recovery-hold.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
@@ -13,12 +13,8 @@ import {
   type LinkCall,
 } from "../link-codec.ts";
 import { isCertificateOf } from "./region-certificate.ts";
-import {
-  linkHandlers,
-  welcomeRegion,
-  type LinkHandler,
-  type RegionServiceParts,
-} from "./link-handlers.ts";
+import { linkHandlers, welcomeRegion, type LinkHandler } from "./link-handlers.ts";
+import type { RegionServiceParts } from "../region-card.ts";
 
 export interface LinkCallReceived {
   /** As it was named on the wire. */

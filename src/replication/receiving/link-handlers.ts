@@ -2,20 +2,37 @@
 // asks the next. Every call is by a region that is known, but for the one that makes it known.
 import { createHash } from "node:crypto";
 import { hasSameBytes, utf8 } from "../../base/bytes.ts";
-import type { EndSignal } from "../../base/call-end.ts";
-import { refuseCall } from "../../base/errors.ts";
-import { epochMs, type ClusterId } from "../../base/ids.ts";
-import type { WaitOptions } from "../../consensus/raft-group.ts";
-import { openParcel, parcelDigest, type ParcelPlace } from "../../crypto/region-parcel.ts";
+import { epochMs } from "../../base/ids.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { LinkKeys } from "../../crypto/link-keys.ts";
 import { OpenError } from "../../crypto/open-error.ts";
-import type { LinkKeys, LinkPublicKeys } from "../../crypto/link-keys.ts";
+import { openParcel, parcelDigest, type ParcelPlace } from "../../crypto/region-parcel.ts";
 import type { KnownRegion, RegionCursor } from "../../generated/record-types.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
-import { isHolder } from "../../secrets/placement.ts";
+import { toldReads } from "../copy-reads.ts";
+import { differentBuckets } from "../document-digests.ts";
+import { forgottenFrom } from "../forgotten-times.ts";
+import { ownAddresses, publicKeysOf } from "../known-regions.ts";
+import {
+  type LinkAnswer,
+  type LinkCall,
+  type LinkRequest,
+  outcomes,
+  type ItemAnswer,
+} from "../link-codec.ts";
+import { missingVersions } from "../offered-secret.ts";
+import { answerReadiness } from "../protection/target-status.ts";
+import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
+import { receiveItem, type ReceivedItem } from "./receive-items.ts";
+import { takeAdoption } from "./take-adoption.ts";
+import { standingFor, takeIdentities } from "./take-identities.ts";
+import { cardFrom, ownCard, type RegionServiceParts } from "../region-card.ts";
+import { maxNamedFailures } from "../sending/failed-replicas.ts";
+import { ownLinkKeys } from "../sending/own-link-keys.ts";
+import { isHolder, homeRegionOf } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Caller } from "../../services/authorization/caller.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { propose } from "../../services/operation-call.ts";
 import { requireKeyring, type ServiceParts } from "../../services/parts.ts";
@@ -29,33 +46,7 @@ import {
   type Fields,
 } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
-import { toldReads } from "../copy-reads.ts";
-import { differentBuckets } from "../document-digests.ts";
-import { forgottenFrom } from "../forgotten-times.ts";
-import { ownAddresses } from "../known-regions.ts";
-import type { LinkAnswer, LinkCall, LinkRequest } from "../link-codec.ts";
-import { missingVersions } from "../offered-secret.ts";
-import { maxNamedFailures } from "../sending/failed-replicas.ts";
-import { ownLinkKeys } from "../sending/own-link-keys.ts";
-import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
-import { outcomes, receiveItem, type ItemAnswer, type ReceivedItem } from "./receive-items.ts";
-import { cardFrom, ownCard } from "../region-card.ts";
-import { tellReceived } from "../tell-link.ts";
-import { takeAdoption } from "./take-adoption.ts";
-import { standingFor, takeIdentities } from "./take-identities.ts";
-import { answerReadiness } from "../protection/target-status.ts";
-
-export interface RegionServiceParts {
-  readonly services: ServiceParts;
-  readonly clusterId: ClusterId;
-  /** The authority of this region's nodes, as PEM. */
-  readonly authority: string;
-  readonly caller: (options: WaitOptions) => Caller;
-  /** Another region was heard. */
-  readonly onHeard: (region: string) => void;
-  /** Aborts when the region that asks has hung up: what only reads may stop. */
-  readonly signal?: EndSignal | undefined;
-}
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
 /** Answers one call. `from`: the region that the certificate of the caller is of. */
 export type LinkHandler<Call extends LinkCall> = (
@@ -219,10 +210,6 @@ function cursorOf({ services }: RegionServiceParts, region: string): RegionCurso
   return known ?? { sequence: 0, previous: new Uint8Array(), heardAt: 0 };
 }
 
-export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPublicKeys {
-  return { agreement: agreementKey, signing: signingKey };
-}
-
 function opened(open: () => Uint8Array): Uint8Array {
   try {
     return open();
@@ -343,4 +330,19 @@ async function writeDown(
 
 function answerOf({ name, answer }: ReceivedItem, changed: readonly string[]): ItemAnswer {
   return changed.includes(name) ? { outcome: outcomes.ITEM_OUTCOME_AGAIN } : answer;
+}
+
+/** `unchanged`: names of those that were left alone. */
+export function tellReceived(
+  { trail, group }: ServiceParts,
+  from: string,
+  received: readonly ReceivedItem[],
+  unchanged: readonly string[],
+): void {
+  for (const { name, placed } of received) {
+    if (placed === undefined || unchanged.includes(name)) continue;
+    const secret = group.view.secret(name);
+    const home = secret && homeRegionOf(secret);
+    trail.tell("ReceiveSecret", { SecretId: secret?.arn ?? name, region: from, home });
+  }
 }

@@ -1,9 +1,23 @@
 // What one region's word on its secrets comes to in another: changes to propose, answers to give,
 // and what has to be kept aside before.
 import { arnSuffix } from "../../base/arn.ts";
-import { describeRefusal, RefusedError } from "../../base/errors.ts";
+import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
 import type { ForgottenTime } from "../../machine/state-view.ts";
+import { isOfForgottenTime } from "../forgotten-times.ts";
+import { type ItemAnswer, outcomes } from "../link-codec.ts";
+import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
+import { orphansOf, type Successor } from "./orphans.ts";
+import { judgeDocument, judgeRemoval, type HeardSecret, type Judgement } from "./judge-document.ts";
+import { mayReplace, type OverwriteDeps } from "./overwrite-access.ts";
+import { hasNewerCredential, returnedPlacement } from "./return-document.ts";
+import {
+  bringsKnownValue,
+  heardDocument,
+  takeDocument,
+  type HeardDocument,
+  type Receiver,
+} from "./take-document.ts";
 import type { PlacedSecret, PlacementChange } from "../../secrets/commands/place-secret.ts";
 import {
   compareMarks,
@@ -15,24 +29,9 @@ import {
   withNewHome,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { internal, MalformedBytesError, type Fields } from "../../storage/codecs/internal-codec.ts";
+import { MalformedBytesError, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom, markTo } from "../../storage/codecs/placement-row.ts";
-import { judgeDocument, judgeRemoval, type HeardSecret, type Judgement } from "./judge-document.ts";
-import { isOfForgottenTime } from "../forgotten-times.ts";
-import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
-import { orphansOf, type Successor } from "../orphans.ts";
-import { mayReplace, type OverwriteDeps } from "./overwrite-access.ts";
-import { hasNewerCredential, returnedPlacement } from "./return-document.ts";
-import {
-  bringsKnownValue,
-  heardDocument,
-  takeDocument,
-  type HeardDocument,
-  type Receiver,
-} from "./take-document.ts";
-
-export type ItemAnswer = Fields<"ItemAnswer">;
 
 export interface ReceivedItem {
   readonly name: string;
@@ -51,8 +50,6 @@ export interface Hearing extends Receiver, Pick<OverwriteDeps, "authorize" | "ac
   /** When this region was last restored from a backup. */
   readonly restoredAt: number | undefined;
 }
-
-export const outcomes = internal.ItemOutcome;
 const done: ItemAnswer = { outcome: outcomes.ITEM_OUTCOME_DONE };
 
 /** Throws `MalformedBytesError`. */

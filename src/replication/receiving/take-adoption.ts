@@ -1,7 +1,7 @@
 // An orphan of another region becomes a version of a secret whose primary region this is. The other
 // region has authorized it: it has a replica, so it could take over and write the value itself.
 import { arnSuffix } from "../../base/arn.ts";
-import { describeRefusal, refuseCall, RefusedError } from "../../base/errors.ts";
+import { describeRefusal, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { isHolder } from "../../secrets/placement.ts";
 import { planUntilApplied } from "../../services/change-records.ts";
@@ -12,7 +12,7 @@ import { requireKeyring } from "../../services/parts.ts";
 import { paddingIn, sealVersion } from "../../services/secrets/request-value.ts";
 import { present, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
-import { outcomes, type ItemAnswer } from "./receive-items.ts";
+import { outcomes, type ItemAnswer } from "../link-codec.ts";
 import { kindFrom } from "./take-document.ts";
 
 /** Sent again, it changes nothing. Throws `MalformedBytesError`. */

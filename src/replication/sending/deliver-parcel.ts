@@ -1,20 +1,19 @@
 // One parcel on its way to another region: sealed for it alone, and its answers written down.
-import { describeRefusal, RefusedError } from "../../base/errors.ts";
+import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
 import { parcelDigest, sealParcel, type ParcelPlace } from "../../crypto/region-parcel.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
-import { placeSecrets } from "../../services/secrets/place-secrets.ts";
-import { counterOf, encodeAs, internal, type Fields } from "../../storage/codecs/internal-codec.ts";
-import { bytesOr } from "../../storage/codecs/message-fields.ts";
 import { forgottenTo } from "../forgotten-times.ts";
-import type { LinkAnswer } from "../link-codec.ts";
-import { publicKeysOf } from "../receiving/link-handlers.ts";
-import { outcomes, type ItemAnswer } from "../receiving/receive-items.ts";
+import { publicKeysOf } from "../known-regions.ts";
+import { type LinkAnswer, outcomes, type ItemAnswer } from "../link-codec.ts";
 import { probe } from "../region-wire.ts";
-import { tellAnswered, tellLeaving } from "../tell-link.ts";
 import type { PackedItem } from "./packed-item.ts";
 import type { PushParts } from "./push-documents.ts";
 import { afterAnswer } from "./take-answer.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import type { ServiceParts } from "../../services/parts.ts";
+import { placeSecrets } from "../../services/secrets/place-secrets.ts";
+import { counterOf, encodeAs, internal, type Fields } from "../../storage/codecs/internal-codec.ts";
+import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 
 /** Such as a value whose key is not to be had: the region is told of it when it changes again. */
 const unreadable: ItemAnswer = {
@@ -129,4 +128,44 @@ export async function writeAnswers(
     return placement && ({ kind: "placed", placement } as const);
   };
   return (await placeSecrets(call, [...byName.keys()], plan)).length;
+}
+
+/** Those that bring values along. Refuses `audit_unavailable`: they stay here then. */
+export function tellLeaving(
+  { trail }: ServiceParts,
+  region: string,
+  items: readonly PackedItem[],
+): Promise<void> {
+  const leaving = items.flatMap((item) => {
+    const versionIds = versionsIn(item);
+    const told = { SecretId: item.secret.arn, region, versionIds };
+    return versionIds.length === 0 ? [] : [told];
+  });
+  return trail.tellFirst("ReplicationStarted", leaving);
+}
+
+/** What the region said of them, in the same order. */
+export function tellAnswered(
+  { trail }: ServiceParts,
+  region: string,
+  {
+    items,
+    answers,
+  }: { readonly items: readonly PackedItem[]; readonly answers: readonly ItemAnswer[] },
+): void {
+  for (const [at, item] of items.entries()) {
+    if (versionsIn(item).length === 0) continue;
+    const { outcome, reason } = answers[at] ?? {};
+    const told = { SecretId: item.secret.arn, region };
+    if (outcome === outcomes.ITEM_OUTCOME_DONE || outcome === outcomes.ITEM_OUTCOME_PARTIAL) {
+      trail.tell("ReplicationSucceeded", told);
+    } else {
+      const errorMessage = textOr(reason) || "The region has not taken it.";
+      trail.tell("ReplicationFailed", told, { errorMessage });
+    }
+  }
+}
+
+function versionsIn({ item }: PackedItem): readonly string[] {
+  return (item?.document?.values ?? []).map(({ versionId }) => textOr(versionId));
 }

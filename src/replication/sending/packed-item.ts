@@ -2,7 +2,7 @@
 // until the parcel around it is sealed, and is wiped then.
 import { arnSuffix, regionOf } from "../../base/arn.ts";
 import type { Keyring, ValueHome } from "../../crypto/keyring.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { keyRefOf } from "../../crypto/sealed-blob.ts";
 import { labelledVersions } from "../../secrets/labels.ts";

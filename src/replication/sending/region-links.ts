@@ -13,7 +13,7 @@ import { retryFailedReplicas } from "./failed-replicas.ts";
 import { knownRegions } from "../known-regions.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { pushRound, type PushParts, type PushRound } from "./push-documents.ts";
-import type { RegionServiceParts } from "../receiving/link-handlers.ts";
+import type { RegionServiceParts } from "../region-card.ts";
 import { isLinkTrouble, type RegionWire } from "../region-wire.ts";
 
 export interface RegionLinksParts {

@@ -10,7 +10,7 @@ import {
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { markFrom } from "../../storage/codecs/placement-row.ts";
 import type { PackedItem } from "./packed-item.ts";
-import { outcomes, type ItemAnswer } from "../receiving/receive-items.ts";
+import { outcomes, type ItemAnswer } from "../link-codec.ts";
 
 export interface HeardAnswer {
   readonly region: string;

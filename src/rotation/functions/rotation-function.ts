@@ -1,6 +1,6 @@
 // The contract between the leader and a function that changes one kind of credential, in the four
 // steps of AWS Secrets Manager. Any step may be repeated after a crash, a timeout or an election.
-import { RefusedError, type RefusalCode } from "../../base/errors.ts";
+import { RefusedError, type RefusalCode } from "../../contract/errors/errors.ts";
 
 /** One kind of credential that holdfast can rotate. */
 export interface RotationFunction {

@@ -3,7 +3,7 @@
 // here, the server's error or its stored hash is the proof.
 import { inRegion, regionOf, storedSecretArn } from "../../base/arn.ts";
 import { sharedMonotonicMs } from "../../base/clock.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { DatabaseEngine, Session, TimedOrder } from "./database-engine.ts";
 import type { Look } from "../functions/four-steps.ts";
 import {

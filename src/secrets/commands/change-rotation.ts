@@ -1,8 +1,7 @@
 // What becomes of a secret's rotation. The leader plans it from what it read, and says which
 // revision that was; if the rotation has changed since, nothing is written and it plans again.
-import type { Refusal } from "../../base/errors.ts";
+import { type Refusal, accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import { labelledVersions, labelsInRotation } from "../labels.ts";
 import type { RotationRun, SecretRotation } from "../rotation.ts";

@@ -1,6 +1,6 @@
 // CreateSecret: a new secret, with its first version when the caller gave a value.
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf } from "../change.ts";
 import { textAfter } from "../given-text.ts";
 import { isHiddenTombstone, type Placement } from "../placement.ts";

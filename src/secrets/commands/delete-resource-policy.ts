@@ -1,6 +1,6 @@
 // DeleteResourcePolicy: take a secret's policy away. One that has none is left as it is.
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget, withoutPolicy } from "../change.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";
 

@@ -1,6 +1,6 @@
 // DeleteSecret: mark a secret for deletion after a recovery window, or remove it at once.
 import { epochMs, type EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget, removed, withoutPolicy } from "../change.ts";
 import { dayMs, recoveryWindowDays as range } from "../limits.ts";
 import { owedCopy, isLinkedByRule } from "../placement.ts";

@@ -1,7 +1,7 @@
 // PutResourcePolicy: give a secret a policy that says who may do what with it, or another one.
 import type { EpochMs } from "../../base/ids.ts";
 import { without } from "../../base/without.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";
 

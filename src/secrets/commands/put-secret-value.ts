@@ -1,6 +1,6 @@
 // PutSecretValue: add a version to a secret, and by default make it the current one.
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, isTarget } from "../change.ts";
 import { labelsOn } from "../labels.ts";
 import { tokenUse, writeValue } from "../write-value.ts";

@@ -1,6 +1,6 @@
 // RestoreSecret: take back a planned deletion.
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import { isEmptied } from "./delete-secret.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";

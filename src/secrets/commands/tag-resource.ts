@@ -1,6 +1,6 @@
 // TagResource: add tags, or give known keys new values.
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import { hasTags, mergeTags } from "../tags.ts";
 import type { SecretChange, SecretLimits, SecretRecord, SecretTarget, Tag } from "../secret.ts";

@@ -1,6 +1,6 @@
 // UntagResource: remove tags by key; a key that is not there is no error.
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";
 

@@ -1,6 +1,6 @@
 // UpdateSecretVersionStage: attach, move or detach one staging label.
 import type { EpochMs } from "../../base/ids.ts";
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import { moveLabels } from "../labels.ts";
 import { withoutEmptyVersion, withRotation } from "../moved-by-hand.ts";

@@ -1,5 +1,5 @@
 // Which version GetSecretValue means. The sealed value is a row of its own, read afterwards.
-import { accept, refuse, type Outcome } from "../../base/outcome.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { labelsOn } from "../labels.ts";
 import {
   currentLabel,

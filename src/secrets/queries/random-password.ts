@@ -1,5 +1,5 @@
 // GetRandomPassword: characters drawn without bias, every required class among them.
-import { refuse, accept, type Outcome } from "../../base/outcome.ts";
+import { refuse, accept, type Outcome } from "../../contract/errors/errors.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 
 /** AWS: GetRandomPassword. */

@@ -4,8 +4,8 @@ import {
   refuseCall,
   type RefusalFacts,
   type RefusedError,
-} from "../../base/errors.ts";
-import { refuse } from "../../base/outcome.ts";
+  refuse,
+} from "../../contract/errors/errors.ts";
 import type { OperationCall } from "../operation-call.ts";
 
 type DenialCode = "access_denied" | "beyond_boundary" | "limited_session";

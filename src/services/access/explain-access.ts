@@ -3,7 +3,7 @@
 import type { ContextKeys } from "../../access/policy-template.ts";
 import { describeExplanation } from "../../access/decision-sentences.ts";
 import { explainDecision, type Explanation } from "../../access/explain-decision.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { requireAllowed, type Handler } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { requireAccess } from "./change-access.ts";

@@ -1,5 +1,5 @@
 // Sees to it that a new region takes up what it was given, as soon as a leader can do it.
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { Caller } from "../authorization/caller.ts";
 import type { ServiceParts } from "../parts.ts";

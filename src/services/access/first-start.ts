@@ -3,7 +3,7 @@
 import type { AuditFields } from "../../audit/audit-event.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { assert } from "../../base/assert.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { readToken, type AccessKeyPair } from "../../crypto/credential-text.ts";
 import type { Keyring } from "../../crypto/keyring.ts";

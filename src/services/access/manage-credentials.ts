@@ -1,6 +1,6 @@
 // The operations on what principals sign in with. Secrets are told once, to whoever made them.
 import { utf8 } from "../../base/bytes.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";

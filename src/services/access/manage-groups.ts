@@ -1,5 +1,5 @@
 // The operations on groups: principals that share policies.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { Group } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -8,8 +8,14 @@ import type { ResponseOf } from "../../contract/operations.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
-import { addGroup, countUse, needGroup, needPrincipal } from "./plan-entities.ts";
-import { withGroup, withoutGroup } from "./plan-entities.ts";
+import {
+  addGroup,
+  countUse,
+  needGroup,
+  needPrincipal,
+  withGroup,
+  withoutGroup,
+} from "./plan-entities.ts";
 
 export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
   const target = parseEntity(call.parts.identity.account, "group", request.group);

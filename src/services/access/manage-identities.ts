@@ -1,5 +1,5 @@
 // The operations on who is known elsewhere: whose word the region takes, and for whom.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";

@@ -1,7 +1,7 @@
 // The operations on policies: those that several holders may share, and the own ones of each.
 import { lintPolicy } from "../../access/policy-lint.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { SharedPolicy } from "../../generated/record-types.ts";
 import { featureLevel, lintFeatureLevel } from "../../machine/feature-level.ts";
@@ -13,8 +13,16 @@ import type { ResponseOf } from "../../contract/operations.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity, type EntityName } from "./names.ts";
-import { needGroup, needPolicy, needPrincipal, putSharedPolicy } from "./plan-entities.ts";
-import { withAttached, withDetached, withOwnPolicy, type PolicyHolder } from "./plan-entities.ts";
+import {
+  needGroup,
+  needPolicy,
+  needPrincipal,
+  putSharedPolicy,
+  withAttached,
+  withDetached,
+  withOwnPolicy,
+  type PolicyHolder,
+} from "./plan-entities.ts";
 
 export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
   const { policyName: name, policyDocument: document } = request;

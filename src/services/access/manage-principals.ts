@@ -1,5 +1,5 @@
 // The operations on principals: who there is, who comes, who goes.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";

@@ -1,7 +1,7 @@
 // The operations on sessions: somebody becomes a role for a while, and all such are ended at once.
 import type { Principal } from "../../access/principal.ts";
 import type { Session, SessionRole } from "../../access/session.ts";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";

@@ -1,7 +1,7 @@
 // How principals, groups and shared policies are called: by a short id such as `user/alice`, or by
 // the ARN that AWS would give them.
 import { entityNamePattern } from "../../contract/limits.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 
 export type EntityKind = "user" | "role" | "group" | "policy" | "provider";
 

@@ -1,5 +1,5 @@
 // Access keys and tokens of principals: parts of a plan, as plan-entities.ts.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type {
   AccessKeyRecord,
   AccessTokenRecord,

@@ -3,7 +3,7 @@
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { mintId } from "../../crypto/credential-text.ts";

@@ -1,6 +1,6 @@
 // Whether an identity provider can be trusted the way it is described.
 import type { JsonWebKey } from "node:crypto";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { hasSecretKey, signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";

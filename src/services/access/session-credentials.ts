@@ -5,7 +5,7 @@ import { malformedFindings } from "../../access/policy-findings.ts";
 import type { Principal } from "../../access/principal.ts";
 import { sessionCaller, type Session } from "../../access/session.ts";
 import { textOf, utf8 } from "../../base/bytes.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring } from "../../crypto/keyring.ts";

@@ -2,7 +2,7 @@
 // that the real request would meet: an answer of "allowed" must not be wrong.
 import type { RequestFacts } from "../../access/access-facts.ts";
 import { storedSecretArn, unmintedArn } from "../../base/arn.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Resource } from "../authorization/authorization.ts";
 import { findKey, keyResource, keySearch } from "../keys/find-key.ts";
 import { questionsOfOperation } from "../keys/questions-of-operation.ts";

@@ -1,9 +1,9 @@
 // The operations on the members of a region: who is in it, one more, one fewer, one for another.
 // The rules of the change itself are those of consensus/; here it is who may ask, and for what.
 // They need no keys, so a locked node answers too.
-import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import { nodeId, type NodeId } from "../../base/ids.ts";
-import { numberedNodeId, withAddresses } from "../../base/join-token.ts";
+import { numberedNodeId, withAddresses } from "../../contract/join-token.ts";
 import type { ClusterMember, InviteMemberRequest } from "../../generated/public-contract.ts";
 import type { Member } from "../../consensus/membership/region-membership.ts";
 import { resumeCluster } from "./resume-cluster.ts";

@@ -1,7 +1,7 @@
 // A backup of the region's state, for an administrator, while the region goes on.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
-import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import { hex } from "../../base/bytes.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import type { CreateBackupResponse } from "../../generated/public-contract.ts";

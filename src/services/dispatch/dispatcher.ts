@@ -2,7 +2,7 @@
 // may run it, or forwarded to the leader once.
 import type { RequestFacts } from "../../access/access-facts.ts";
 import { shareOf } from "../../access/principal.ts";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { Caller } from "../authorization/caller.ts";

@@ -12,7 +12,7 @@ import type {
   WaitOptions,
 } from "../../consensus/raft-group.ts";
 import type { Command, ReplyTo } from "../../machine/command.ts";
-import { refuseCall, RefusedError, type RefusalCode } from "../../base/errors.ts";
+import { refuseCall, RefusedError, type RefusalCode } from "../../contract/errors/errors.ts";
 
 /** Passes on everything; whoever extends it does something besides. One is made for each call. */
 class GroupInCall implements RaftGroup {

@@ -1,8 +1,7 @@
 // A change to one key: found, allowed, planned on what it is, and written with all that belongs to
 // it.
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import type { Outcome } from "../../base/outcome.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { parseKeyId } from "../../keys/key-name.ts";
 import { newestVersion } from "../../keys/key-rotation.ts";

@@ -1,6 +1,6 @@
 // The other names of keys: each is one key's at a time, and may be made another's. Secrets whose
 // key was chosen by such a name follow it with their next value.
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { checkNewAlias } from "../../keys/key-name.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";

@@ -1,7 +1,7 @@
 // The operations on the state of a key: on, off, doomed, spared. Each holds on every node for
 // whatever is asked after it was answered.
 import { pendingWindowDays } from "../../contract/limits.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import { keyArn } from "../../keys/key-name.ts";
 import { doomed, moved } from "../../keys/key-states.ts";

@@ -4,7 +4,7 @@
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { decide, type AttachedPolicy } from "../../access/decide.ts";
 import { assert } from "../../base/assert.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { questionOf } from "../authorization/question.ts";
 import { standingOf } from "../authorization/known-principals.ts";

@@ -1,7 +1,7 @@
 // The material of keys, by what was chosen and by what sealed a value. The state of a key decides,
 // and nobody's policies: whoever asks for a caller asks those first, in key-of-secret.ts. Copies
 // that regions make of each other's secrets have no caller.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import type { Key } from "../../generated/record-types.ts";

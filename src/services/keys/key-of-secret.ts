@@ -4,7 +4,7 @@
 // secret.
 import type { KeyUseFacts } from "../../access/access-facts.ts";
 import type { RegionIdentity, SecretArn } from "../../base/arn.ts";
-import { refuseCall, type RefusalFacts } from "../../base/errors.ts";
+import { refuseCall, type RefusalFacts } from "../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";

@@ -1,7 +1,7 @@
 // The operations that make keys, tell of them, and change what is known of them.
 import { malformedFindings } from "../../access/policy-findings.ts";
 import { parseResourcePolicy } from "../../access/policy-parse.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { mergeTags } from "../../secrets/tags.ts";

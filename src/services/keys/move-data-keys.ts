@@ -1,6 +1,6 @@
 // A secret that gets another key: the data keys of its versions in use are sealed again under it
 // (AWS: UpdateSecret, KmsKeyId). Those with other labels or none stay under the key they have.
-import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { keyIdOf, markOf, type RewrappedDataKey } from "../../secrets/data-keys.ts";

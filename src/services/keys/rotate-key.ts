@@ -1,7 +1,7 @@
 // New material for a key. It seals from the moment the rotation is applied; what was sealed under
 // the versions before still opens, and its data keys are sealed again in the background.
 import { rotationPeriodDays } from "../../contract/limits.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import { keyArn } from "../../keys/key-name.ts";

@@ -1,6 +1,6 @@
 // A change of one secret's rotation: planned on what is there, and planned again when something
 // else was faster. What happened is written down for people in the same change.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../../secrets/rotation.ts";
 import type { NewVersion, SecretRecord, SecretTarget } from "../../secrets/secret.ts";

@@ -1,6 +1,6 @@
 // Lists, describes, retries and abandons rotations. CheckRotation is in rotation/, with the
 // functions.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { PastRotation } from "../../generated/record-types.ts";

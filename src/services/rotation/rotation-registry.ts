@@ -1,6 +1,6 @@
 // The rotation functions that a region knows: those it brings along, and those that somebody has
 // registered under a name.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RotationFunction } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import {

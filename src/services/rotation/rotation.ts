@@ -1,7 +1,7 @@
 // RotateSecret and CancelRotateSecret. They only say what is to happen: the leader's rotation/ does
 // it, from the record that they leave.
 import { assert } from "../../base/assert.ts";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import {
   unfinishedVersion,

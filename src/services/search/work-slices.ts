@@ -2,7 +2,7 @@
 // waits for it any more.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 
 /** Work for this long at a time: as much as others are made to wait. */
 const sliceMs = 1.5;

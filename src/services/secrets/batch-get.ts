@@ -1,6 +1,11 @@
 // BatchGetSecretValue: the current values of up to twenty secrets, named or searched for. What is
 // wrong with one of them stands in the answer beside the values of the others.
-import { describeRefusal, refuseCall, RefusedError, type RefusalCode } from "../../base/errors.ts";
+import {
+  describeRefusal,
+  refuseCall,
+  RefusedError,
+  type RefusalCode,
+} from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { lookUpBehindBarrier } from "./find-secret.ts";
 import { callWith, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";

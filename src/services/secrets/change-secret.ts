@@ -1,7 +1,6 @@
 // The operations that change a secret and leave its values alone: labels, tags, deletion.
 import { mintSecretArn, type SecretReference } from "../../base/arn.ts";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
-import type { Outcome } from "../../base/outcome.ts";
+import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
 import { tagResource as tagged } from "../../secrets/commands/tag-resource.ts";
 import { untagResource as untagged } from "../../secrets/commands/untag-resource.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";

@@ -8,7 +8,7 @@ import {
   type RegionIdentity,
   type SecretReference,
 } from "../../base/arn.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";

@@ -1,6 +1,6 @@
 // Changing where secrets live: planned on what is there, and planned again for those that somebody
 // else changed meanwhile.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { PlacementChange } from "../../secrets/commands/place-secret.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { propose, type OperationCall } from "../operation-call.ts";

@@ -1,7 +1,7 @@
 // The operations that read one secret: GetSecretValue, DescribeSecret, and the password that needs
 // none.
 import { textOf } from "../../base/bytes.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
 import { findBehindBarrier, findSecret, requireAllowedSecretId } from "./find-secret.ts";

@@ -4,7 +4,7 @@
 // Policies and applications trust an ARN, so choosing one is a right of its own. It is needed in
 // addition to everything that CreateSecret requires, both of a new secret and of this ARN.
 import { parseSecretId } from "../../base/arn.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { requireAllowed, requireAllowedNow, type Handler } from "../operation-call.ts";

@@ -2,7 +2,7 @@
 // is written down with the secret; replication/ sees to it that the other regions hear of it.
 import type { SecretArn } from "../../base/arn.ts";
 import { textOf } from "../../base/bytes.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { featureLevel, overwriterFeatureLevel } from "../../machine/feature-level.ts";
 import {

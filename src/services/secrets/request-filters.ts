@@ -1,5 +1,5 @@
 // The filters in a request, each complete.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { SecretFilter } from "../../secrets/queries/list-secrets.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 

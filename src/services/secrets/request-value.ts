@@ -1,6 +1,6 @@
 // The value in a request, from the wire to the seal: in the clear only inside a `using`.
 import type { SecretArn } from "../../base/arn.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { Plaintext, valueUtf8 } from "../../base/plaintext.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Keyring } from "../../crypto/keyring.ts";

@@ -3,7 +3,7 @@
 import { broadStatements } from "../../access/policy-broad-access.ts";
 import { findingsOn, malformedFindings } from "../../access/policy-findings.ts";
 import { parseResourcePolicy } from "../../access/policy-parse.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { featureLevel, namingFeatureLevel } from "../../machine/feature-level.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { principalsNamedIn } from "../named-principals.ts";

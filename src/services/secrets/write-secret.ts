@@ -5,7 +5,7 @@
 // the secret, and whether it is deleted, before it compares parameters or asks for a key.
 import { mintSecretArn, unmintedArn, type SecretArn } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
 import { mayBeRetry } from "../../secrets/commands/create-secret.ts";
 import { isHiddenTombstone } from "../../secrets/placement.ts";

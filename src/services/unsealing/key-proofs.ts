@@ -1,7 +1,7 @@
 // The unseal key from what somebody shows of it: a passphrase, shares, the path of a key file, or
 // nothing, when the node can fetch it by itself.
-import type { KeyProof } from "../../base/node-order.ts";
-import type { SealSource } from "../../base/seal-source.ts";
+import type { KeyProof } from "../../contract/local/node-order.ts";
+import type { SealSource } from "../../contract/seal-source.ts";
 import { KeyringError } from "../../crypto/keyring-fields.ts";
 import { ShareError, type SharesSource } from "../../crypto/key-shares.ts";
 import { passphraseKey } from "../../crypto/passphrase-key.ts";

@@ -2,7 +2,7 @@
 // every node that has it. A node without stays locked: it votes and replicates, and sees only
 // ciphertext.
 import { backoffMs } from "../../base/backoff.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { RaftGroup } from "../../consensus/raft-group.ts";

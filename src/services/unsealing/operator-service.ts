@@ -1,6 +1,11 @@
 // What the operator of this node can have it do with the region's keys: drop them, take them up
 // again, and put them under another seal. Asked on the node's own socket only.
-import type { KeyProof, NodeAnswer, NodeOrder, SealState } from "../../base/node-order.ts";
+import type {
+  KeyProof,
+  NodeAnswer,
+  NodeOrder,
+  SealState,
+} from "../../contract/local/node-order.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { KeyringService } from "./keyring-service.ts";
 import { keyFromProof } from "./key-proofs.ts";

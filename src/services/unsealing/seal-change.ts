@@ -3,8 +3,8 @@
 // opens it. Until then the old one does; from then on only the new one.
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
-import { RefusedError } from "../../base/errors.ts";
-import type { KeyProof, NextSeal } from "../../base/node-order.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { KeyProof, NextSeal } from "../../contract/local/node-order.ts";
 import type { RaftGroup } from "../../consensus/raft-group.ts";
 import { KeyringError, type KeyringHome } from "../../crypto/keyring-fields.ts";
 import { splitKey } from "../../crypto/key-shares.ts";

@@ -3,7 +3,7 @@
 import { textOf, utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type {
   ForwardedAnswer,
   ForwardedRequest,

@@ -1,7 +1,7 @@
 // The shares of an unseal key that were given to this node, until there are enough. Only a share
 // that was proved counts, each in a place of its own: a wrong one, or one given twice, neither
 // helps nor undoes what others gave.
-import type { ShareProgress } from "../../base/node-order.ts";
+import type { ShareProgress } from "../../contract/local/node-order.ts";
 import {
   joinShares,
   proveShare,

@@ -2,7 +2,7 @@
 // anybody's hands: a file, or a program that asks a key management service.
 import type { Entropy } from "../../base/entropy.ts";
 import type { ClusterId } from "../../base/ids.ts";
-import type { SealSource } from "../../base/seal-source.ts";
+import type { SealSource } from "../../contract/seal-source.ts";
 import { KeyCommandError, unwrapKey, wrapKey, type KeyCommand } from "../../crypto/key-command.ts";
 import type { KeyringHome } from "../../crypto/keyring-fields.ts";
 import { loadUnsealKeyFile, UnsealKeyFileError } from "../../crypto/unseal-key-file.ts";

@@ -2,7 +2,7 @@
 // use. Nobody waits for it: what could not be told now is told later, and no request is the worse
 // for it.
 import type { Clock } from "../../base/clock.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { RaftGroup, WaitOptions } from "../../consensus/raft-group.ts";
 
 export interface AccessReportParts<Batch> {

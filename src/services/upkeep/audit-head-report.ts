@@ -1,7 +1,7 @@
 // Tells the leader how far this node's audit trail has come: when a thousand records are new, and
 // ten seconds after the last time if there is any. What is newer could be cut off the trail unseen.
 import type { Clock } from "../../base/clock.ts";
-import { RefusedError } from "../../base/errors.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 
 /** The last record of a trail that is on the disk. */

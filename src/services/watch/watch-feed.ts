@@ -2,7 +2,7 @@
 // and every few seconds how fresh that is. Costs nothing while nobody watches.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
 import type { RaftGroup } from "../../consensus/raft-group.ts";
 import type { LiveWatch } from "./live-watch.ts";

@@ -4,7 +4,7 @@
 //   <region>:<cluster id>:<log index>.<count>     up to the first `count` events of this entry
 //
 // A restored region has another cluster id: its log is another, though its numbers look the same.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { logIndex, type ClusterId, type LogIndex } from "../../base/ids.ts";
 
 export interface WatchHome {

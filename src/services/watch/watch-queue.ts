@@ -1,6 +1,6 @@
 // What waits for one watcher: no more than so many bytes. Whoever takes it too slowly is cut, and
 // goes on at its last position when it can.
-import { refuseCall, type RefusedError } from "../../base/errors.ts";
+import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import type { WatchResponse } from "../../generated/public-contract.ts";
 import type { SecretEvent } from "../../secrets/secret-event.ts";
 

@@ -1,5 +1,5 @@
 // What a watcher asks for: checked as the contract says, and made a question that an event answers.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { WatchRequest, WatchTag } from "../../generated/public-contract.ts";
 import type { SecretEvent } from "../../secrets/secret-event.ts";
 

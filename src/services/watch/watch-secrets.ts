@@ -1,5 +1,5 @@
 // Watch: what becomes of secrets, as it happens, for as long as the caller wants to know.
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
 import type { WatchRequest, WatchResponse } from "../../generated/public-contract.ts";
 import type { EventPage } from "../../machine/state-view.ts";

@@ -1,5 +1,5 @@
 // How a region's unseal key is had, as fields of the messages in log.proto and back.
-import type { SealSource, ShareCheck } from "../../base/seal-source.ts";
+import type { SealSource, ShareCheck } from "../../contract/seal-source.ts";
 import type { RootSeal } from "../../keys/keyring-record.ts";
 import { counterOf, MalformedBytesError, present, type Fields } from "./internal-codec.ts";
 

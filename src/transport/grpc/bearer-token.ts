@@ -1,7 +1,7 @@
 // The token a caller shows: metadata `authorization: Bearer hft_...` (RFC 6750 2.1), or `hfs_...`
 // of a session, or one that another platform gave its workload.
 import type { Metadata } from "@grpc/grpc-js";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 
 // Long enough for any token of ours; what is longer is not looked at.
 const bearer =

@@ -3,7 +3,7 @@
 import type { Deadline } from "@grpc/grpc-js";
 import { CallEnd, type EndSignal } from "../../base/call-end.ts";
 import type { Clock } from "../../base/clock.ts";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { DeadlineLimit } from "../../observability/limit-names.ts";
 import type { Caller } from "../../services/authorization/caller.ts";
 

@@ -7,7 +7,7 @@ import {
   type ServerMethodDefinition,
   type StatusObject,
 } from "@grpc/grpc-js";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { inFull, type BareStatus } from "./bare-status.ts";
 import { shownToken } from "./bearer-token.ts";
 import { CallLimits } from "./call-limits.ts";

@@ -1,7 +1,7 @@
 // Between a gRPC call whose answer is a stream and what answers it: as unary.ts, and that nothing
 // is made before the caller has taken what came before.
 import type { handleServerStreamingCall, ServerWritableStream } from "@grpc/grpc-js";
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { fromWire, toWire, type Message } from "../../base/message-shape.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
 import type { Caller, Origin } from "../../services/authorization/caller.ts";

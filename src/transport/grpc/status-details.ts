@@ -3,7 +3,7 @@
 // buffers by default: beyond that the caller gets a 502 instead of the status.
 import type { status } from "@grpc/grpc-js";
 import { beginningOf, wellFormed } from "../../base/bytes.ts";
-import type { Refusal, RefusalCode } from "../../base/errors.ts";
+import type { Refusal, RefusalCode } from "../../contract/errors/errors.ts";
 import { google } from "../../generated/rpc-status.js";
 
 export const detailsTrailer = "grpc-status-details-bin";

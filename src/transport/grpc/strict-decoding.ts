@@ -3,7 +3,7 @@
 // not the value that was sent.
 import { isUtf8 } from "node:buffer";
 import type { MethodDefinition, ServiceDefinition } from "@grpc/grpc-js";
-import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import { publicPackage } from "../../base/public-services.ts";
 
 /** As many as an AWS request has tokens (contract/guarded-json.ts). */

@@ -1,6 +1,6 @@
 // Answers in AWS JSON 1.1: a body and the headers that go with it.
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
-import { describeRefusal, type Refusal } from "../../base/errors.ts";
+import { describeRefusal, type Refusal } from "../../contract/errors/errors.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { internalError, wireStatus, type WireStatus } from "../../api/wire-status.ts";
 

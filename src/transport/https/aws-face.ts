@@ -1,6 +1,6 @@
 // How each service of AWS is spoken to on `POST /`. What they have in common, such as signatures
 // and limits, is the gateway's.
-import { refuseCall, type Refusal } from "../../base/errors.ts";
+import { refuseCall, type Refusal } from "../../contract/errors/errors.ts";
 import { decodeRequest, responseText } from "../../contract/codec.ts";
 import {
   secretOperationNamed,

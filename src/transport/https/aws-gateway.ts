@@ -6,7 +6,7 @@ import type { Principal } from "../../access/principal.ts";
 import { InvariantViolation } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
-import { RefusedError, refuseCall } from "../../base/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { callerOf, type Caller, type Origin } from "../../services/authorization/caller.ts";
 import { withArnsIn } from "../../services/stand-in.ts";

@@ -1,6 +1,6 @@
 // The memory of a node that the bodies of strangers may take together: nobody can be told from
 // anybody before the whole of a body is there to be checked against its signature.
-import type { FullPart } from "../../base/crowding.ts";
+import type { FullPart } from "../../contract/errors/requests.ts";
 
 export interface BodyRoom {
   readonly bytes: number;

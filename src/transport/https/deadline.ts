@@ -1,6 +1,6 @@
 // The last line of "every wait has an end": the services keep the deadline themselves, and a caller
 // of one that does not still gets an answer.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { operationKind, type OperationName } from "../../contract/operations.ts";
 
 export interface Wait {

@@ -1,7 +1,7 @@
 // `GET /metrics`, for Prometheus. Who asks from the machine itself is answered; everybody else
 // shows the token of any principal. It works without a leader and without keys, when it is needed.
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { refuseCall, RefusedError } from "../../base/errors.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { NodeMetrics } from "../../observability/node-metrics.ts";
 import type { CredentialStore } from "../../api/auth/credential-store.ts";

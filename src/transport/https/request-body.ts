@@ -1,7 +1,7 @@
 // The body of a request, in memory and never more of it than allowed.
 import type { IncomingMessage } from "node:http";
 import { concat } from "../../base/bytes.ts";
-import { refuseCall, type RefusedError } from "../../base/errors.ts";
+import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import { callerNetwork } from "../../api/auth/caller-network.ts";
 import type { BodyBudget } from "./body-budget.ts";
 import { malformedHead } from "../../api/auth/wire-headers.ts";

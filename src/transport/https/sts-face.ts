@@ -2,7 +2,7 @@
 // providers of AWS SDKs and the AWS CLI work with an endpoint setting (`AWS_ENDPOINT_URL_STS`).
 import type { IncomingHttpHeaders } from "node:http";
 import { textOf } from "../../base/bytes.ts";
-import { describeRefusal, refuseCall, type RefusedError } from "../../base/errors.ts";
+import { describeRefusal, refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import type { DraftOf, ResponseOf } from "../../contract/operations.ts";
 import { wireStatus } from "../../api/wire-status.ts";
 import type { AwsAnswer } from "./aws-answer.ts";

@@ -5,7 +5,7 @@ import {
   RefusedError,
   type Refusal,
   type RefusalCode,
-} from "../../base/errors.ts";
+} from "../../contract/errors/errors.ts";
 import type { PeerCertificates } from "../../consensus/peers/peer-identity.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import {

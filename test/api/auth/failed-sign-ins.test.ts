@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { FailedSignIns } from "../../../src/api/auth/failed-sign-ins.ts";
 import { SetClock } from "../../support/set-clock.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "mocha";
 import { hex, utf8 } from "../../../src/base/bytes.ts";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { administratorCredentials } from "../../../src/api/auth/credential-store.ts";
 import {
   canonicalRequest,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { hex, utf8 } from "../../../src/base/bytes.ts";
-import { RefusedError, type RefusalCode } from "../../../src/base/errors.ts";
+import { RefusedError, type RefusalCode } from "../../../src/contract/errors/errors.ts";
 import type { Principal } from "../../../src/access/principal.ts";
 import { decoySecretAccessKey } from "../../../src/api/auth/credential-store.ts";
 import {

@@ -1,6 +1,6 @@
 // What tests of the membership do with a running region, step by step.
 import { strict as assert } from "node:assert";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
 import type { RaftNode } from "../../../src/consensus/raft-node.ts";
 import { createNamed, RunningRegion, soon } from "../running-region.ts";

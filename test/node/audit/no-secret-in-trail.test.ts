@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { epochMs } from "../../../src/base/ids.ts";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { auditedMembers } from "../../../src/api/audited-members.ts";
 import { eventNameOf } from "../../../src/api/audited-answer.ts";
 import { claimsOf } from "../../../src/transport/https/request-claims.ts";

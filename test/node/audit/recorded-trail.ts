@@ -1,6 +1,6 @@
 // A trail that a test can look at, and break.
 import type { AuditEvent } from "../../../src/audit/audit-event.ts";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { AuditedCalls, type AuditedCallsParts } from "../../../src/api/audited-calls.ts";
 import { numberedEntropy } from "../../support/numbered-entropy.ts";
 import { SetClock } from "../../support/set-clock.ts";

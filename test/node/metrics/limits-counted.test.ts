@@ -9,7 +9,7 @@ import {
   refuseCall,
   type RefusalCode,
   type RefusalFacts,
-} from "../../../src/base/errors.ts";
+} from "../../../src/contract/errors/errors.ts";
 import { Proposals, type ProposalLimits } from "../../../src/consensus/proposals.ts";
 import {
   limitNames,

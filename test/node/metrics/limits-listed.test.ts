@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { status } from "@grpc/grpc-js";
 import { describe, it } from "mocha";
-import type { accessLimitWords } from "../../../src/base/refusal-words.ts";
+import type { accessLimitWords } from "../../../src/contract/errors/access.ts";
 import type { ProposalLimits } from "../../../src/consensus/proposals.ts";
 import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
 import type { SecretLimits } from "../../../src/secrets/secret.ts";

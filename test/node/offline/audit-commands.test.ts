@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { openTrailFolder } from "../../../src/audit/trail-writer.ts";
-import type { AuditHeadFact } from "../../../src/base/offline-order.ts";
+import type { AuditHeadFact } from "../../../src/contract/local/offline-order.ts";
 import { follow } from "../../../src/node/offline/follow-audit.ts";
 import { searchAudit } from "../../../src/node/offline/search-audit.ts";
 import { verifyAudit } from "../../../src/node/offline/verify-audit.ts";

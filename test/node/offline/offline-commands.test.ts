@@ -15,7 +15,7 @@ import { applyCommand } from "../../../src/machine/apply.ts";
 import type { Command } from "../../../src/machine/command.ts";
 import { inspectData } from "../../../src/node/offline/data-report.ts";
 import { forceCluster as forceAloud } from "../../../src/node/offline/force-new-cluster.ts";
-import type { ForceNewClusterOrder } from "../../../src/base/offline-order.ts";
+import type { ForceNewClusterOrder } from "../../../src/contract/local/offline-order.ts";
 import { OfflineRefusal, reportJson, reportText } from "../../../src/node/offline/report.ts";
 import { restoreBackup } from "../../../src/node/offline/restore-backup.ts";
 import { verifyBackup } from "../../../src/node/offline/verify-backup.ts";

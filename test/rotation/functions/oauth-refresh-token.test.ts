@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { oauthRefreshToken } from "../../../src/rotation/external/oauth-refresh-token.ts";
 import type { HostRules } from "../../../src/services/function-address.ts";
 import { serviceNode, token } from "../../services/service-node.ts";

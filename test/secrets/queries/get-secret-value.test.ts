@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import type { Refusal } from "../../../src/base/errors.ts";
+import type { Refusal } from "../../../src/contract/errors/errors.ts";
 import { chooseVersion } from "../../../src/secrets/queries/get-secret-value.ts";
 import { deletion, secretIn } from "../example-secret.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { readToken } from "../../../src/crypto/credential-text.ts";
 import type { OperationName } from "../../../src/contract/operations.ts";
 import { policyText } from "../../access/example-policy.ts";
@@ -263,7 +263,7 @@ describe("ExplainDecision", () => {
 
     const calls: readonly (readonly [() => Promise<unknown>, RegExp])[] = [
       [() => making(caller), /permissions boundary limits/],
-      [() => making(limited), /session with a policy of its own/],
+      [() => making(limited), /session with a session policy/],
       [() => node.call("AssumeRole", session), /is not authorized to perform: sts:AssumeRole/],
       [() => node.call("ListSecrets", {}, stranger), /no callers of this kind/],
     ];

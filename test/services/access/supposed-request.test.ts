@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { withKey, withSealed } from "../keys/keyed-node.ts";
 import {

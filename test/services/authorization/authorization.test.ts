@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
-import { RefusedError, type RefusalFacts } from "../../../src/base/errors.ts";
+import { RefusedError, type RefusalFacts } from "../../../src/contract/errors/errors.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import {
   accessOperationNames,

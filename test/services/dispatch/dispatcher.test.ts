@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { textOf, utf8 } from "../../../src/base/bytes.ts";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import type { ReceivedRequest } from "../../../src/consensus/raft-group.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";

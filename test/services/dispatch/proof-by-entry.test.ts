@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import type { Term } from "../../../src/base/ids.ts";
 import type { RaftGroup } from "../../../src/consensus/raft-group.ts";
 import type { Command } from "../../../src/machine/command.ts";

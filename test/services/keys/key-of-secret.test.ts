@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { refuse } from "../../../src/base/outcome.ts";
+import { refuse } from "../../../src/contract/errors/errors.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 import { addUser } from "../access/known-user.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { KeyUpkeep } from "../../../src/services/keys/key-upkeep.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";

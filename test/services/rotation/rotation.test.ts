@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import type { RefusalCode } from "../../../src/base/errors.ts";
+import type { RefusalCode } from "../../../src/contract/errors/errors.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import {
   assertRefused,

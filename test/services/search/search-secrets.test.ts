@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { MemoryState } from "../../../src/machine/memory-state.ts";
 import type { QueryView } from "../../../src/machine/state-view.ts";
 import type { SecretFilter } from "../../../src/secrets/queries/list-secrets.ts";

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { describeRefusal, type RefusalCode } from "../../../src/base/errors.ts";
-import { refuse } from "../../../src/base/outcome.ts";
+import { describeRefusal, type RefusalCode, refuse } from "../../../src/contract/errors/errors.ts";
 import { wireStatus } from "../../../src/api/wire-status.ts";
 import type { SecretRecord } from "../../../src/secrets/secret.ts";
 import type { Authorize } from "../../../src/services/authorization/authorization.ts";

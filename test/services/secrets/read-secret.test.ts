@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { inspect } from "node:util";
 import { beforeEach, describe, it } from "mocha";
-import { RefusedError } from "../../../src/base/errors.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import {
   assertRefused,
   serviceNode,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { createKeyring } from "../../../src/crypto/open-keyring.ts";
 import { SecretKey } from "../../../src/crypto/secret-key.ts";
 import { KeyringService } from "../../../src/services/unsealing/keyring-service.ts";

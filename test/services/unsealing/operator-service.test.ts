@@ -3,7 +3,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { epochMs, nodeId } from "../../../src/base/ids.ts";
-import type { KeyProof, NextSeal, NodeAnswer, NodeOrder } from "../../../src/base/node-order.ts";
+import type {
+  KeyProof,
+  NextSeal,
+  NodeAnswer,
+  NodeOrder,
+} from "../../../src/contract/local/node-order.ts";
 import { KeyringService } from "../../../src/services/unsealing/keyring-service.ts";
 import {
   keyFileSource,

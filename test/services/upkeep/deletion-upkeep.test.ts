@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import { ownFeatureLevel } from "../../../src/machine/feature-level.ts";

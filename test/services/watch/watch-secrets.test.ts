@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { RefusedError, type RefusalCode } from "../../../src/base/errors.ts";
+import { RefusedError, type RefusalCode } from "../../../src/contract/errors/errors.ts";
 import type { WatchRequest } from "../../../src/generated/public-contract.ts";
 import { token } from "../service-node.ts";
 import { heartbeatMs, turns, WatchedNode } from "./watched-node.ts";

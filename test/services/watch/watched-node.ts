@@ -1,14 +1,13 @@
 // A node that is watched: real changes by a real dispatcher, a clock and timers that a test moves.
 import assert from "node:assert/strict";
 import type { Principal } from "../../../src/access/principal.ts";
-import type { RefusedError } from "../../../src/base/errors.ts";
+import { type RefusedError, refuse } from "../../../src/contract/errors/errors.ts";
 import type {
   WatchEvent,
   WatchHeartbeat,
   WatchRequest,
   WatchResponse,
 } from "../../../src/generated/public-contract.ts";
-import { refuse } from "../../../src/base/outcome.ts";
 import type { Authorize } from "../../../src/services/authorization/authorization.ts";
 import {
   usualWatchLimits,

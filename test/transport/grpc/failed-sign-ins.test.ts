@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { status } from "@grpc/grpc-js";
 import { it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { FailedSignIns } from "../../../src/api/auth/failed-sign-ins.ts";
 import { describeOverServers, serveRegion } from "../../support/grpc-region.ts";
 import { SetClock } from "../../support/set-clock.ts";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from "node:http2";
 import { it } from "mocha";
 import * as grpc from "@grpc/grpc-js";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import {
   failingWith,
   describeOverServers,

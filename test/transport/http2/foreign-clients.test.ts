@@ -5,9 +5,8 @@ import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { text } from "node:stream/consumers";
-import type { Context } from "mocha";
-import { it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { type Context, it } from "mocha";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import {
   describeOverServers,
   serveRegion,

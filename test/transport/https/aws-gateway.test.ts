@@ -5,7 +5,7 @@ import { connect as connectPlain, type AddressInfo } from "node:net";
 import { connect } from "node:tls";
 import { describe, it } from "mocha";
 import { InvariantViolation } from "../../../src/base/assert.ts";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { logIndex } from "../../../src/base/ids.ts";
 import { awsGateway } from "../../../src/transport/https/aws-gateway.ts";
 import {
@@ -166,7 +166,8 @@ describe("awsGateway, on the wire", () => {
         400,
         {
           __type: "UnknownOperationException",
-          message: "The operation named in the request is not known.",
+          message:
+            "The operation named in the request is not known. Check its name and the server's version.",
         },
       ],
     );
@@ -264,7 +265,7 @@ describe("awsGateway, on the wire", () => {
     const answer = await endpoint.send(wireBytes(await signedRequest()).subarray(0, -1));
 
     assert.match(answer, /^HTTP\/1\.1 503 /);
-    assert.match(answer, /ran out of time/);
+    assert.match(answer, /timed out/);
   });
 
   it("counts a body no longer once it is checked, whatever comes of it", async () => {
@@ -396,7 +397,7 @@ describe("awsGateway, on the wire", () => {
         503,
         {
           __type: "ServiceUnavailableException",
-          message: "The request ran out of time. Nothing was changed; try again.",
+          message: "The request timed out. Nothing was changed; retry the request.",
         },
       ],
     );
@@ -407,8 +408,8 @@ describe("awsGateway, on the wire", () => {
         {
           __type: "InternalServiceError",
           Message:
-            "The outcome is not known (timed_out): it may still be done. Retry with the same " +
-            "ClientRequestToken if the request has one, and look before you try again if not.",
+            "The outcome is not known (timed_out): the request may still be applied. Retry with the same " +
+            "ClientRequestToken if it has one; otherwise check the current state before you retry.",
         },
       ],
     );

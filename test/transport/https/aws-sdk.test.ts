@@ -12,7 +12,7 @@ import {
 } from "@aws-sdk/client-secrets-manager";
 import { describe, it } from "mocha";
 import { systemClock } from "../../../src/base/clock.ts";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import { accessKeyId, administrator, region, secretAccessKey } from "./signed-request.ts";
 import { openEndpoint, type TestEndpoint } from "./test-endpoint.ts";

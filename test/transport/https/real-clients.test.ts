@@ -5,7 +5,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it, type Context } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { HoldfastClient } from "../../../src/client/client.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";

@@ -8,7 +8,7 @@ import {
   RefusedError,
   type RefusalCode,
   type RefusalFacts,
-} from "../../../src/base/errors.ts";
+} from "../../../src/contract/errors/errors.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import {
   administratorCredentials,

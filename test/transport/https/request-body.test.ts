@@ -52,7 +52,7 @@ describe("readBody", () => {
     request.push("hunt");
 
     await assert.rejects(readBody(request, { limitBytes: 7, budget, leftMs: 1 }), {
-      message: "The request ran out of time. Nothing was changed; try again.",
+      message: "The request timed out. Nothing was changed; retry the request.",
     });
     request.push("er2");
     await new Promise(setImmediate);

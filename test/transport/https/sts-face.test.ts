@@ -1,7 +1,7 @@
 // AWS STS on the same address: what is asked, and what is answered, in the words of its Query API.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { refuseCall } from "../../../src/base/errors.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import type { FacedOperation } from "../../../src/transport/https/aws-face.ts";
 import { signedRequest, wireBytes } from "./signed-request.ts";

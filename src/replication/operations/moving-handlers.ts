@@ -1,25 +1,25 @@
 // The operations by which another region comes to decide about secrets: with the consent of the one
 // that does, or without.
-import { refuseCall } from "../base/errors.ts";
-import { epochMs } from "../base/ids.ts";
-import type { QueryView } from "../machine/state-view.ts";
-import { homeRegionOf, isReplica } from "../secrets/placement.ts";
-import type { SecretRecord } from "../secrets/secret.ts";
-import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { epochMs } from "../../base/ids.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import {
   requireAllowedNow,
   type Handler,
   type OperationCall,
   type Handlers,
-} from "../services/operation-call.ts";
-import type { RequestOf } from "../contract/operations.ts";
-import { sharedSecrets } from "./document-digests.ts";
+} from "../../services/operation-call.ts";
+import type { RequestOf } from "../../contract/operations.ts";
+import { sharedSecrets } from "../document-digests.ts";
 import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
-import { knownRegions, requireHeardOf, requireKnown } from "./known-regions.ts";
-import { giveHomes, isInScope, takeHomes, type Gift, type MoveOptions } from "./move-homes.ts";
-import { reportedFindings } from "./protection/protection-handlers.ts";
-import { probe, reached, type RegionWire } from "./region-wire.ts";
-import type { RegionLinks } from "./sending/region-links.ts";
+import { knownRegions, requireHeardOf, requireKnown } from "../known-regions.ts";
+import { giveHomes, isInScope, takeHomes, type Gift, type MoveOptions } from "../move-homes.ts";
+import { reportedFindings } from "./protection-handlers.ts";
+import { probe, reached, type RegionWire } from "../region-wire.ts";
+import type { RegionLinks } from "../sending/region-links.ts";
 
 export interface MovingParts {
   readonly links: RegionLinks;

@@ -1,23 +1,23 @@
 // What a region alone had written when another one became the home. It is kept aside, sealed as it
 // was, until a person decides; it never becomes current by itself, and is never dropped.
-import { arnSuffix, storedSecretArn } from "../base/arn.ts";
-import type { EpochMs } from "../base/ids.ts";
-import type { Orphan } from "../generated/record-types.ts";
-import type { RecordWrite } from "../machine/change-records.ts";
-import type { StateView } from "../machine/state-view.ts";
-import { labelsOn } from "../secrets/labels.ts";
+import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import type { Orphan } from "../../generated/record-types.ts";
+import type { RecordWrite } from "../../machine/change-records.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { labelsOn } from "../../secrets/labels.ts";
 import {
   firstPlacement,
   isKnownTo,
   markOf,
   type DocumentMark,
   type Placement,
-} from "../secrets/placement.ts";
-import type { SecretRecord, VersionId, VersionRecord } from "../secrets/secret.ts";
-import { pruneAgeMs } from "../secrets/limits.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
-import { encodeSecret } from "../storage/codecs/row-codec.ts";
-import { isSameVersion, type OfferedVersion } from "./offered-secret.ts";
+} from "../../secrets/placement.ts";
+import type { SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
+import { pruneAgeMs } from "../../secrets/limits.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { encodeSecret } from "../../storage/codecs/row-codec.ts";
+import { isSameVersion, type OfferedVersion } from "../offered-secret.ts";
 
 /** Names have no spaces, so that all of a secret's lie together and no other's among them. */
 function orphanId(orphan: Orphan, versionId: VersionId | undefined): string {

@@ -1,20 +1,20 @@
 // What was kept aside when another region took over: seen, read, made a version, or thrown away,
 // and only ever by a person.
-import { arnSuffix, storedSecretArn } from "../base/arn.ts";
-import { textOf } from "../base/bytes.ts";
-import { refuseCall } from "../base/errors.ts";
-import { epochMs, type ClusterId } from "../base/ids.ts";
-import { Plaintext } from "../base/plaintext.ts";
-import { keyRefOf } from "../crypto/sealed-blob.ts";
-import type { Orphan } from "../generated/record-types.ts";
-import type { QueryView } from "../machine/state-view.ts";
-import { homeRegionOf, isReplica } from "../secrets/placement.ts";
-import type { SecretRecord, ValueKind } from "../secrets/secret.ts";
-import { changeRecords, planUntilApplied } from "../services/change-records.ts";
-import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
-import type { Resource } from "../services/authorization/authorization.ts";
-import { openingMaterial } from "../services/keys/key-of-secret.ts";
-import { sealFor } from "../services/secrets/seal-for-secret.ts";
+import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
+import { textOf } from "../../base/bytes.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { epochMs, type ClusterId } from "../../base/ids.ts";
+import { Plaintext } from "../../base/plaintext.ts";
+import { keyRefOf } from "../../crypto/sealed-blob.ts";
+import type { Orphan } from "../../generated/record-types.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
+import type { SecretRecord, ValueKind } from "../../secrets/secret.ts";
+import { changeRecords, planUntilApplied } from "../../services/change-records.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import type { Resource } from "../../services/authorization/authorization.ts";
+import { openingMaterial } from "../../services/keys/key-of-secret.ts";
+import { sealFor } from "../../services/secrets/seal-for-secret.ts";
 import {
   propose,
   requireAllowed,
@@ -22,15 +22,15 @@ import {
   type Handler,
   type OperationCall,
   type Handlers,
-} from "../services/operation-call.ts";
-import type { ResponseOf } from "../contract/operations.ts";
-import { internal } from "../storage/codecs/internal-codec.ts";
-import { decodeSecret } from "../storage/codecs/row-codec.ts";
-import { requireKnown } from "./known-regions.ts";
+} from "../../services/operation-call.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import { internal } from "../../storage/codecs/internal-codec.ts";
+import { decodeSecret } from "../../storage/codecs/row-codec.ts";
+import { requireKnown } from "../known-regions.ts";
 import { secretOfOrphan } from "./orphan-access.ts";
-import { reached, type RegionWire } from "./region-wire.ts";
-import { deliverAdoption } from "./sending/deliver-parcel.ts";
-import { ownLinkKeys } from "./sending/own-link-keys.ts";
+import { reached, type RegionWire } from "../region-wire.ts";
+import { deliverAdoption } from "../sending/deliver-parcel.ts";
+import { ownLinkKeys } from "../sending/own-link-keys.ts";
 
 interface AdoptionDeps {
   readonly service: { readonly clusterId: ClusterId };

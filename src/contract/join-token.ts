@@ -4,7 +4,7 @@
 //
 // The region knows the part before `@`. The addresses only say where to present it, so an operator
 // may change them, for example behind NAT.
-import { nodeId, type NodeId } from "./ids.ts";
+import { nodeId, type NodeId } from "../base/ids.ts";
 
 export interface JoinToken {
   /** The part before `@`. */

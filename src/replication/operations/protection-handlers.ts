@@ -1,5 +1,5 @@
 // The operations that prepare for the loss of a region: rules, readiness, and standing in.
-import { refuseCall } from "../../base/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
@@ -15,12 +15,12 @@ import {
 } from "../../services/operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { requireDistinctKeys } from "../../services/request-tags.ts";
-import { shareIdentities } from "../identity-handlers.ts";
+import { shareIdentities } from "./identity-handlers.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
-import { explained } from "./findings.ts";
-import type { RegionProtection } from "./region-protection.ts";
-import { rulesFor, type RuleFilter } from "./rules.ts";
-import { isSharedWith } from "./target-status.ts";
+import { explained } from "../protection/findings.ts";
+import type { RegionProtection } from "../protection/region-protection.ts";
+import { rulesFor, type RuleFilter } from "../protection/rules.ts";
+import { isSharedWith } from "../protection/target-status.ts";
 
 const { protectionRules: table, standIn, readinessReport } = recordTables;
 const maxRules = 100;

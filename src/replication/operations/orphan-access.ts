@@ -1,12 +1,12 @@
 // Who may do what to something that was kept aside: whoever may do it to its secret. Its tags and
 // its policy have their say, as they are now, or as they were last of a secret that is gone.
-import { storedSecretArn } from "../base/arn.ts";
-import type { Orphan } from "../generated/record-types.ts";
-import type { QueryView } from "../machine/state-view.ts";
-import type { SecretRecord } from "../secrets/secret.ts";
-import type { Resource } from "../services/authorization/authorization.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
-import { decodeSecret } from "../storage/codecs/row-codec.ts";
+import { storedSecretArn } from "../../base/arn.ts";
+import type { Orphan } from "../../generated/record-types.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import type { Resource } from "../../services/authorization/authorization.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { decodeSecret } from "../../storage/codecs/row-codec.ts";
 
 const { orphan: table } = recordTables;
 const pageSize = 100;

@@ -1,19 +1,23 @@
 // The operations that make several regions have the same principals, policies and keys, and what a
 // takeover of secrets does to who decides about those.
-import { refuseCall } from "../base/errors.ts";
-import type { IdentityHome } from "../generated/record-types.ts";
-import { featureLevel, linkedFeatureLevel } from "../machine/feature-level.ts";
-import { requireUnlimited } from "../services/access/change-access.ts";
-import { decidingRegion, identityHomeId, requireDecidesHere } from "../services/identity-home.ts";
-import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { IdentityHome } from "../../generated/record-types.ts";
+import { featureLevel, linkedFeatureLevel } from "../../machine/feature-level.ts";
+import { requireUnlimited } from "../../services/access/change-access.ts";
+import {
+  decidingRegion,
+  identityHomeId,
+  requireDecidesHere,
+} from "../../services/identity-home.ts";
+import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import {
   requireAllowed,
   type Handler,
   type OperationCall,
   type Handlers,
-} from "../services/operation-call.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
-import { identityHome, takenOver, underReign, withoutRegion } from "./identity-standing.ts";
+} from "../../services/operation-call.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { identityHome, takenOver, underReign, withoutRegion } from "../identity-standing.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 

@@ -1,38 +1,38 @@
 // The operations on the regions of a fleet: who knows whom, and who decides about which secrets.
-import { describeRefusal, refuseCall } from "../base/errors.ts";
-import { epochMs, type EpochMs } from "../base/ids.ts";
-import type { KnownRegion } from "../generated/record-types.ts";
-import type { QueryView } from "../machine/state-view.ts";
-import { withoutOrigin } from "../secrets/placement.ts";
-import type { SecretRecord } from "../secrets/secret.ts";
-import { decidingRegion } from "../services/identity-home.ts";
-import { changeRecords } from "../services/change-records.ts";
-import { requireAllowedNow, type Handler, type Handlers } from "../services/operation-call.ts";
-import { isOnHold } from "../services/recovery-hold.ts";
-import { placeSecrets } from "../services/secrets/place-secrets.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
-import { sharedSecrets } from "./document-digests.ts";
+import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
+import { epochMs, type EpochMs } from "../../base/ids.ts";
+import type { KnownRegion } from "../../generated/record-types.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { withoutOrigin } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { decidingRegion } from "../../services/identity-home.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { requireAllowedNow, type Handler, type Handlers } from "../../services/operation-call.ts";
+import { isOnHold } from "../../services/recovery-hold.ts";
+import { placeSecrets } from "../../services/secrets/place-secrets.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { sharedSecrets } from "../document-digests.ts";
 import { forgetIdentities } from "./identity-handlers.ts";
-import { identityHome } from "./identity-standing.ts";
+import { identityHome } from "../identity-standing.ts";
 import {
   knownRegions,
   knownRegionsMax,
   ownAddresses,
   requireHeardOf,
   requireKnown,
-} from "./known-regions.ts";
-import type { LinkAnswer, LinkRequest } from "./link-codec.ts";
+} from "../known-regions.ts";
+import type { LinkAnswer, LinkRequest } from "../link-codec.ts";
 import { movingHandlers } from "./moving-handlers.ts";
 import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
-import { ownLinkKeys } from "./sending/own-link-keys.ts";
-import { forgetProtection } from "./protection/protection-handlers.ts";
-import { cardFrom, ownCard } from "./region-card.ts";
-import { lagOf, type RegionLag } from "./sending/region-lag.ts";
-import type { LinkState, RegionLinks } from "./sending/region-links.ts";
-import { ticketId, type RegionServiceParts } from "./receiving/link-handlers.ts";
+import { ownLinkKeys } from "../sending/own-link-keys.ts";
+import { forgetProtection } from "./protection-handlers.ts";
+import { cardFrom, ownCard, type RegionServiceParts } from "../region-card.ts";
+import { lagOf, type RegionLag } from "../sending/region-lag.ts";
+import type { LinkState, RegionLinks } from "../sending/region-links.ts";
+import { ticketId } from "../receiving/link-handlers.ts";
 import { ticketFrom, ticketText, type RegionTicketContent } from "./region-ticket.ts";
-import { reached, type RegionWire } from "./region-wire.ts";
-import { repairCopies } from "./sending/repair-copies.ts";
+import { reached, type RegionWire } from "../region-wire.ts";
+import { repairCopies } from "../sending/repair-copies.ts";
 
 export interface RegionHandlerParts {
   readonly service: Omit<RegionServiceParts, "onHeard">;

@@ -1,0 +1,140 @@
+// Errors of authentication, authorization, policies and principals.
+import { accessDenied, error, limitExceeded, type ErrorStatus } from "./error-row.ts";
+
+/** The quotas of a principal, a role, an identity provider or a session. */
+export const accessLimitWords = {
+  access_keys: "access keys",
+  access_tokens: "tokens",
+  attached_policies: "attached policies",
+  own_policies: "inline policies",
+  groups: "groups",
+  principal_tags: "tags",
+  chained_roles: "roles in a chain",
+  session_bytes: "bytes for a session, including its policy and tags",
+  bound_identities: "identities of one provider",
+};
+
+/** AWS's names ("Troubleshoot access denied error messages"). */
+const policyKinds = {
+  identity: "identity-based policy",
+  boundary: "permissions boundary",
+  session: "session policy",
+  resource: "resource-based policy",
+};
+
+const denialReasons = {
+  explicit_deny: (kind: string) =>
+    ` with an explicit deny in ${/^[aeiou]/.test(kind) ? "an" : "a"} ${kind}`,
+  no_allow: (kind: string, action: string) => ` because no ${kind} allows the ${action} action`,
+  too_costly: () => " because its policies are too costly to evaluate",
+};
+
+interface Decided {
+  /** The ID under which the node that decided can explain its decision. */
+  decision?: string;
+}
+
+interface Denial extends Decided {
+  principal: string;
+  action: string;
+  resource: string | undefined;
+  /** Absent: no policy was evaluated, because this kind of principal is never allowed. */
+  denial?: keyof typeof denialReasons;
+  /** The kind of policy that denies the request, or would have had to allow it. */
+  source?: keyof typeof policyKinds;
+}
+
+interface Entity {
+  kind: "user" | "role" | "group" | "policy" | "provider";
+  name: string;
+}
+
+function decisionNote(decision: string | undefined): string {
+  return decision === undefined ? "" : ` (decision ${decision})`;
+}
+
+const noSuchEntity: ErrorStatus = ["NOT_FOUND", "NoSuchEntityException"];
+
+export const accessErrors = {
+  missing_authentication: error<Decided>(
+    ["UNAUTHENTICATED", "MissingAuthenticationTokenException"],
+    "Request is missing Authentication Token",
+  ),
+  incomplete_signature: error<Decided & { reason: string }>(
+    ["UNAUTHENTICATED", "IncompleteSignatureException"],
+    ({ reason }) => reason,
+  ),
+  invalid_signature: error<Decided & { reason: string }>(
+    ["UNAUTHENTICATED", "InvalidSignatureException"],
+    ({ reason }) => reason,
+  ),
+  // Every SDK retries this exception with a new signature, which an attacker with a copy cannot.
+  signature_replayed: error(
+    ["ABORTED", "ThrottlingException"],
+    "The request with this signature was received before. Sign it again to repeat it.",
+  ),
+  unrecognized_client: error<Decided>(
+    ["UNAUTHENTICATED", "UnrecognizedClientException"],
+    "The security token included in the request is invalid.",
+  ),
+  credentials_expired: error<Decided>(
+    ["UNAUTHENTICATED", "ExpiredTokenException"],
+    "The security token included in the request is expired",
+  ),
+
+  access_denied: error<Denial>(
+    accessDenied,
+    ({ principal, action, resource, decision, ...why }) =>
+      `User: ${principal} is not authorized to perform: ${action}` +
+      (resource === undefined ? "" : ` on resource: ${resource}`) +
+      denialReasons[why.denial ?? "no_allow"](policyKinds[why.source ?? "identity"], action) +
+      decisionNote(decision),
+  ),
+  beyond_boundary: error<Decided & { target: string; boundary: string }>(
+    accessDenied,
+    ({ target, boundary, decision }) =>
+      `You have the permissions boundary ${boundary}, so you can only change principals that ` +
+      `have the same boundary, and ${target} would not have it${decisionNote(decision)}.`,
+  ),
+  limited_session: error<Decided & { target: string }>(
+    accessDenied,
+    ({ target, decision }) =>
+      `A session with a session policy cannot change ${target}, because the permissions would ` +
+      `outlive the session. Use credentials without a session policy${decisionNote(decision)}.`,
+  ),
+  decision_unknown: error<{ decision: string }>(
+    noSuchEntity,
+    ({ decision }) =>
+      `This node has no record of the decision ${decision}. Send the request to the node named ` +
+      "at the start of the ID, which keeps only its recent decisions.",
+  ),
+
+  /** Each problem is a complete message with its position. */
+  policy_malformed: error<{ problems: readonly string[] }>(
+    ["INVALID_ARGUMENT", "MalformedPolicyDocumentException"],
+    ({ problems }) => problems.join(" "),
+  ),
+  policy_too_broad: error(
+    ["INVALID_ARGUMENT", "PublicPolicyException"],
+    "You can't attach a resource-based policy that allows broad access to the secret.",
+  ),
+  entity_exists: error<Entity>(
+    ["ALREADY_EXISTS", "EntityAlreadyExistsException"],
+    ({ kind, name }) => `The ${kind} ${name} already exists.`,
+  ),
+  entity_not_found: error<Entity>(noSuchEntity, ({ kind, name }) => `There is no ${kind} ${name}.`),
+  entity_in_use: error<Entity & { uses: number }>(
+    ["FAILED_PRECONDITION", "DeleteConflictException"],
+    ({ kind, name, uses }) =>
+      `The ${kind} ${name} is still in use (${uses} ${uses === 1 ? "reference" : "references"}). Remove the references first.`,
+  ),
+  credential_not_found: error<{ id: string; holder: string }>(
+    noSuchEntity,
+    ({ id, holder }) => `${holder} has no access key or token ${id}.`,
+  ),
+  access_limit: error<{ what: keyof typeof accessLimitWords; limit: number }>(
+    limitExceeded,
+    ({ what, limit }) =>
+      `The request would exceed the limit of ${limit} ${accessLimitWords[what]}.`,
+  ),
+};

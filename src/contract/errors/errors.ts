@@ -1,0 +1,75 @@
+// Every expected error: as data for pure code, and as an exception for async code. Each code is
+// declared once, in the table of its feature.
+import { accessErrors } from "./access.ts";
+import { clusterErrors } from "./cluster.ts";
+import type { ErrorRow } from "./error-row.ts";
+import { keyErrors } from "./keys.ts";
+import { regionErrors } from "./regions.ts";
+import { requestErrors } from "./requests.ts";
+import { rotationErrors } from "./rotation.ts";
+import { secretErrors, watchErrors } from "./secrets.ts";
+
+export const errorTable = {
+  ...accessErrors,
+  ...clusterErrors,
+  ...keyErrors,
+  ...regionErrors,
+  ...requestErrors,
+  ...rotationErrors,
+  ...secretErrors,
+  ...watchErrors,
+};
+
+export type RefusalCode = keyof typeof errorTable;
+
+/** The details of each code. */
+export type RefusalFacts = {
+  [Code in RefusalCode]: (typeof errorTable)[Code] extends ErrorRow<infer Details extends object>
+    ? Details
+    : never;
+};
+
+/** An error as plain data: what pure code and the state machine return. */
+export type Refusal = {
+  [Code in RefusalCode]: { readonly code: Code; readonly facts: Readonly<RefusalFacts[Code]> };
+}[RefusalCode];
+
+/** The result of a command: a new state and a reply, or an error. Both are deterministic. */
+export type Outcome<State, Reply> =
+  | { readonly ok: true; readonly state: State; readonly reply: Reply }
+  | { readonly ok: false; readonly refusal: Refusal };
+
+export function accept<State, Reply>(state: State, reply: Reply): Outcome<State, Reply> {
+  return { ok: true, state, reply };
+}
+
+export function refuse<Code extends RefusalCode>(
+  code: Code,
+  facts: RefusalFacts[Code],
+): { readonly ok: false; readonly refusal: Refusal } {
+  // The compiler cannot pair a code with its details across a union.
+  return { ok: false, refusal: { code, facts } as Refusal };
+}
+
+/** Thrown by services, and caught once by the transport. */
+export class RefusedError extends Error {
+  override readonly name = "RefusedError";
+  readonly refusal: Refusal;
+
+  constructor(refusal: Refusal, options?: ErrorOptions) {
+    super(describeRefusal(refusal), options);
+    this.refusal = refusal;
+  }
+}
+
+export function refuseCall<Code extends RefusalCode>(
+  code: Code,
+  facts: RefusalFacts[Code],
+): RefusedError {
+  return new RefusedError(refuse(code, facts).refusal);
+}
+
+/** The message for people. Programs read the code and the details. */
+export function describeRefusal({ code, facts }: Refusal): string {
+  return (errorTable[code] as ErrorRow<Refusal["facts"]>).message(facts);
+}

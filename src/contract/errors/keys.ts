@@ -1,0 +1,72 @@
+// Errors of KMS keys. Operations on keys use the exception names of AWS KMS.
+import { accessDenied, error, limitExceeded, type ErrorStatus } from "./error-row.ts";
+
+/** AWS's key states, and `Destroyed`: AWS reports such a key as not found. */
+const keyStates = {
+  Enabled: "is not pending deletion",
+  Disabled: "is disabled",
+  PendingDeletion: "is pending deletion",
+  Destroyed: "was destroyed and cannot be restored",
+};
+
+const invalidKey: ErrorStatus = ["NOT_FOUND", "InvalidParameterException"];
+const invalidKeyState: ErrorStatus = ["FAILED_PRECONDITION", "KMSInvalidStateException"];
+
+export const keyErrors = {
+  kms_key_not_found: error<{ keyId: string }>(
+    invalidKey,
+    ({ keyId }) => `The operation failed because of an invalid KMS key: Not found ${keyId}`,
+  ),
+  kms_key_elsewhere: error<{ region: string }>(
+    invalidKey,
+    ({ region }) => `The operation failed because of an invalid KMS key: Invalid arn ${region}`,
+  ),
+  kms_alias_invalid: error<{ alias: string }>(
+    ["INVALID_ARGUMENT", "InvalidAliasNameException"],
+    ({ alias }) =>
+      `Invalid alias ${alias}: expected alias/ and up to 250 letters, digits, slashes, underscores and ` +
+      "hyphens. The prefix alias/aws/ is reserved.",
+  ),
+  kms_key_state: error<{ keyId: string; state: keyof typeof keyStates }>(
+    invalidKeyState,
+    ({ keyId, state }) => `The key ${keyId} ${keyStates[state]}.`,
+  ),
+  kms_key_of_region: error(
+    ["FAILED_PRECONDITION", "UnsupportedOperationException"],
+    "The region's default key can only be rotated. Create a key of your own to manage it.",
+  ),
+  /** `unnamed`: how many secrets there are besides those listed. */
+  kms_key_in_use: error<{ secrets: readonly string[]; unnamed: number }>(
+    invalidKeyState,
+    ({ secrets, unnamed }) =>
+      `The key still encrypts ${secrets.join(", ")}${unnamed === 0 ? "" : ` and ${unnamed} more`}. ` +
+      "Their values would be lost with it. Move them to another key, or force the deletion.",
+  ),
+  kms_alias_exists: error<{ alias: string }>(
+    ["ALREADY_EXISTS", "AlreadyExistsException"],
+    ({ alias }) =>
+      `The alias ${alias} already exists. Choose another name, or delete the alias first.`,
+  ),
+  kms_alias_not_found: error<{ alias: string }>(
+    ["NOT_FOUND", "NotFoundException"],
+    ({ alias }) => `The alias ${alias} does not exist.`,
+  ),
+  /** AWS's message has no place for the decision ID. */
+  kms_access_denied: error<{ decision?: string | undefined }>(
+    accessDenied,
+    "Access to KMS is not allowed",
+  ),
+  encryption_failed: error(
+    ["FAILED_PRECONDITION", "EncryptionFailure"],
+    "Secrets Manager can't encrypt the protected secret text using the provided KMS key. Check that " +
+      "the KMS key is available, enabled, and not in an invalid state.",
+  ),
+  decryption_failed: error(
+    ["FAILED_PRECONDITION", "DecryptionFailure"],
+    "Secrets Manager can't decrypt the protected secret text using the provided KMS key.",
+  ),
+  too_many_of_keys: error<{ limit: number; of: "keys" | "aliases of a key" | "versions of a key" }>(
+    limitExceeded,
+    ({ limit, of }) => `You have reached the limit of ${limit} ${of}.`,
+  ),
+};

@@ -1,0 +1,122 @@
+// Errors of replicas, region peering, shared identities and orphans.
+import {
+  accessDenied,
+  error,
+  invalidParameter,
+  invalidState,
+  notFound,
+  unavailable,
+  type ErrorStatus,
+} from "./error-row.ts";
+
+const peeringTokenProblems = {
+  malformed: "The peering token is malformed: it must be one line that starts with hfr_.",
+  unknown: "The peering token is not known, or was used already. Create a new one.",
+  expired: "The peering token has expired. Create a new one.",
+};
+
+const peeringProblems = {
+  same_region: "the other region has the same name as this one",
+  other_account: "the other region belongs to another account",
+  malformed: "the other region sent an invalid name, cluster ID or public key",
+  not_authentic: "the other region failed to prove its identity",
+  not_listening: "no node of this region has an address for other regions (listen.region)",
+  too_many: "this region has reached its limit of peer regions",
+};
+
+const replicaConflict: ErrorStatus = ["FAILED_PRECONDITION", "InvalidParameterException"];
+
+export const regionErrors = {
+  invalid_replica_region: error(invalidParameter, "Invalid replica region."),
+  not_a_replica: error(
+    invalidState,
+    "Operation not permitted on a primary secret. Call must be made in replica secret's region.",
+  ),
+  replica_read_only: error(
+    replicaConflict,
+    "Operation not permitted on a replica secret. Call must be made in primary secret's region.",
+  ),
+  secret_has_replicas: error<{ name: string; arn?: string; regions: readonly string[] }>(
+    replicaConflict,
+    ({ name, arn = name, regions }) =>
+      `You can't delete secret ${arn} that still has replica regions [${regions.join(", ")}].`,
+  ),
+  replica_release_under_way: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `${region} has not yet confirmed that this secret is no longer its replica. Nothing was ` +
+      "changed; retry when it has.",
+  ),
+
+  region_unknown: error<{ region: string }>(
+    notFound,
+    ({ region }) => `This region is not peered with ${region}.`,
+  ),
+  region_ambiguous: error<{ regions: readonly string[] }>(invalidParameter, ({ regions }) =>
+    regions.length === 0
+      ? "This region is not peered with any other region."
+      : `Specify the region that is unavailable: one of ${regions.join(", ")}.`,
+  ),
+  region_unreachable: error<{ reason: string }>(
+    unavailable,
+    ({ reason }) => `The other region cannot be reached: ${reason}`,
+  ),
+  region_ticket_refused: error<{ reason: keyof typeof peeringTokenProblems }>(
+    accessDenied,
+    ({ reason }) => peeringTokenProblems[reason],
+  ),
+  region_join_impossible: error<{ reason: keyof typeof peeringProblems }>(
+    invalidState,
+    ({ reason }) => `The regions cannot be peered: ${peeringProblems[reason]}.`,
+  ),
+  region_parcel_refused: error<{ reason: "out_of_order" | "not_authentic" }>(
+    ["ABORTED", "InvalidRequestException"],
+    ({ reason }) =>
+      reason === "out_of_order"
+        ? "The replication batch is out of order."
+        : "The replication batch was not encrypted by that region for this one, or was modified.",
+  ),
+  too_many_rules: error<{ limit: number }>(
+    ["FAILED_PRECONDITION", "LimitExceededException"],
+    ({ limit }) =>
+      `A region can have at most ${limit} protection rules for each other region. Use a common ` +
+      "prefix or tag instead.",
+  ),
+
+  identities_not_shared: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `This region does not share identities with ${region}. Run "holdfast region identities ` +
+      'share" in the region that manages them, and "holdfast region identities follow" in the other.',
+  ),
+  identities_elsewhere: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `This region's principals, policies, key aliases and shared rotation functions are managed in ${region}. Change them there.`,
+  ),
+  identities_decided_here: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `${region} manages the shared identities; run this command in the region that is to follow. ` +
+      "To move them, use `holdfast region switchover`. To do it here anyway, add --force.",
+  ),
+
+  secret_has_orphans: error(
+    invalidState,
+    "Unreplicated writes are retained under this ARN. Read and discard these orphans first.",
+  ),
+  orphan_not_adopted: error<{ region: string; reason: string }>(
+    invalidState,
+    ({ region, reason }) =>
+      `The primary region ${region} did not confirm the new version, and the orphan is kept: ${reason}`,
+  ),
+  orphan_not_found: error(
+    notFound,
+    "There is no such orphan in this region. `holdfast region orphans list` shows them, in the " +
+      "region that retains them.",
+  ),
+  orphan_without_value: error(
+    invalidState,
+    "This orphan holds only settings, so it has no value to adopt. Apply the settings manually, then discard it.",
+  ),
+};
