@@ -29,12 +29,12 @@ const denialReasons = {
   too_costly: () => " because its policies are too costly to evaluate",
 };
 
-interface Decided {
+export interface Decided {
   /** The ID under which the node that decided can explain its decision. */
   decision?: string;
 }
 
-interface Denial extends Decided {
+export interface Denial extends Decided {
   principal: string;
   action: string;
   resource: string | undefined;
@@ -44,7 +44,7 @@ interface Denial extends Decided {
   source?: keyof typeof policyKinds;
 }
 
-interface Entity {
+export interface Entity {
   kind: "user" | "role" | "group" | "policy" | "provider";
   name: string;
 }
