@@ -2,6 +2,7 @@
 //
 //   src/generated/public/               types of the raw messages, for grpc-js (proto-loader)
 //   src/generated/public-contract.ts    the messages as our code reads them, and their shapes
+//   src/generated/call-fields.ts        each RPC's service, fields and limits, for src/contract
 //   src/generated/internal.{js,d.ts}    codecs of what only nodes read (protobufjs, static)
 //   src/generated/record-types.ts       what the region's tables hold, as our code reads it
 //   src/generated/record-shapes.ts      how that is converted for the codecs
@@ -22,7 +23,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { contractSource, recordSources } from "./public-contract-source.mjs";
+import { contractSources, recordSources } from "./public-contract-source.mjs";
 
 const code = resolve(import.meta.dirname, "..");
 const root = resolve(process.argv[2] ?? code);
@@ -55,7 +56,9 @@ function generatePublic() {
   ]);
   rmSync(join(generated, "public"), { recursive: true, force: true });
   renameSync(fresh, join(generated, "public"));
-  replace(join(generated, "public-contract.ts"), contractSource(join(root, "proto"), publicProtos));
+  const { contract, fields } = contractSources(join(root, "proto"), publicProtos);
+  replace(join(generated, "public-contract.ts"), contract);
+  replace(join(generated, "call-fields.ts"), fields);
 }
 
 function generateRecords() {

@@ -3,6 +3,12 @@
 // for the records of a region's tables.
 import { join } from "node:path";
 import protobuf from "protobufjs";
+import {
+  annotationsOf,
+  callFieldsSource,
+  operationNameOf,
+  wrappedElement,
+} from "./call-fields-source.mjs";
 
 const preamble = `// Made from proto/holdfast/v1 by scripts/generate-types.mjs. Do not edit: edit the .proto.
 // Dates are milliseconds since the Unix epoch, longs are numbers, bytes are Uint8Array.
@@ -23,7 +29,7 @@ const recordsPreamble = `// Made from proto/holdfast/records/v1 by scripts/gener
  * @param {string} includeFolder
  * @param {string[]} files
  */
-export function contractSource(includeFolder, files) {
+export function contractSources(includeFolder, files) {
   const space = loadSpace(includeFolder, files, "holdfast.v1");
   const members = space.nestedArray.toSorted((one, other) => (one.name < other.name ? -1 : 1));
   const messages = members.filter((member) => member instanceof protobuf.Type);
@@ -34,12 +40,17 @@ export function contractSource(includeFolder, files) {
   const roleOf = (/** @type {protobuf.Type} */ message) =>
     answers.has(message) ? "answer" : "request";
 
-  return [
+  // Users implement RotationFunction, and Holdfast calls it.
+  const served = services.filter(({ name }) => name !== "RotationFunction");
+
+  const contract = [
     preamble,
     ...plain.map((message) => interfaceSource(message, roleOf(message))),
     ...services.map(operationsSource),
+    methodsSource(served),
     shapesSource(plain, roleOf),
   ].join("\n");
+  return { contract, fields: callFieldsSource(served) };
 }
 
 /**
@@ -120,7 +131,8 @@ function isRequired(field, role) {
   if (role !== "request" && (field.repeated || field.map)) return true;
   const isMessage = field.resolvedType instanceof protobuf.Type;
   if (role === "record" && !isMessage) return field.options?.["proto3_optional"] !== true;
-  return field.comment?.endsWith("Required.") ?? false;
+  if (role === "record") return field.comment?.endsWith("Required.") ?? false;
+  return annotationsOf(field).some((line) => /(?:^| )@required\b/.test(line));
 }
 
 /** @param {protobuf.Field} field */
@@ -160,6 +172,21 @@ function operationsSource(service) {
   return `${head}export interface ${service.name}Operations {\n${rows.join("")}}\n`;
 }
 
+/** The client's methods. An interface, so that editors show the comments of the RPCs. */
+function methodsSource(/** @type {protobuf.Service[]} */ services) {
+  const unary = services
+    .flatMap(({ methodsArray }) => methodsArray)
+    .filter(({ responseStream }) => responseStream !== true);
+  const methods = unary.map((method) => {
+    const name = operationNameOf(method);
+    const fields = method.resolvedRequestType?.fieldsArray ?? [];
+    const optional = fields.some((field) => isRequired(field, "request")) ? "" : "?";
+    const signature = `(request${optional}: ${name}Request): Promise<${name}Response>`;
+    return `${docs(method.comment, "  ")}  ${name[0].toLowerCase()}${name.slice(1)}${signature};\n`;
+  });
+  return `export interface OperationMethods {\n${methods.join("")}}\n`;
+}
+
 /** @param {protobuf.Type[]} messages @param {(message: protobuf.Type) => Role} roleOf */
 function shapesSource(messages, roleOf) {
   const rows = messages.map((message) => {
@@ -193,21 +220,10 @@ function elementShape(field) {
   return field.type === "int64" ? '"long"' : '"plain"';
 }
 
-/**
- * A message that is only a list, so that an empty list differs from none.
- *
- * @param {protobuf.Type} message
- */
-function wrappedElement(message) {
-  const [only, ...others] = message.fieldsArray;
-  if (only === undefined || others.length > 0) return undefined;
-  return only.name === "values" && only.repeated ? only : undefined;
-}
-
 /** @param {string | null} comment @param {string} indent */
 function docs(comment, indent) {
   if (comment === null) return "";
-  const lines = comment.split("\n");
-  if (lines.length === 1) return `${indent}/** ${comment} */\n`;
+  const lines = comment.replaceAll("*/", "*\\/").split("\n");
+  if (lines.length === 1) return `${indent}/** ${lines[0]} */\n`;
   return `${indent}/**\n${lines.map((line) => `${indent} * ${line}`.trimEnd() + "\n").join("")}${indent} */\n`;
 }

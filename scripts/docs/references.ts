@@ -9,9 +9,8 @@ import { backupFigures, type BackupStatusDeps } from "../../src/node/backups/bac
 import { limitsSection } from "../../src/node/config/limits-section.ts";
 import { addNodeFigures, type FiguredNode } from "../../src/node/metrics/node-figures.ts";
 import { wireStatus } from "../../src/api/wire-status.ts";
-import { knownActions } from "../../src/contract/known-actions.ts";
-import { operations, publicOperationNames } from "../../src/contract/operations.ts";
-import { defaultRequestRates, rateGroupOf } from "../../src/services/rate-limits.ts";
+import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
+import { defaultRequestRates } from "../../src/services/rate-limits.ts";
 import { code, table } from "./pages.ts";
 
 export function errorReference(): string {
@@ -24,7 +23,7 @@ export function errorReference(): string {
 export function actionReference(): string {
   const rows = ["secretsmanager", "kms", "sts", "holdfast"].flatMap((service) =>
     (["resource", "nothing"] as const).flatMap((kind) => {
-      const actions = knownActions
+      const actions = policyActions
         .filter(({ action, about }) => action.startsWith(`${service}:`) && about === kind)
         .map(({ action }) => action.slice(service.length + 1));
       const resource = kind === "resource" ? "ARN" : code("*");
@@ -72,12 +71,8 @@ export function metricReference(): string {
 }
 
 export function rateReference(): string {
-  const publicNames: readonly string[] = publicOperationNames;
-  const calls = Object.entries(rateGroupOf).filter(
-    ([call]) => publicNames.includes(call) || !(call in operations),
-  );
   const rows = Object.entries(defaultRequestRates).map(([group, rate]) => {
-    const counted = calls.filter(([, of]) => of === group).map(([call]) => call);
+    const counted = callNames.filter((name) => operations[name].rate === group);
     return [code(group), String(rate), counted.join(", ")];
   });
   return table([code("requestsPerSecond"), "Default", "Operations"], rows);

@@ -10,14 +10,15 @@ import { callerOf, type Caller, type Origin } from "../services/authorization/ca
 import {
   isRevealing,
   operationKind,
+  policyAction,
+  publicOperationNamed,
   type DraftOf,
   type OperationName,
   type PublicOperationName,
   type ResponseOf,
 } from "../contract/operations.ts";
-import { policyAction } from "../contract/policy-action.ts";
 import { callerNetwork } from "./auth/caller-network.ts";
-import { answeredWith, askedBy, publicOperationNamed, sourceOf } from "./audited-answer.ts";
+import { answeredWith, askedBy, sourceOf } from "./audited-fields.ts";
 import {
   requestEvent,
   type AuditedRequest,

@@ -14,7 +14,7 @@ import { RefusedError } from "../contract/errors/errors.ts";
 import type { Origin } from "../services/authorization/caller.ts";
 import { decisionIn } from "./auth/refused-sign-ins.ts";
 import { internalError, wireStatus } from "./wire-status.ts";
-import { fittingText } from "./audited-members.ts";
+import { fittingText } from "./audited-fields.ts";
 
 export interface EventParts {
   readonly region: string;

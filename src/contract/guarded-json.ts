@@ -100,3 +100,30 @@ function endOfString(text: string, start: number): number {
   }
   throw malformed("The body is not valid JSON.");
 }
+
+/**
+ * Throws `malformed_request` for a request that would have too many tokens as JSON. A request that
+ * a follower accepts over gRPC must not be too large for the leader that it is forwarded to.
+ */
+export function checkTokens(draft: object): void {
+  if (tokensOf(draft) > requestJsonLimits.tokens) throw malformed(tooManyValues);
+}
+
+/** As the parser counts them: values, brackets, colons and commas. */
+function tokensOf(value: unknown): number {
+  if (Array.isArray(value)) return inBrackets(value, 0);
+  if (value instanceof Uint8Array || typeof value !== "object" || value === null) return 1;
+  return inBrackets(value instanceof Map ? value.values() : Object.values(value), 2);
+}
+
+/** `eachMore`: the name of a member and its colon. What is undefined is not there. */
+function inBrackets(items: Iterable<unknown>, eachMore: number): number {
+  let tokens = 2;
+  let count = 0;
+  for (const item of items) {
+    if (item === undefined) continue;
+    tokens += eachMore + tokensOf(item);
+    count += 1;
+  }
+  return tokens + Math.max(0, count - 1);
+}

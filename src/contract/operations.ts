@@ -1,116 +1,129 @@
-// The one table of the operations, and the types that follow from it: those of Secrets Manager,
-// those on keys, and ours on the members of a region and on who may do what. Source: the service
-// model of AWS, secretsmanager 2017-10-17. The tests hold an extract of it, with every member,
-// constraint and required list, and compare.
-import { catalogueOperations } from "./catalogue-operations.ts";
-import { accessOperations } from "./access-operations.ts";
-import { backupOperations } from "./backup-operations.ts";
-import { clusterOperations } from "./cluster-operations.ts";
-import { governanceOperations } from "./governance-operations.ts";
-import { keyOperations } from "./key-operations.ts";
-import { nodeOperations } from "./node-operations.ts";
-import type { Operation, OperationKind } from "./operation.ts";
-import { rotationOperations } from "./rotation-operations.ts";
-import { hasSensitive, type DraftStructureOf, type StructureOf } from "./shape.ts";
-import { regionOperations } from "./region-operations.ts";
-import { valueOperations } from "./value-operations.ts";
+// The table of operations that the server, the client, the command line and the manual read: the
+// rows of operation-table.ts with their defaults, joined with what the .proto files declare.
+import { callFields } from "../generated/call-fields.ts";
+import type { RateGroup } from "./errors/requests.ts";
+import { nodeRows, publicRows, serviceDefaults, type Row } from "./operation-table.ts";
+import { hasSensitive, type DraftStructureOf, type Members, type StructureOf } from "./shape.ts";
 
-const secretOperations = {
-  ...valueOperations,
-  ...catalogueOperations,
-  ...governanceOperations,
-} as const satisfies Record<string, Operation>;
+type CallFields = typeof callFields;
+type NoFields = CallFields["Status"]["input"];
+type Fields = CallFields & {
+  readonly [Name in keyof typeof nodeRows]: (typeof nodeRows)[Name] & {
+    readonly output: NoFields;
+  };
+};
 
-export const operations = {
-  ...secretOperations,
-  ...keyOperations,
-  ...clusterOperations,
-  ...backupOperations,
-  ...rotationOperations,
-  ...accessOperations,
-  ...regionOperations,
-  ...nodeOperations,
-} as const satisfies Record<string, Operation>;
+export type ServiceName = keyof typeof serviceDefaults;
 
-export type OperationName = keyof typeof operations;
+/** Every RPC, including the streams and Status. */
+export type CallName = keyof CallFields;
 
-/** Those that callers have; the others are for nodes only. */
-export type PublicOperationName =
-  | SecretOperationName
-  | KeyOperationName
-  | keyof typeof clusterOperations
-  | keyof typeof backupOperations
-  | keyof typeof regionOperations
-  | keyof typeof rotationOperations
-  | AccessOperationName;
+type CallsWith<Columns> = {
+  [Name in CallName]: CallFields[Name] extends Columns ? Name : never;
+}[CallName];
 
-export type AccessOperationName = keyof typeof accessOperations;
+export type StreamName = CallsWith<{ isStream: true }>;
 
-/** The 23 of AWS Secrets Manager. */
-export type SecretOperationName = keyof typeof secretOperations;
+/** The RPCs that the dispatcher serves. The node itself serves Status, even while it is sealed. */
+export type PublicOperationName = Exclude<CallName, StreamName | "Status">;
 
-/** Those of AWS KMS that there are here. */
-export type KeyOperationName = keyof typeof keyOperations;
+/** Everything that has a handler: the public operations, and those between nodes. */
+export type OperationName = PublicOperationName | keyof typeof nodeRows;
 
-/** A request whose members are present and within the limits of the model. */
+export type OperationOf<Service extends ServiceName> = PublicOperationName &
+  CallsWith<{ service: Service }>;
+
+/** The operations of AWS Secrets Manager. */
+export type SecretOperationName = OperationOf<"SecretsManager">;
+export type KeyOperationName = OperationOf<"Keys">;
+export type AccessOperationName = OperationOf<"Access">;
+
+/** A validated request. */
 export type RequestOf<Name extends OperationName> = Name extends OperationName
-  ? StructureOf<(typeof operations)[Name]["input"]>
+  ? StructureOf<Fields[Name]["input"]>
   : never;
 
-/** A request as it came in: nothing is known but the type of what is there. */
+/** An unvalidated request: any field may be missing or out of bounds. */
 export type DraftOf<Name extends OperationName> = Name extends OperationName
-  ? DraftStructureOf<(typeof operations)[Name]["input"]>
+  ? DraftStructureOf<Fields[Name]["input"]>
   : never;
 
 export type ResponseOf<Name extends OperationName> = Name extends OperationName
-  ? StructureOf<(typeof operations)[Name]["output"]>
+  ? StructureOf<Fields[Name]["output"]>
   : never;
 
-export const secretOperationNames = Object.keys(secretOperations) as readonly SecretOperationName[];
-export const keyOperationNames = Object.keys(keyOperations) as readonly KeyOperationName[];
-export const clusterOperationNames = Object.keys(
-  clusterOperations,
-) as readonly (keyof typeof clusterOperations)[];
-export const backupOperationNames = Object.keys(
-  backupOperations,
-) as readonly (keyof typeof backupOperations)[];
-export const regionOperationNames = Object.keys(
-  regionOperations,
-) as readonly (keyof typeof regionOperations)[];
-
-export const rotationOperationNames = Object.keys(
-  rotationOperations,
-) as readonly (keyof typeof rotationOperations)[];
-export const accessOperationNames = Object.keys(accessOperations) as readonly AccessOperationName[];
-
-/** Those that callers have. */
-export const publicOperationNames: readonly PublicOperationName[] = [
-  ...secretOperationNames,
-  ...keyOperationNames,
-  ...clusterOperationNames,
-  ...backupOperationNames,
-  ...regionOperationNames,
-  ...rotationOperationNames,
-  ...accessOperationNames,
-];
-
-/** Every name there is. Sets, so that a name off the wire cannot meet `Object.prototype`. */
-const secretNames: ReadonlySet<string> = new Set(secretOperationNames);
-const keyNames: ReadonlySet<string> = new Set(keyOperationNames);
-const allNames: ReadonlySet<string> = new Set(Object.keys(operations));
-const revealingNames: ReadonlySet<string> = new Set(
-  Object.entries(operations).flatMap(([name, { output }]) => (hasSensitive(output) ? [name] : [])),
-);
-
-/**
- * The operation that `text` names exactly, or nothing. Some are for nodes only: what comes off a
- * public wire is looked up among its own.
- */
-export function operationNamed(text: string): OperationName | undefined {
-  return allNames.has(text) ? (text as OperationName) : undefined;
+interface Operation extends Row {
+  readonly action: NonNullable<Row["action"]>;
+  readonly rate: RateGroup;
+  readonly retry: NonNullable<Row["retry"]>;
+  readonly input: Members;
+  readonly output: Members;
+  /** Whether the response holds a secret value or a credential. */
+  readonly isRevealing: boolean;
 }
 
-/** The operation of Secrets Manager that `text` names exactly, or nothing. */
+interface Call extends Operation {
+  readonly service: ServiceName;
+  /** The RPC's name in its service: `Create` for CreateBackup, otherwise the operation's name. */
+  readonly method: string;
+  readonly isStream: boolean;
+}
+
+export const callNames = Object.keys(publicRows) as readonly CallName[];
+
+export const operations = Object.fromEntries<Operation>([
+  ...callNames.map((name) => [name, publicCall(name)] as const),
+  ...Object.entries(nodeRows).map(([name, row]) => [name, nodeOperation(name, row)] as const),
+]) as Readonly<Record<CallName, Call> & Record<keyof typeof nodeRows, Operation>>;
+
+function publicCall(name: CallName): Call {
+  const row: Row = publicRows[name];
+  const fields: Pick<Call, keyof CallFields[CallName]> = callFields[name];
+  const { prefix, rate } = serviceDefaults[fields.service];
+  const retry = row.kind === "write" ? "once" : "read";
+  const isRevealing = hasSensitive(fields.output);
+  return { action: `${prefix}:${name}`, rate, retry, isRevealing, ...fields, ...row };
+}
+
+function nodeOperation(name: string, row: Pick<Operation, "kind" | "input">): Operation {
+  const fixed = { on: "*", audit: [], rate: "cluster", retry: "once", output: {} } as const;
+  return { action: `holdfast:${name}`, isRevealing: false, ...fixed, ...row };
+}
+
+export const publicOperationNames = callNames.filter(
+  (name): name is PublicOperationName => name !== "Status" && !operations[name].isStream,
+);
+
+/** The operations of one gRPC service, without its streams and Status. */
+export function operationsOf<Service extends ServiceName>(
+  service: Service,
+): readonly OperationOf<Service>[] {
+  return publicOperationNames.filter(
+    (name): name is OperationOf<Service> => operations[name].service === service,
+  );
+}
+
+export const secretOperationNames = operationsOf("SecretsManager");
+export const keyOperationNames = operationsOf("Keys");
+export const clusterOperationNames = operationsOf("Cluster");
+export const backupOperationNames = operationsOf("Backup");
+export const regionOperationNames = operationsOf("Regions");
+export const rotationOperationNames = operationsOf("Rotation");
+export const accessOperationNames = operationsOf("Access");
+
+// Sets, so that a name from the network cannot match a property of `Object.prototype`.
+const secretNames: ReadonlySet<string> = new Set(secretOperationNames);
+const publicNames: ReadonlySet<string> = new Set(publicOperationNames);
+
+/** Includes the operations between nodes, so it is not for names that clients send. */
+export function operationNamed(text: string): OperationName | undefined {
+  return Object.hasOwn(nodeRows, text) ? (text as OperationName) : publicOperationNamed(text);
+}
+
+export function publicOperationNamed(text: string): PublicOperationName | undefined {
+  return publicNames.has(text) ? (text as PublicOperationName) : undefined;
+}
+
 export function secretOperationNamed(text: string): SecretOperationName | undefined {
   return secretNames.has(text) ? (text as SecretOperationName) : undefined;
 }
@@ -119,15 +132,40 @@ export function isSecretOperation(name: OperationName): name is SecretOperationN
   return secretNames.has(name);
 }
 
-export function isKeyOperation(name: OperationName): name is KeyOperationName {
-  return keyNames.has(name);
-}
-
-export function operationKind(name: OperationName): OperationKind {
+export function operationKind(name: CallName | OperationName): Row["kind"] {
   return operations[name].kind;
 }
 
-/** Whether its answer holds a secret: a value, or what somebody can sign in with. */
-export function isRevealing(name: OperationName): boolean {
-  return revealingNames.has(name);
+export function isRevealing(name: CallName | OperationName): boolean {
+  return operations[name].isRevealing;
+}
+
+/** What policies call the operation: `service:Action`. */
+export function policyAction(name: CallName | OperationName): string {
+  return operations[name].action;
+}
+
+export interface PolicyAction extends Pick<Row, "also"> {
+  readonly action: string;
+  /** `nothing`: requests are authorized on `*`, whatever they name. */
+  readonly about: "nothing" | "resource";
+}
+
+/** By lower-case name: policies ignore the case of actions. */
+const actions = new Map<string, PolicyAction>();
+for (const name of callNames.filter((each) => each !== "Status")) {
+  const { action, on, also = {} } = operations[name];
+  const about = on === "secret" || on === "arn" ? "resource" : "nothing";
+  // Watch shares the action of ListSecrets, whose row comes first.
+  if (!actionNamed(action)) actions.set(action.toLowerCase(), { action, about, also });
+}
+for (const action of callNames.flatMap((name) => Object.keys(operations[name].also ?? {}))) {
+  if (!actionNamed(action)) actions.set(action.toLowerCase(), { action, about: "resource" });
+}
+
+/** Every action that some request is authorized for. */
+export const policyActions: readonly PolicyAction[] = [...actions.values()];
+
+export function actionNamed(text: string): PolicyAction | undefined {
+  return actions.get(text.toLowerCase());
 }

@@ -1,5 +1,5 @@
-// What a member of a request or an answer can be, as data. Validation and the codec walk a shape,
-// and the compiler reads the TypeScript type of every operation off the same shape.
+// The types and limits of fields, as data. Validation and the JSON codec walk a shape, and the
+// TypeScript types of requests and responses are derived from it.
 import type { EpochMs } from "../base/ids.ts";
 
 export type Shape =
@@ -76,7 +76,7 @@ export interface Member<Content extends Shape = Shape, Presence extends string =
   readonly shape: Content;
   readonly presence: Presence;
   /** The AWS name, where it is not ours with a capital first letter. */
-  readonly awsName: string | undefined;
+  readonly awsName?: string;
 }
 
 export type ValueOf<Content extends Shape> =
@@ -128,26 +128,12 @@ type DraftValueOf<Content extends Shape> = Content extends EnumShape
 /** One object type where an intersection of two would be shown. */
 type Flat<Structure> = { [Name in keyof Structure]: Structure[Name] };
 
-export function required<Content extends Shape>(
-  shape: Content,
-  awsName?: string,
-): Member<Content, "required"> {
-  return { shape, presence: "required", awsName };
-}
-
-export function optional<Content extends Shape>(
-  shape: Content,
-  awsName?: string,
-): Member<Content, "optional"> {
-  return { shape, presence: "optional", awsName };
+export function required<Content extends Shape>(shape: Content): Member<Content, "required"> {
+  return { shape, presence: "required" };
 }
 
 export function text(constraints: Omit<StringShape, "kind" | "unit"> = {}): StringShape {
   return { kind: "string", unit: "characters", ...constraints };
-}
-
-export function oneOf<const Value extends string>(...values: readonly Value[]): EnumShape<Value> {
-  return { kind: "enum", values };
 }
 
 export function integer(bounds: Bounds = {}): IntegerShape {
@@ -158,18 +144,11 @@ export function listOf<Item extends Shape>(item: Item, bounds: Bounds = {}): Lis
   return { kind: "list", item, ...bounds };
 }
 
-export function mapOf<Value extends Shape>(key: StringShape, value: Value): MapShape<Value> {
-  return { kind: "map", key, value };
-}
-
 export function structure<const Content extends Members>(
   members: Content,
 ): StructureShape<Content> {
   return { kind: "structure", members };
 }
-
-export const boolean: BooleanShape = { kind: "boolean" };
-export const timestamp: TimestampShape = { kind: "timestamp" };
 
 /** Whether any of them holds, however deep inside, what appears in no message. */
 export function hasSensitive(members: Members): boolean {

@@ -3,7 +3,7 @@
 import { refuseCall, type RefusedError } from "./errors/errors.ts";
 import { beginningOf } from "../base/bytes.ts";
 import { operations, type DraftOf, type OperationName, type RequestOf } from "./operations.ts";
-import { checkTokens } from "./request-tokens.ts";
+import { checkTokens } from "./guarded-json.ts";
 import {
   namedMembers,
   type Bounds,

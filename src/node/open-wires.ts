@@ -11,7 +11,7 @@ import {
   secretOperationNames,
 } from "../contract/operations.ts";
 import { WatchService } from "../services/watch/watch-secrets.ts";
-import { eventNameOf } from "../api/audited-answer.ts";
+import { eventNameOf } from "../api/audited-fields.ts";
 import { parseAddress } from "./config/config.ts";
 import type { CredentialStore } from "../api/auth/credential-store.ts";
 import { FailedSignIns } from "../api/auth/failed-sign-ins.ts";

@@ -6,8 +6,7 @@ import type { NodeId } from "../base/ids.ts";
 import type { ReceivedRequest, WaitOptions } from "../consensus/raft-group.ts";
 import type { Caller } from "./authorization/caller.ts";
 import { requireAllowed, type OperationCall } from "./operation-call.ts";
-import type { OperationName } from "../contract/operations.ts";
-import { policyAction } from "../contract/policy-action.ts";
+import { policyAction, type OperationName } from "../contract/operations.ts";
 import type { ServiceParts } from "./parts.ts";
 
 export function nodeCaller(

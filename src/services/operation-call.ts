@@ -2,8 +2,12 @@
 // caller may, propose, and turn a refusal into the error that leaves.
 import type { RequestFacts } from "../access/access-facts.ts";
 import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
-import type { OperationName, RequestOf, ResponseOf } from "../contract/operations.ts";
-import { policyAction } from "../contract/policy-action.ts";
+import {
+  policyAction,
+  type OperationName,
+  type RequestOf,
+  type ResponseOf,
+} from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
 import { isKnownToAll } from "../machine/feature-level.ts";

@@ -6,10 +6,10 @@ import type { Clock } from "../base/clock.ts";
 import { RefusedError, type Refusal } from "../contract/errors/errors.ts";
 import type { RateGroup } from "../contract/errors/requests.ts";
 import type { Caller } from "./authorization/caller.ts";
-import type { OperationName } from "../contract/operations.ts";
+import { operations, type CallName, type OperationName } from "../contract/operations.ts";
 
 /** What is counted: the operations, and what is answered besides them. */
-export type RatedCall = OperationName | "Watch" | "CreateBackup" | "Status";
+export type RatedCall = CallName | OperationName;
 
 export type RequestRates = Readonly<Record<RateGroup, number>>;
 
@@ -32,128 +32,6 @@ export const defaultRequestRates: RequestRates = {
   access: 100,
   watch: 100,
   status: 1_000,
-};
-
-/** The quota that an operation counts against. One without a row here does not compile. */
-export const rateGroupOf: Readonly<Record<RatedCall, RateGroup>> = {
-  GetSecretValue: "getSecretValue",
-  DescribeSecret: "describeSecret",
-  BatchGetSecretValue: "batchGetSecretValue",
-  ListSecrets: "listSecrets",
-  ListSecretVersionIds: "listSecretVersionIds",
-  GetRandomPassword: "getRandomPassword",
-  CreateSecret: "createSecret",
-  DeleteSecret: "deleteSecret",
-  RestoreSecret: "restoreSecret",
-  PutSecretValue: "changeSecret",
-  UpdateSecret: "changeSecret",
-  UpdateSecretVersionStage: "changeSecret",
-  ReplicateSecretToRegions: "changeSecret",
-  RemoveRegionsFromReplication: "changeSecret",
-  StopReplicationToReplica: "changeSecret",
-  RotateSecret: "rotateSecret",
-  CancelRotateSecret: "rotateSecret",
-  TagResource: "tagResource",
-  UntagResource: "tagResource",
-  PutResourcePolicy: "resourcePolicy",
-  GetResourcePolicy: "resourcePolicy",
-  DeleteResourcePolicy: "resourcePolicy",
-  ValidateResourcePolicy: "resourcePolicy",
-  ListRotations: "cluster",
-  DescribeRotation: "cluster",
-  CheckRotation: "cluster",
-  RetryRotation: "cluster",
-  AbandonRotation: "cluster",
-  RegisterRotationFunction: "cluster",
-  ListRotationFunctions: "cluster",
-  RemoveRotationFunction: "cluster",
-  CreateKey: "cluster",
-  DescribeKey: "cluster",
-  ListKeys: "cluster",
-  UpdateKeyDescription: "cluster",
-  TagKey: "cluster",
-  UntagKey: "cluster",
-  CreateAlias: "cluster",
-  UpdateAlias: "cluster",
-  DeleteAlias: "cluster",
-  GetKeyPolicy: "cluster",
-  PutKeyPolicy: "cluster",
-  EnableKey: "cluster",
-  DisableKey: "cluster",
-  ScheduleKeyDeletion: "cluster",
-  CancelKeyDeletion: "cluster",
-  RotateKeyOnDemand: "cluster",
-  EnableKeyRotation: "cluster",
-  DisableKeyRotation: "cluster",
-  ListMembers: "cluster",
-  InviteMember: "cluster",
-  PromoteMember: "cluster",
-  ReplaceMember: "cluster",
-  RemoveMember: "cluster",
-  TransferLeadership: "cluster",
-  ListAuditHeads: "cluster",
-  RecreateSecret: "cluster",
-  ResumeCluster: "cluster",
-  WhoAmI: "access",
-  CreatePrincipal: "access",
-  DescribePrincipal: "access",
-  ListPrincipals: "access",
-  UpdatePrincipal: "access",
-  DeletePrincipal: "access",
-  CreateGroup: "access",
-  ListGroups: "access",
-  DeleteGroup: "access",
-  AddToGroup: "access",
-  AssumeRole: "access",
-  BindIdentity: "access",
-  DeleteIdentityProvider: "access",
-  ListIdentityProviders: "access",
-  PutIdentityProvider: "access",
-  UnbindIdentity: "access",
-  EndSessions: "access",
-  RemoveFromGroup: "access",
-  PutPolicy: "access",
-  LintPolicy: "access",
-  DescribePolicy: "access",
-  ListPolicies: "access",
-  DeletePolicy: "access",
-  AttachPolicy: "access",
-  DetachPolicy: "access",
-  CreateAccessKey: "access",
-  UpdateAccessKey: "access",
-  DeleteAccessKey: "access",
-  CreateToken: "access",
-  UpdateToken: "access",
-  DeleteToken: "access",
-  ListCredentials: "access",
-  ExplainDecision: "access",
-  TestAccess: "access",
-  NoteCredentialUses: "cluster",
-  NoteAccesses: "cluster",
-  NoteAuditHead: "cluster",
-  ListRegions: "cluster",
-  InviteRegion: "cluster",
-  JoinRegion: "cluster",
-  ForgetRegion: "cluster",
-  CompareRegion: "cluster",
-  CheckReadiness: "cluster",
-  ListProtection: "cluster",
-  ProtectRegion: "cluster",
-  SetStandIn: "cluster",
-  UnprotectRegion: "cluster",
-  ShareIdentities: "cluster",
-  FollowIdentities: "cluster",
-  SwitchOver: "cluster",
-  FailOver: "cluster",
-  FailBack: "cluster",
-  ListOrphans: "cluster",
-  GetOrphan: "cluster",
-  AdoptOrphan: "cluster",
-  DiscardOrphan: "cluster",
-  AnnounceListener: "cluster",
-  CreateBackup: "cluster",
-  Watch: "watch",
-  Status: "status",
 };
 
 export interface RateLimitsParts {
@@ -186,7 +64,7 @@ export class RateLimits {
 
   /** Gives back `rate_exceeded` when this one comes too soon; it is not counted then. */
   admit(principalArn: string, call: RatedCall): Refusal | undefined {
-    const of = rateGroupOf[call];
+    const of = operations[call].rate;
     const isWithin = this.#buckets.get(of)?.take(principalArn, this.#clock.monotonicMs()) ?? true;
     return isWithin ? undefined : { code: "rate_exceeded", facts: { of } };
   }

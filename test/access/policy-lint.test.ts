@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { lintPolicy } from "../../src/access/policy-lint.ts";
-import { policyActions } from "../../src/contract/known-actions.ts";
+import { policyActions } from "../../src/contract/operations.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { serviceNode } from "../services/service-node.ts";
 import { policyText } from "./example-policy.ts";

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import type { AuditedCalls } from "../../src/api/audited-calls.ts";
-import { auditedMembers } from "../../src/api/audited-members.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
 import {
   operations,
@@ -10,7 +9,6 @@ import {
   type PublicOperationName,
   type ResponseOf,
 } from "../../src/contract/operations.ts";
-import type { Members } from "../../src/contract/shape.ts";
 import {
   administrator,
   assertRefused,
@@ -257,10 +255,9 @@ describe("AuditedCalls", () => {
   });
 });
 
-describe("auditedMembers", () => {
-  for (const [operation, members] of Object.entries(auditedMembers)) {
+describe("the audited fields", () => {
+  for (const [operation, { input, audit: members }] of Object.entries(operations)) {
     it(`has no member of ${operation} that the model calls sensitive`, () => {
-      const input: Members = operations[operation as PublicOperationName].input;
       for (const name of members) {
         const shape = input[name]?.shape;
         assert.ok(shape, `${operation} has no member ${name}`);

@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { decodeRequest, encodeRequest } from "../../src/contract/codec.ts";
 import type { DraftOf, OperationName } from "../../src/contract/operations.ts";
-import { checkTokens } from "../../src/contract/request-tokens.ts";
+import { checkTokens } from "../../src/contract/guarded-json.ts";
 
 type Row = {
   [Name in OperationName]: readonly [

@@ -12,8 +12,8 @@ import {
   markOfLimits,
   serviceLimits,
 } from "../../src/node/config/limits-section.ts";
-import { operations, publicOperationNames } from "../../src/contract/operations.ts";
-import { defaultRequestRates, rateGroupOf } from "../../src/services/rate-limits.ts";
+import { callNames, operations } from "../../src/contract/operations.ts";
+import { defaultRequestRates } from "../../src/services/rate-limits.ts";
 
 const page = regenerate(readFileSync(join(packageFolder(), "docs/limits.md"), "utf8"), sections);
 
@@ -48,10 +48,9 @@ describe("the limits in the manual", () => {
   it("name the operations that each counts", () => {
     const table = tableOf("requestsPerSecond");
 
-    for (const [operation, group] of Object.entries(rateGroupOf)) {
+    for (const [operation, { rate: group }] of Object.entries(operations)) {
       const counted = table.get(group)?.[1] ?? "";
-      const isInternal =
-        operation in operations && !publicOperationNames.some((name) => name === operation);
+      const isInternal = !callNames.some((name) => name === operation);
       assert.equal(
         counted.split(", ").includes(operation),
         !isInternal,

@@ -3,10 +3,9 @@ import { beforeEach, describe, it } from "mocha";
 import { administrator, assertRefused, callerOf, serviceNode, token } from "./service-node.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
-import type { OperationName } from "../../src/contract/operations.ts";
+import { operations as rows, type OperationName } from "../../src/contract/operations.ts";
 import {
   defaultRequestRates,
-  rateGroupOf,
   RateLimits,
   type RequestRates,
 } from "../../src/services/rate-limits.ts";
@@ -55,7 +54,7 @@ describe("RateLimits", () => {
 
       assert.equal(asked.filter((refusal) => refusal === undefined).length, perSecond);
       const [first = "GetSecretValue"] = operations;
-      const facts = { of: rateGroupOf[first] };
+      const facts = { of: rows[first].rate };
       assert.deepEqual(asked.at(-1), { code: "rate_exceeded", facts });
       clock.advance(1_000);
       assert.equal(limits.admit(me, first), undefined);
@@ -63,8 +62,8 @@ describe("RateLimits", () => {
   }
 
   it("has a row of AWS for every operation of Secrets Manager", () => {
-    const ours = Object.entries(rateGroupOf).filter(
-      ([, group]) => !["cluster", "access", "watch", "status"].includes(group),
+    const ours = Object.entries(rows).filter(
+      ([, { rate: group }]) => !["cluster", "access", "watch", "status"].includes(group),
     );
 
     assert.deepEqual(
@@ -72,7 +71,7 @@ describe("RateLimits", () => {
       new Set(ours.map(([operation]) => operation)),
     );
     const groups = quotasOfAws.map(
-      ([, ...operations]) => new Set(operations.map((operation) => rateGroupOf[operation])),
+      ([, ...operations]) => new Set(operations.map((operation) => rows[operation].rate)),
     );
     assert.ok(groups.every((group) => group.size === 1));
     assert.equal(new Set(groups.flatMap((group) => [...group])).size, quotasOfAws.length);

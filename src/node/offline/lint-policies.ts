@@ -4,7 +4,7 @@ import type { PolicyKind } from "../../access/policy-parse.ts";
 import { offlineExitCodes, type LintPolicyOrder } from "../../contract/local/offline-order.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
-import { policyActions } from "../../contract/known-actions.ts";
+import { policyActions } from "../../contract/operations.ts";
 import { OfflineRefusal, type Report } from "./report.ts";
 
 /** The process exits with 1 if anything is found. */

@@ -19,11 +19,11 @@ import {
   isSecretOperation,
   operationKind,
   operationNamed,
+  policyAction,
   type DraftOf,
   type OperationName,
   type ResponseOf,
 } from "../../contract/operations.ts";
-import { policyAction } from "../../contract/policy-action.ts";
 import { validateRequest } from "../../contract/validate-request.ts";
 import { requireKeyring, type ServiceParts } from "../parts.ts";
 import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-codec.ts";

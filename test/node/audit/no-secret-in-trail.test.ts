@@ -3,24 +3,26 @@ import { describe, it } from "mocha";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import { refuseCall } from "../../../src/contract/errors/errors.ts";
-import { auditedMembers } from "../../../src/api/audited-members.ts";
-import { eventNameOf } from "../../../src/api/audited-answer.ts";
+import { eventNameOf } from "../../../src/api/audited-fields.ts";
 import { claimsOf } from "../../../src/transport/https/request-claims.ts";
-import { operations, type PublicOperationName } from "../../../src/contract/operations.ts";
+import {
+  operations,
+  publicOperationNames as names,
+  type PublicOperationName,
+} from "../../../src/contract/operations.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
 import type { Members, Shape } from "../../../src/contract/shape.ts";
 import { callerOf, serviceNode, stranger, token } from "../../services/service-node.ts";
 import { recordedCalls, RecordedTrail } from "./recorded-trail.ts";
 
 const canary = "canary-7c1f0b9e";
-const names = Object.keys(auditedMembers) as readonly PublicOperationName[];
 
 type AnyCall = (operation: string, caller: Caller, draft: object) => Promise<object>;
 
 /** A request with the canary wherever the trail is to tell nothing, and `db` elsewhere. */
 function draftOf(operation: PublicOperationName): object {
   const input: Members = operations[operation].input;
-  const audited: readonly string[] = auditedMembers[operation];
+  const audited: readonly string[] = operations[operation].audit;
   const members = Object.entries(input).map(([name, { shape }]) => {
     if (name === "clientRequestToken") return [name, token(1)];
     if (name === "tags") return [name, [{ key: "team", value: canary }]];

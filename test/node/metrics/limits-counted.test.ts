@@ -28,7 +28,6 @@ import { validateRequest } from "../../../src/contract/validate-request.ts";
 import { parseGuardedJson, requestJsonLimits } from "../../../src/contract/guarded-json.ts";
 import {
   defaultRequestRates,
-  rateGroupOf,
   RateLimits,
   type RatedCall,
 } from "../../../src/services/rate-limits.ts";
@@ -44,6 +43,7 @@ import {
   type SigningChoices,
 } from "../../transport/https/signed-request.ts";
 import { openEndpoint, type EndpointChoices } from "../../transport/https/test-endpoint.ts";
+import { operations } from "../../../src/contract/operations.ts";
 
 /** What was counted, and who waits for it. */
 class Counted {
@@ -209,7 +209,7 @@ function overHttp2(limit: LimitName, send: (end: FarEnd) => Promise<void> | void
 
 function tooOften(call: RatedCall): Cause {
   return (counted) => {
-    const perSecond = { ...defaultRequestRates, [rateGroupOf[call]]: 1 };
+    const perSecond = { ...defaultRequestRates, [operations[call].rate]: 1 };
     const rates = new RateLimits({ clock: new SetClock(), perSecond });
     assert.equal(rates.admit("me", call), undefined);
     const refusal = rates.admit("me", call);

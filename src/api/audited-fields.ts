@@ -1,21 +1,16 @@
-// What the audit trail tells of an operation and its answer: which secret, which version, and of
-// many secrets that were read at once, each by itself.
+// What the audit log records of a request and its response. The `audit` column of the operation's
+// row is an allowlist: a new field is not recorded until it is listed there.
 import type { AuditFields } from "../audit/audit-event.ts";
-import type { Caller } from "../services/authorization/caller.ts";
+import { beginningOf, wellFormed } from "../base/bytes.ts";
 import {
-  accessOperationNames,
-  clusterOperationNames,
-  isKeyOperation,
-  isSecretOperation,
-  keyOperationNames,
+  callNames,
   operationKind,
-  regionOperationNames,
-  rotationOperationNames,
-  secretOperationNamed,
+  operations,
+  publicOperationNamed,
   type DraftOf,
   type PublicOperationName,
 } from "../contract/operations.ts";
-import { auditedRequest, fittingText } from "./audited-members.ts";
+import type { Caller } from "../services/authorization/caller.ts";
 import type { AuditedRequest, EventSource, RequestOutcome } from "./audited-event.ts";
 
 /** Copies what it tells: the operation may wipe what it is given. */
@@ -40,34 +35,34 @@ export function askedBy<Name extends PublicOperationName>(
   };
 }
 
+const awsSources: readonly EventSource[] = [
+  "secretsmanager.amazonaws.com",
+  "kms.amazonaws.com",
+  "sts.amazonaws.com",
+];
+
+/** The AWS service that has the operation, by the prefix of its policy action. */
+const sources = new Map(
+  callNames.map((name) => {
+    const host = operations[name].action.replace(/:.*/, ".amazonaws.com");
+    return [name, awsSources.find((source) => source === host)];
+  }),
+);
+
 export function sourceOf(operation: PublicOperationName | undefined): EventSource {
-  if (operation === undefined) return "holdfast";
-  if (isKeyOperation(operation)) return "kms.amazonaws.com";
-  if (operation === "AssumeRole") return "sts.amazonaws.com";
-  return isSecretOperation(operation) ? "secretsmanager.amazonaws.com" : "holdfast";
+  return (operation && sources.get(operation)) ?? "holdfast";
 }
 
-export function publicOperationNamed(text: string): PublicOperationName | undefined {
-  const others = [
-    ...keyOperationNames,
-    ...clusterOperationNames,
-    ...rotationOperationNames,
-    ...accessOperationNames,
-    ...regionOperationNames,
-  ];
-  return secretOperationNamed(text) ?? others.find((name) => name === text);
-}
+const eventNames: ReadonlyMap<string, string> = new Map(
+  callNames.map((name) => {
+    const { service, method } = operations[name];
+    return [`/holdfast.v1.${service}/${method}`, name];
+  }),
+);
 
-/** What gRPC has besides the operations, under the names that it has in the trail. */
-const otherCalls: ReadonlyMap<string, string> = new Map([
-  ["/holdfast.v1.Backup/Create", "CreateBackup"],
-  ["/holdfast.v1.Watch/Watch", "Watch"],
-  ["/holdfast.v1.Cluster/Status", "Status"],
-]);
-
-/** The event of a gRPC path; nothing for a path that somebody made up. */
+/** The event name of a gRPC path; undefined for an unknown path, which is untrusted input. */
 export function eventNameOf(path: string): string | undefined {
-  return otherCalls.get(path) ?? publicOperationNamed(path.slice(path.lastIndexOf("/") + 1));
+  return eventNames.get(path);
 }
 
 /** As far as answers have them. */
@@ -80,7 +75,6 @@ interface Answer {
   /** Which credentials somebody has from now on. */
   readonly accessKeyId?: string | undefined;
   readonly keyMetadata?: { readonly keyId?: string | undefined } | undefined;
-  readonly secretValues?: readonly Answer[] | undefined;
   readonly errors?: readonly BatchError[] | undefined;
 }
 
@@ -90,21 +84,22 @@ interface BatchError {
   readonly message?: string | undefined;
 }
 
-/** One record, and as with AWS one more for each secret of a BatchGetSecretValue. */
+/** One record, and for a batch one more for each secret, as in CloudTrail. */
 export function answeredWith(
   asked: AuditedRequest,
   response: object,
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {
   const answer: Answer = response;
-  const { secretValues = [], errors = [] } = answer;
   const own = [asked, toldOf(asked, answer)] as const;
-  if (secretValues.length + errors.length === 0) return [own];
-  const one: AuditedRequest = { ...asked, eventName: "GetSecretValue", allowedBy: undefined };
+  const operation = publicOperationNamed(asked.eventName ?? "");
+  const each = operation && operations[operation].auditEach;
+  if (each === undefined) return [own];
+  const items = (Reflect.get(response, each.of) ?? []) as readonly Answer[];
+  const { errors = [] } = answer;
+  const one: AuditedRequest = { ...asked, eventName: each.as, allowedBy: undefined };
   return [
     own,
-    ...secretValues.map(
-      (value) => [{ ...one, parameters: idOf(value.arn) }, toldOf(one, value)] as const,
-    ),
+    ...items.map((value) => [{ ...one, parameters: idOf(value.arn) }, toldOf(one, value)] as const),
     ...errors.map(
       ({ secretId, errorCode, message = "" }) =>
         [
@@ -133,4 +128,39 @@ function toldOf({ readOnly }: AuditedRequest, answer: Answer): RequestOutcome {
   const told = { arn, name, versionId, keyId, deletionDate: date };
   const isEmpty = Object.values(told).every((member) => member === undefined);
   return { secrets, responseElements: isEmpty ? undefined : told };
+}
+
+/** A request may be too long to be taken, and is recorded none the less: the beginning of it. */
+const textBytes = 2_048;
+const listItems = 20;
+
+/** What is recorded of a request as it came in, before anybody has checked it. */
+function auditedRequest(operation: PublicOperationName, draft: object): AuditFields {
+  const told: Record<string, unknown> = {};
+  for (const name of operations[operation].audit) {
+    const member: unknown = Object.hasOwn(draft, name) ? Reflect.get(draft, name) : undefined;
+    if (member === undefined) continue;
+    told[name] = name === "tags" ? tagKeys(member) : fitting(member);
+  }
+  return told;
+}
+
+/** The values of tags are what people write into them. */
+function tagKeys(tags: unknown): unknown {
+  if (!Array.isArray(tags)) return null;
+  return tags.slice(0, listItems).map(({ key }: { readonly key?: unknown }) => ({
+    key: fitting(key),
+  }));
+}
+
+export function fittingText(text: string): string {
+  return beginningOf(wellFormed(text), textBytes);
+}
+
+function fitting(member: unknown): unknown {
+  if (typeof member === "string") return fittingText(member);
+  if (Array.isArray(member)) return member.slice(0, listItems).map(fitting);
+  if (typeof member === "number" || typeof member === "boolean") return member;
+  if (typeof member !== "object" || member === null || member instanceof Uint8Array) return null;
+  return Object.fromEntries(Object.entries(member).map(([name, inner]) => [name, fitting(inner)]));
 }

@@ -1,0 +1,143 @@
+// Generates the fields of every RPC, with their limits, from the annotations in the .proto
+// comments. docs/api.md lists the annotations; src/contract/shape.ts has the types of the result.
+import protobuf from "protobufjs";
+
+const annotationNames = "required length bytes range items keys values pattern sensitive json";
+
+/** The annotations that apply to each protobuf type, besides those of lists and maps. */
+const scalarShapes = {
+  string: stringShape,
+  bytes: (take) => ({ kind: "blob", ...bounds(take("bytes")), ...sensitivity(take) }),
+  int32: (take) => ({ kind: "integer", ...bounds(take("range")) }),
+  int64: (take) => ({ kind: "integer", ...bounds(take("range")) }),
+  bool: () => ({ kind: "boolean" }),
+};
+
+/** @param {protobuf.Service[]} services */
+export function callFieldsSource(services) {
+  const rows = services.flatMap((service) =>
+    service.methodsArray.map((method) => {
+      const row = {
+        service: service.name,
+        method: method.name,
+        isStream: method.responseStream === true,
+        input: fieldsOf(method.resolvedRequestType),
+        output: fieldsOf(method.resolvedResponseType),
+      };
+      return `  ${operationNameOf(method)}: ${JSON.stringify(row)},\n`;
+    }),
+  );
+  const head = "// Generated from proto/holdfast/v1 by scripts/generate-types.mjs. Do not edit.\n";
+  return `${head}export const callFields = {\n${rows.join("")}} as const;\n`;
+}
+
+/** An operation is named after its messages: Backup.Create is CreateBackup. */
+export function operationNameOf(/** @type {protobuf.Method} */ method) {
+  const name = method.requestType.replace(/Request$/, "");
+  if (method.requestType === `${name}Request` && method.responseType === `${name}Response`) {
+    return name;
+  }
+  throw new Error(`${method.fullName}: name its messages NAMERequest and NAMEResponse`);
+}
+
+/** A message that only wraps a list, so that an empty list differs from an absent one. */
+export function wrappedElement(/** @type {protobuf.Type} */ message) {
+  const [only, ...others] = message.fieldsArray;
+  if (only === undefined || others.length > 0) return undefined;
+  return only.name === "values" && only.repeated ? only : undefined;
+}
+
+/** The lines of a field's comment that annotate the field itself. */
+export function annotationsOf(/** @type {protobuf.Field} */ field) {
+  return commentLines(field).filter((line) => line.startsWith("@") && !line.startsWith("@field "));
+}
+
+function commentLines(field) {
+  return (field.comment ?? "").split("\n");
+}
+
+/** `parent`: the field that holds this message, whose `@field` lines replace annotations. */
+function fieldsOf(message, parent) {
+  const overrides = new Map(
+    commentLines(parent ?? {}).flatMap((line) => {
+      const [, name, annotations] = /^@field (\w+) (.*)$/.exec(line) ?? [];
+      if (name === undefined) return [];
+      if (!(name in message.fields)) throw new Error(`${parent.fullName}: no field ${name}`);
+      return [[name, [annotations]]];
+    }),
+  );
+  return Object.fromEntries(
+    message.fieldsArray.map((field) => {
+      const lines = overrides.get(field.name) ?? annotationsOf(field);
+      try {
+        return [field.name, memberOf(field, lines)];
+      } catch (error) {
+        throw new Error(`${field.fullName}: ${error.message}`, { cause: error });
+      }
+    }),
+  );
+}
+
+function memberOf(field, lines) {
+  const unused = new Map(
+    lines
+      .flatMap((line) => line.split(/ (?=@\w)/))
+      .map((annotation) => /^@(\S*) ?(.*)$/.exec(annotation).slice(1)),
+  );
+  const take = (name) => {
+    const argument = unused.get(name);
+    unused.delete(name);
+    return argument;
+  };
+  const member = {
+    shape: shapeOf(field, field, take),
+    presence: take("required") === undefined ? "optional" : "required",
+    awsName: take("json"),
+  };
+  // A misspelled limit must not become no limit.
+  for (const name of unused.keys()) {
+    throw new Error(`@${name} does not apply here. The annotations are: ${annotationNames}`);
+  }
+  return member;
+}
+
+/** `annotated` differs from `field` inside a wrapped list. */
+function shapeOf(field, annotated, take) {
+  const element = elementShape(field, annotated, take);
+  if (field.repeated) return { kind: "list", item: element, ...bounds(take("items")) };
+  if (!field.map) return element;
+  const key = { kind: "string", unit: "characters", ...bounds(take("keys")) };
+  return { kind: "map", key, value: element };
+}
+
+function elementShape({ type, resolvedType }, annotated, take) {
+  if (!(resolvedType instanceof protobuf.Type)) return scalarShapes[type](take);
+  if (resolvedType.fullName === ".google.protobuf.Timestamp") return { kind: "timestamp" };
+  const wrapped = wrappedElement(resolvedType);
+  if (wrapped !== undefined) return shapeOf(wrapped, annotated, take);
+  return { kind: "structure", members: fieldsOf(resolvedType, annotated) };
+}
+
+function stringShape(take) {
+  const values = take("values");
+  if (values !== undefined) return { kind: "enum", values: values.split(" ") };
+  const bytes = take("bytes");
+  return {
+    kind: "string",
+    unit: bytes === undefined ? "characters" : "bytes",
+    ...bounds(bytes ?? take("length")),
+    pattern: take("pattern"),
+    ...sensitivity(take),
+  };
+}
+
+function sensitivity(take) {
+  return take("sensitive") === undefined ? {} : { sensitive: true };
+}
+
+function bounds(range) {
+  if (range === undefined) return {};
+  const [whole, min, max] = /^(-?\d+)?\.\.(-?\d+)?$/.exec(range) ?? [];
+  if (whole === undefined) throw new Error(`expected MIN..MAX, MIN.. or ..MAX, not "${range}"`);
+  return { min: min && Number(min), max: max && Number(max) };
+}

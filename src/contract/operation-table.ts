@@ -1,0 +1,447 @@
+// One row per operation. The gRPC service, the fields and their limits come from proto/holdfast/v1,
+// and operations.ts joins the two. An RPC without a row does not compile.
+import type { callFields } from "../generated/call-fields.ts";
+import type { RateGroup } from "./errors/requests.ts";
+import { integer, listOf, required, structure, text } from "./shape.ts";
+
+type CallFields = typeof callFields;
+
+export interface Row<Input extends string = string, Output extends string = string> {
+  /**
+   * Where it runs. `read`: on any node, behind a read barrier. `write`: on the leader, through the
+   * log. `lead`: on the leader, which alone has the data. `local`: on any node, without a barrier.
+   */
+  readonly kind: "read" | "write" | "lead" | "local";
+  /**
+   * What it is authorized on. `secret`: an existing secret, whose tags and resource policy count.
+   * `arn`: any other resource. `*`: no resource. `anyone`: every authenticated caller may use it.
+   */
+  readonly on: "secret" | "arn" | "*" | "anyone";
+  /**
+   * The request fields that the audit log records. Never list a value, a credential or free text.
+   * Tags are recorded without their values.
+   */
+  readonly audit: readonly Input[];
+  /** For a batch: each item of the response's list `of`, and of its `errors`, gets a record too. */
+  readonly auditEach?: { readonly of: Output; readonly as: keyof CallFields };
+  /** The policy action. Default: the service's prefix and the operation's name. */
+  readonly action?: `${string}:${string}`;
+  /**
+   * Further actions that the handler requires. `always`, and `tags` (if the request has tags), are
+   * on the same resource, and TestAccess evaluates them. `sometimes` is every other case.
+   */
+  readonly also?: Readonly<Record<`${string}:${string}`, "always" | "tags" | "sometimes">>;
+  /** Default: the service's group. */
+  readonly rate?: RateGroup;
+  /**
+   * Whether the client may resend a request whose outcome is unknown. `read`: yes. `token`: yes,
+   * because the server deduplicates by `clientRequestToken`, which the client generates.
+   * `token_with_value`: likewise, but only for a request that has a value. `once`: no.
+   * Default: `once` for a write, otherwise `read`.
+   */
+  readonly retry?: "read" | "token" | "token_with_value" | "once";
+  /** The client never sends it to another region, where it would mean something else. */
+  readonly nearOnly?: true;
+}
+
+/** The defaults of each gRPC service's rows. */
+export const serviceDefaults = {
+  SecretsManager: { prefix: "secretsmanager", rate: "changeSecret" },
+  Keys: { prefix: "kms", rate: "cluster" },
+  Cluster: { prefix: "holdfast", rate: "cluster" },
+  Backup: { prefix: "holdfast", rate: "cluster" },
+  Regions: { prefix: "holdfast", rate: "cluster" },
+  Rotation: { prefix: "holdfast", rate: "cluster" },
+  Access: { prefix: "holdfast", rate: "access" },
+  Watch: { prefix: "holdfast", rate: "watch" },
+} as const;
+
+/** What a secret under a customer managed key needs to store a value. */
+const encrypts = { "kms:GenerateDataKey": "sometimes", "kms:Decrypt": "sometimes" } as const;
+
+export const publicRows: {
+  readonly [Name in keyof CallFields]: Row<
+    keyof CallFields[Name]["input"] & string,
+    keyof CallFields[Name]["output"] & string
+  >;
+} = {
+  // SecretsManager
+  CreateSecret: {
+    kind: "write",
+    on: "arn",
+    rate: "createSecret",
+    audit: [
+      "name",
+      "clientRequestToken",
+      "kmsKeyId",
+      "tags",
+      "addReplicaRegions",
+      "forceOverwriteReplicaSecret",
+      "type",
+    ],
+    retry: "token",
+    nearOnly: true,
+    also: {
+      "secretsmanager:TagResource": "tags",
+      "secretsmanager:ReplicateSecretToRegions": "sometimes",
+      ...encrypts,
+    },
+  },
+  PutSecretValue: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "clientRequestToken", "versionStages"],
+    retry: "token",
+    also: encrypts,
+  },
+  UpdateSecret: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "clientRequestToken", "kmsKeyId", "type"],
+    retry: "token_with_value",
+    also: { ...encrypts, "kms:Encrypt": "sometimes" },
+  },
+  UpdateSecretVersionStage: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "versionStage", "removeFromVersionId", "moveToVersionId"],
+  },
+  GetSecretValue: {
+    kind: "read",
+    on: "secret",
+    rate: "getSecretValue",
+    audit: ["secretId", "versionId", "versionStage"],
+    also: { "kms:Decrypt": "sometimes" },
+  },
+  BatchGetSecretValue: {
+    kind: "read",
+    on: "*",
+    rate: "batchGetSecretValue",
+    audit: ["secretIdList", "filters", "maxResults"],
+    auditEach: { of: "secretValues", as: "GetSecretValue" },
+    also: {
+      "secretsmanager:GetSecretValue": "sometimes",
+      "secretsmanager:ListSecrets": "sometimes",
+    },
+  },
+  GetRandomPassword: {
+    kind: "local",
+    on: "*",
+    rate: "getRandomPassword",
+    audit: [
+      "passwordLength",
+      "excludeNumbers",
+      "excludePunctuation",
+      "excludeUppercase",
+      "excludeLowercase",
+      "includeSpace",
+      "requireEachIncludedType",
+    ],
+  },
+  DescribeSecret: { kind: "read", on: "secret", rate: "describeSecret", audit: ["secretId"] },
+  ListSecrets: {
+    kind: "read",
+    on: "*",
+    rate: "listSecrets",
+    audit: ["includePlannedDeletion", "maxResults", "filters", "sortOrder", "sortBy"],
+  },
+  ListSecretVersionIds: {
+    kind: "read",
+    on: "secret",
+    rate: "listSecretVersionIds",
+    audit: ["secretId", "maxResults", "includeDeprecated"],
+  },
+  DeleteSecret: {
+    kind: "write",
+    on: "secret",
+    rate: "deleteSecret",
+    audit: ["secretId", "recoveryWindowInDays", "forceDeleteWithoutRecovery"],
+    nearOnly: true,
+  },
+  RestoreSecret: { kind: "write", on: "secret", rate: "restoreSecret", audit: ["secretId"] },
+  TagResource: { kind: "write", on: "secret", rate: "tagResource", audit: ["secretId", "tags"] },
+  UntagResource: {
+    kind: "write",
+    on: "secret",
+    rate: "tagResource",
+    audit: ["secretId", "tagKeys"],
+  },
+  RotateSecret: {
+    kind: "write",
+    on: "secret",
+    rate: "rotateSecret",
+    audit: [
+      "secretId",
+      "clientRequestToken",
+      "rotationLambdaArn",
+      "rotationRules",
+      "externalSecretRotationRoleArn",
+      "rotateImmediately",
+    ],
+    retry: "token",
+    also: { "lambda:InvokeFunction": "sometimes" },
+  },
+  CancelRotateSecret: { kind: "write", on: "secret", rate: "rotateSecret", audit: ["secretId"] },
+  PutResourcePolicy: {
+    kind: "write",
+    on: "secret",
+    rate: "resourcePolicy",
+    audit: ["secretId", "blockPublicPolicy"],
+  },
+  GetResourcePolicy: { kind: "read", on: "secret", rate: "resourcePolicy", audit: ["secretId"] },
+  DeleteResourcePolicy: {
+    kind: "write",
+    on: "secret",
+    rate: "resourcePolicy",
+    audit: ["secretId"],
+  },
+  ValidateResourcePolicy: {
+    kind: "read",
+    on: "secret",
+    rate: "resourcePolicy",
+    audit: ["secretId"],
+    also: { "secretsmanager:PutResourcePolicy": "always" },
+  },
+  ReplicateSecretToRegions: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "addReplicaRegions", "forceOverwriteReplicaSecret"],
+    also: { "kms:Decrypt": "sometimes" },
+  },
+  RemoveRegionsFromReplication: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "removeReplicaRegions"],
+  },
+  StopReplicationToReplica: { kind: "write", on: "secret", audit: ["secretId"], nearOnly: true },
+
+  // Keys
+  CreateKey: {
+    kind: "write",
+    on: "arn",
+    audit: ["aliasName", "tags"],
+    also: { "kms:CreateAlias": "sometimes" },
+  },
+  DescribeKey: { kind: "read", on: "arn", audit: ["keyId"] },
+  ListKeys: { kind: "read", on: "*", audit: ["limit"] },
+  UpdateKeyDescription: { kind: "write", on: "arn", audit: ["keyId"] },
+  TagKey: { kind: "write", on: "arn", audit: ["keyId", "tags"], action: "kms:TagResource" },
+  UntagKey: { kind: "write", on: "arn", audit: ["keyId", "tagKeys"], action: "kms:UntagResource" },
+  CreateAlias: { kind: "write", on: "arn", audit: ["aliasName", "targetKeyId"] },
+  UpdateAlias: { kind: "write", on: "arn", audit: ["aliasName", "targetKeyId"] },
+  DeleteAlias: { kind: "write", on: "arn", audit: ["aliasName"] },
+  GetKeyPolicy: { kind: "read", on: "arn", audit: ["keyId"] },
+  PutKeyPolicy: { kind: "write", on: "arn", audit: ["keyId"] },
+  EnableKey: { kind: "write", on: "arn", audit: ["keyId"] },
+  DisableKey: { kind: "write", on: "arn", audit: ["keyId"] },
+  ScheduleKeyDeletion: {
+    kind: "write",
+    on: "arn",
+    audit: ["keyId", "pendingWindowInDays", "force"],
+  },
+  CancelKeyDeletion: { kind: "write", on: "arn", audit: ["keyId"] },
+  RotateKeyOnDemand: { kind: "write", on: "arn", audit: ["keyId", "destroyRetired"] },
+  EnableKeyRotation: { kind: "write", on: "arn", audit: ["keyId", "rotationPeriodInDays"] },
+  DisableKeyRotation: { kind: "write", on: "arn", audit: ["keyId"] },
+
+  // Cluster
+  Status: { kind: "local", on: "anyone", rate: "status", audit: [] },
+  ListMembers: { kind: "lead", on: "*", audit: [] },
+  InviteMember: { kind: "write", on: "*", audit: ["nodeId", "lifetimeSeconds", "learner"] },
+  PromoteMember: { kind: "write", on: "*", audit: ["nodeId"] },
+  ReplaceMember: { kind: "write", on: "*", audit: ["nodeId", "replacementId"] },
+  RemoveMember: { kind: "write", on: "*", audit: ["nodeId", "force"] },
+  TransferLeadership: { kind: "write", on: "*", audit: ["nodeId"] },
+  ListAuditHeads: { kind: "read", on: "*", audit: [] },
+  ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
+
+  // Backup
+  CreateBackup: { kind: "read", on: "*", audit: [] },
+  RecreateSecret: {
+    kind: "write",
+    on: "*",
+    audit: ["name", "arn", "clientRequestToken", "kmsKeyId", "tags", "type"],
+    retry: "token",
+    also: { "secretsmanager:CreateSecret": "sometimes", "secretsmanager:TagResource": "sometimes" },
+  },
+
+  // Regions
+  ListRegions: { kind: "lead", on: "*", audit: [] },
+  InviteRegion: { kind: "write", on: "*", audit: ["lifetimeSeconds"] },
+  JoinRegion: { kind: "write", on: "*", audit: [] },
+  ForgetRegion: { kind: "write", on: "*", audit: ["region", "dryRun"] },
+  CompareRegion: {
+    kind: "write",
+    on: "*",
+    audit: ["region", "decide"],
+    also: { "holdfast:FailOver": "sometimes" },
+  },
+  ShareIdentities: { kind: "write", on: "*", audit: ["region"] },
+  FollowIdentities: { kind: "write", on: "*", audit: ["region", "force"] },
+  ProtectRegion: { kind: "write", on: "*", audit: ["to", "prefix", "tags"] },
+  UnprotectRegion: { kind: "write", on: "*", audit: ["to", "prefix", "tags"] },
+  ListProtection: { kind: "read", on: "*", audit: [] },
+  CheckReadiness: {
+    kind: "lead",
+    on: "*",
+    audit: ["to"],
+    retry: "once",
+    also: { "secretsmanager:ListSecrets": "always" },
+  },
+  SetStandIn: { kind: "write", on: "*", audit: ["region", "enabled"] },
+  SwitchOver: { kind: "write", on: "*", audit: ["to", "prefix", "dryRun", "name"] },
+  FailOver: { kind: "write", on: "*", audit: ["from", "prefix", "dryRun", "name"] },
+  FailBack: { kind: "write", on: "*", audit: ["prefix", "dryRun", "name"] },
+  ListOrphans: { kind: "read", on: "*", audit: ["prefix"] },
+  GetOrphan: {
+    kind: "read",
+    on: "*",
+    audit: ["id"],
+    also: {
+      "secretsmanager:GetSecretValue": "sometimes",
+      "secretsmanager:DescribeSecret": "sometimes",
+      "secretsmanager:GetResourcePolicy": "sometimes",
+    },
+  },
+  AdoptOrphan: {
+    kind: "write",
+    on: "*",
+    audit: ["id", "label", "dryRun"],
+    also: { "secretsmanager:PutSecretValue": "sometimes", "holdfast:FailOver": "sometimes" },
+  },
+  DiscardOrphan: {
+    kind: "write",
+    on: "*",
+    audit: ["id", "dryRun"],
+    also: {
+      "secretsmanager:DeleteResourcePolicy": "sometimes",
+      "secretsmanager:UntagResource": "sometimes",
+    },
+  },
+
+  // Rotation
+  ListRotations: { kind: "read", on: "*", audit: ["failed", "maxResults"] },
+  DescribeRotation: { kind: "read", on: "secret", audit: ["secretId"] },
+  CheckRotation: {
+    kind: "lead",
+    on: "secret",
+    audit: ["secretId", "rotationLambdaArn"],
+    retry: "once",
+  },
+  RetryRotation: { kind: "write", on: "secret", audit: ["secretId"] },
+  AbandonRotation: { kind: "write", on: "secret", audit: ["secretId"] },
+  RegisterRotationFunction: { kind: "write", on: "*", audit: ["name", "url", "grpc", "builtin"] },
+  ListRotationFunctions: { kind: "read", on: "*", audit: [] },
+  RemoveRotationFunction: { kind: "write", on: "*", audit: ["name"] },
+
+  // Access
+  WhoAmI: { kind: "read", on: "anyone", audit: [] },
+  CreatePrincipal: {
+    kind: "write",
+    on: "arn",
+    audit: ["principal", "permissionsBoundary", "tags"],
+  },
+  DescribePrincipal: { kind: "read", on: "arn", audit: ["principal"] },
+  ListPrincipals: { kind: "read", on: "*", audit: ["maxResults"] },
+  UpdatePrincipal: {
+    kind: "write",
+    on: "arn",
+    audit: ["principal", "disabled", "permissionsBoundary", "tags", "removeTags"],
+  },
+  DeletePrincipal: { kind: "write", on: "arn", audit: ["principal"] },
+  CreateGroup: { kind: "write", on: "arn", audit: ["group"] },
+  ListGroups: { kind: "read", on: "*", audit: ["maxResults"] },
+  DeleteGroup: { kind: "write", on: "arn", audit: ["group"] },
+  AddToGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
+  RemoveFromGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
+  PutPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
+  LintPolicy: { kind: "read", on: "anyone", audit: ["policyKind"] },
+  DescribePolicy: { kind: "read", on: "arn", audit: ["policyName", "holder"] },
+  ListPolicies: { kind: "read", on: "*", audit: ["maxResults"] },
+  DeletePolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
+  AttachPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
+  DetachPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
+  CreateAccessKey: { kind: "write", on: "arn", audit: ["principal"] },
+  UpdateAccessKey: { kind: "write", on: "arn", audit: ["principal", "accessKeyId", "active"] },
+  DeleteAccessKey: { kind: "write", on: "arn", audit: ["principal", "accessKeyId"] },
+  CreateToken: { kind: "write", on: "arn", audit: ["principal", "lifetimeSeconds"] },
+  UpdateToken: { kind: "write", on: "arn", audit: ["principal", "tokenId", "active"] },
+  DeleteToken: { kind: "write", on: "arn", audit: ["principal", "tokenId"] },
+  ListCredentials: { kind: "read", on: "arn", audit: ["principal"] },
+  AssumeRole: {
+    kind: "read",
+    on: "arn",
+    audit: ["role", "sessionName", "durationSeconds", "tags"],
+    action: "sts:AssumeRole",
+    retry: "once",
+    also: { "sts:TagSession": "tags" },
+  },
+  EndSessions: { kind: "write", on: "arn", audit: ["principal"] },
+  PutIdentityProvider: {
+    kind: "write",
+    on: "arn",
+    audit: ["provider", "issuer", "audience", "keysUrl"],
+  },
+  ListIdentityProviders: { kind: "read", on: "*", audit: ["maxResults"] },
+  DeleteIdentityProvider: { kind: "write", on: "arn", audit: ["provider"] },
+  BindIdentity: { kind: "write", on: "arn", audit: ["provider", "principal", "claims"] },
+  UnbindIdentity: { kind: "write", on: "arn", audit: ["provider", "principal", "identityId"] },
+  ExplainDecision: { kind: "local", on: "*", audit: ["decisionId"] },
+  TestAccess: { kind: "read", on: "arn", audit: ["principal", "action", "resource"] },
+
+  // Watch
+  Watch: {
+    kind: "read",
+    on: "*",
+    action: "secretsmanager:ListSecrets",
+    also: { "secretsmanager:DescribeSecret": "sometimes" },
+    audit: [],
+  },
+};
+
+/** Accesses in one NoteAccesses request; apply accepts any number. */
+export const noteAccessesMax = 500;
+
+const day = required(integer({ min: 0 }));
+
+/** What nodes request from their leader. These have no RPC, so their fields are declared here. */
+export const nodeRows = {
+  NoteAccesses: {
+    kind: "lead",
+    input: {
+      day,
+      reads: required(
+        listOf(
+          structure({
+            name: required(text({ min: 1, max: 512 })),
+            arn: required(text({ min: 20, max: 2048 })),
+            versionIds: required(listOf(text({ min: 32, max: 64 }), { min: 1 })),
+          }),
+          { min: 1, max: noteAccessesMax },
+        ),
+      ),
+    },
+  },
+  NoteCredentialUses: {
+    kind: "lead",
+    input: {
+      day,
+      credentials: required(listOf(text({ min: 1, max: 128 }), { min: 1, max: noteAccessesMax })),
+    },
+  },
+  NoteAuditHead: {
+    kind: "lead",
+    input: {
+      chainId: required(text({ min: 1, max: 200 })),
+      seq: required(integer({ min: 1 })),
+      hash: required(text({ min: 64, max: 64, pattern: "[0-9a-f]+" })),
+    },
+  },
+  AnnounceListener: {
+    kind: "write",
+    input: {
+      nodeId: required(text({ min: 1, max: 64 })),
+      address: required(text({ min: 1, max: 300 })),
+    },
+  },
+} as const;
