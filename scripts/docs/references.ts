@@ -2,8 +2,13 @@
 import { status } from "@grpc/grpc-js";
 import { globalKeyReaders } from "../../src/access/context-keys.ts";
 import { operatorNames } from "../../src/access/policy-condition.ts";
-import { keysOfSecret, secretActions } from "../../src/access/secret-actions.ts";
-import { kmsReaders, roleKeyReaders, secretTagReaders } from "../../src/access/secret-keys.ts";
+import {
+  keysOfSecret,
+  secretActions,
+  kmsReaders,
+  roleKeyReaders,
+  secretTagReaders,
+} from "../../src/access/secret-actions.ts";
 import { NodeMetrics } from "../../src/observability/node-metrics.ts";
 import { backupFigures, type BackupStatusDeps } from "../../src/node/backups/backup-status.ts";
 import { limitsSection } from "../../src/node/config/limits-section.ts";

@@ -2,9 +2,10 @@
 // small letters, those of tags too (AWS: IAM User Guide, "AWS global condition context keys").
 import type { AccessFacts, CallerFacts } from "./access-facts.ts";
 import { dateText } from "./policy-number.ts";
-import type { ContextKeys } from "./policy-template.ts";
-import { keysOfSecret, secretActions } from "./secret-actions.ts";
+import type { ContextKeys } from "./policy-pattern.ts";
 import {
+  keysOfSecret,
+  secretActions,
   kmsReaders,
   roleKeyReaders,
   secretKeyReaders,
@@ -12,7 +13,7 @@ import {
   type KeyReader,
   type KeyValue,
   type TagReader,
-} from "./secret-keys.ts";
+} from "./secret-actions.ts";
 
 /**
  * `action` as in a policy. Our own have all keys of a secret: a Deny by tag would else not reach

@@ -4,8 +4,7 @@ import { readConditions } from "./policy-condition.ts";
 import type { Clause, PolicyDocument, PolicyStatement, PolicyVersion } from "./policy-document.ts";
 import { readPolicyJson, shownText, type PolicyJson } from "./policy-json.ts";
 import { readPrincipals, type PolicyPrincipal } from "./policy-principal.ts";
-import { ProblemList, type PolicyProblem } from "./policy-problems.ts";
-import { textsOf } from "./policy-texts.ts";
+import { ProblemList, type PolicyProblem, textsOf } from "./policy-problems.ts";
 
 export type PolicyParsing =
   | { readonly ok: true; readonly policy: PolicyDocument }

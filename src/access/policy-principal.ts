@@ -1,8 +1,7 @@
 // Whom a statement of a resource policy is about (AWS: IAM JSON policy, Principal).
 import { shownText, type PolicyJson, type PolicyObject } from "./policy-json.ts";
 import { hasWildcard } from "./policy-pattern.ts";
-import type { ProblemList } from "./policy-problems.ts";
-import { textsOf } from "./policy-texts.ts";
+import { type ProblemList, textsOf } from "./policy-problems.ts";
 
 export type PolicyPrincipal =
   /** `"*"`, or `{"AWS": "*"}`, which means the same: known or not. */

@@ -1,5 +1,6 @@
 // What is wrong with a policy, with the places. The sentences that begin a finding are AWS's
 // (Secrets Manager User Guide, "Validate a resource-based policy").
+import type { PolicyJson } from "./policy-json.ts";
 
 export type PolicyProblemKind = "syntax" | "principal" | "service_principal";
 
@@ -48,4 +49,34 @@ const leads: Readonly<Record<PolicyProblemKind, string>> = {
 /** What is wrong, and where, as two sentences. `subject` such as `resource policy`. */
 export function describeProblem({ kind, at, reason }: PolicyProblem, subject: string): string {
   return `This ${subject} ${leads[kind]} At ${at}: ${reason}.`;
+}
+
+// One text or a list of texts: what most elements of a policy hold.
+
+export interface LocatedText {
+  readonly text: string;
+  readonly at: string;
+}
+
+/** Reports what is neither, and an empty list or text, which would say nothing. */
+export function textsOf(
+  json: PolicyJson,
+  at: string,
+  problems: ProblemList,
+): readonly LocatedText[] {
+  if (json.kind !== "list") return textOf(json, at, problems);
+  if (json.items.length === 0) problems.report("syntax", at, "the list is empty");
+  return json.items.flatMap((item, place) => textOf(item, `${at}[${place}]`, problems));
+}
+
+function textOf(json: PolicyJson, at: string, problems: ProblemList): readonly LocatedText[] {
+  if (json.kind !== "text") {
+    problems.report("syntax", at, "a text is expected");
+    return [];
+  }
+  if (json.text === "") {
+    problems.report("syntax", at, "the text is empty");
+    return [];
+  }
+  return [{ text: json.text, at }];
 }

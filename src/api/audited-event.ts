@@ -6,8 +6,7 @@ import type {
   SessionContext,
   UserIdentity,
 } from "../audit/audit-event.ts";
-import type { Principal } from "../access/principal.ts";
-import type { Session } from "../access/session.ts";
+import type { Principal, Session } from "../access/principal.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { RefusedError } from "../contract/errors/errors.ts";

@@ -13,7 +13,7 @@ import {
 import type { ServiceDefinition } from "@grpc/proto-loader";
 import type { Clock } from "../base/clock.ts";
 import type { Message } from "../base/message-shape.ts";
-import { serverNameOf } from "../base/server-name.ts";
+import { serverNameOf } from "../base/host-and-port.ts";
 import { placeOf } from "./endpoints.ts";
 
 export interface Trust {

@@ -1,8 +1,7 @@
 // What a sealed blob is bound to, as unambiguous bytes: the label, a zero byte, then every field
 // behind its length. No field is optional, and their order is that of the table in DESIGN.md.
 import { assert } from "../base/assert.ts";
-import { setU32 } from "../base/big-endian.ts";
-import { byteText, shortLivedBytes, writeLatin1 } from "../base/bytes.ts";
+import { setU32, byteText, shortLivedBytes, writeLatin1 } from "../base/bytes.ts";
 import { labelOf, type Purpose } from "./purpose.ts";
 
 const lengthBytes = 4;

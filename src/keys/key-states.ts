@@ -2,7 +2,7 @@
 // states of AWS KMS keys"), and what it becomes.
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
-import type { Key } from "../generated/record-types.ts";
+import type { Key, KeyVersion } from "../generated/record-types.ts";
 
 export type KeyState = Key["state"];
 
@@ -69,4 +69,28 @@ export function isToBeDestroyed({ deletion }: Key, now: EpochMs): boolean {
 /** What is left: who asks for the key is told what became of it. Its material is gone for good. */
 export function destroyed(key: Key): Key {
   return { ...key, state: "Destroyed", deletion: undefined, versions: [], aliases: [] };
+}
+
+// When a key gets a new version, and what that makes of it.
+
+/** Versions that one key may have at a time. */
+export const keyVersionsMax = 100;
+
+/** The version that seals. A destroyed key has none. */
+export function newestVersion({ versions }: Key): KeyVersion | undefined {
+  return versions.at(-1);
+}
+
+/** Absent when it is not rotated by itself, or has as many versions as a key may have. */
+export function nextRotationAt(key: Key): EpochMs | undefined {
+  const newest = newestVersion(key);
+  const { rotationPeriodDays: days } = key;
+  if (days === undefined || newest === undefined || !mayDo(key, "rotate")) return undefined;
+  if (key.versions.length >= keyVersionsMax) return undefined;
+  return epochMs(newest.createdAt + days * dayMs);
+}
+
+/** The one after the newest; numbers are never used again. */
+export function nextVersionNumber(key: Key): number {
+  return (newestVersion(key)?.version ?? 0) + 1;
 }

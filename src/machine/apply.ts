@@ -1,32 +1,34 @@
 // One committed command in, rows to write and one outcome out. Every node that applies the same log
 // comes to the same rows: no clock, no chance, nothing but the view and the command.
-import { assert } from "../base/assert.ts";
+import { assert, unreachable } from "../base/assert.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
+import type { Applied, AppliedAndCounted } from "./applied.ts";
+import { changeRecords, type ChangeRecords } from "./change-records.ts";
+import { changedRows, countersAfter, historyRows } from "./changed-rows.ts";
+import type { Command, Envelope, Reply, CommandKind } from "./command.ts";
+import { dataKeyRows, isSealedInTime, mayReplace } from "./data-keys.ts";
+import { applyToKeys, isOfKeys, type KeysCommand } from "./keyring-commands.ts";
+import { applyToMembers, isOfMembers, type MembershipCommand } from "./membership.ts";
+import { placeSecrets, type PlaceSecrets } from "./place-secrets.ts";
+import type { Counters, RowChange, StateView } from "./state-view.ts";
 import { changeRotation } from "../secrets/commands/change-rotation.ts";
 import { createSecret } from "../secrets/commands/create-secret.ts";
-import { deleteResourcePolicy } from "../secrets/commands/delete-resource-policy.ts";
-import { deleteSecret } from "../secrets/commands/delete-secret.ts";
-import { putResourcePolicy } from "../secrets/commands/put-resource-policy.ts";
+import {
+  deleteSecret,
+  restoreSecret,
+  purgeSecret,
+  type PurgeSecrets,
+} from "../secrets/commands/delete-secret.ts";
+import { noteAccess, type NoteAccesses } from "../secrets/commands/note-accesses.ts";
+import { deleteResourcePolicy, putResourcePolicy } from "../secrets/commands/resource-policy.ts";
 import { putSecretValue } from "../secrets/commands/put-secret-value.ts";
-import { restoreSecret } from "../secrets/commands/restore-secret.ts";
-import { tagResource } from "../secrets/commands/tag-resource.ts";
-import { untagResource } from "../secrets/commands/untag-resource.ts";
+import { rewrapSecret, type RewrapDataKeys } from "../secrets/commands/rewrap-data-keys.ts";
+import { tagResource, untagResource } from "../secrets/commands/tag-resource.ts";
 import { updateSecret } from "../secrets/commands/update-secret.ts";
 import { updateVersionStage } from "../secrets/commands/update-version-stage.ts";
-import { nextDocument } from "../secrets/placement.ts";
-import type { SecretChange, SecretRecord } from "../secrets/secret.ts";
-import type { Applied, AppliedAndCounted } from "./applied.ts";
-import type { Command, Envelope, Reply } from "./command.ts";
-import { applyToMany, isOfMany, type ManyCommand } from "./apply-to-many.ts";
-import { changedRows, countersAfter, historyRows } from "./changed-rows.ts";
-import { changeRecords, type ChangeRecords } from "./change-records.ts";
-import { placeSecrets, type PlaceSecrets } from "./place-secrets.ts";
-import { refusalByPlace } from "./region-fence.ts";
-import { dataKeyRows, isSealedInTime } from "./data-keys.ts";
-import { applyToMembers, isOfMembers, type MembershipCommand } from "./membership.ts";
-import { applyToKeys, isOfKeys, type KeysCommand } from "./keyring-commands.ts";
-import type { Counters, RowChange, StateView } from "./state-view.ts";
+import { nextDocument, isReplica, explicitCopies } from "../secrets/placement.ts";
+import type { SecretChange, SecretRecord, SecretTarget } from "../secrets/secret.ts";
 
 /**
  * Applies one command.
@@ -123,4 +125,111 @@ function countersRow(before: Counters, counters: Counters): readonly RowChange[]
     before.secretCount === counters.secretCount &&
     before.recordRevision === counters.recordRevision;
   return isSame ? [] : [{ row: "counters", counters }];
+}
+
+// Commands that concern many secrets: the same small change to each, in the order they are named.
+// They refuse nothing: what does not fit a secret leaves that one alone.
+
+export type ManyCommand = NoteAccesses | PurgeSecrets | RewrapDataKeys;
+
+const manyKinds: ReadonlySet<Command["kind"]> = new Set<ManyCommand["kind"]>([
+  "note_accesses",
+  "purge_secrets",
+  "rewrap_data_keys",
+]);
+
+function isOfMany(command: Command): command is ManyCommand {
+  return manyKinds.has(command.kind);
+}
+
+function applyToMany(view: StateView, command: ManyCommand, counters: Counters): AppliedAndCounted {
+  const start = { view, counters };
+  switch (command.kind) {
+    case "note_accesses": {
+      const { day, reads } = command;
+      const changed = changeEach(start, reads, (secret, read) => noteAccess(secret, read, day));
+      return { ...changed, outcome: accept(undefined, {}) };
+    }
+    case "purge_secrets": {
+      const { lastAt } = counters;
+      const changed = changeEach(start, command.targets, (secret, target) =>
+        purgeSecret(secret, target, lastAt),
+      );
+      return { ...changed, outcome: accept(undefined, { purged: changed.changedCount }) };
+    }
+    case "rewrap_data_keys":
+      return rewrapEach(start, command);
+    default:
+      return unreachable(command, "command kind");
+  }
+}
+
+/** Only where the value is still the one whose data key was sealed again. */
+function rewrapEach(start: ManyStart, { secrets }: RewrapDataKeys): AppliedAndCounted {
+  const { view } = start;
+  const values: RowChange[] = [];
+  const changed = changeEach(start, secrets, (secret, target) => {
+    const dataKeys = target.dataKeys.filter((each) => mayReplace(view, target.name, each));
+    const change = rewrapSecret(secret, target, dataKeys);
+    if (change !== undefined) values.push(...dataKeyRows(view, change.secret, dataKeys));
+    return change;
+  });
+  return {
+    changes: [...changed.changes, ...values],
+    counters: changed.counters,
+    outcome: accept(undefined, { rewrapped: values.length }),
+  };
+}
+
+interface ManyStart {
+  readonly view: StateView;
+  readonly counters: Counters;
+}
+
+interface ChangedMany extends Pick<AppliedAndCounted, "changes" | "counters"> {
+  readonly changedCount: number;
+}
+
+/** A secret that is named twice is met as the first time left it. */
+function changeEach<Target extends SecretTarget>(
+  { view, counters }: ManyStart,
+  targets: readonly Target[],
+  change: (secret: SecretRecord | undefined, target: Target) => SecretChange | undefined,
+): ChangedMany {
+  const left = new Map<string, SecretRecord | undefined>();
+  const changes: RowChange[] = [];
+  let counted = counters;
+  let changedCount = 0;
+  for (const target of targets) {
+    const { name } = target;
+    const before = left.has(name) ? left.get(name) : view.secret(name);
+    const changed = change(before, target);
+    if (changed === undefined) continue;
+    left.set(name, changed.secret);
+    changes.push(...changedRows({ name, before }, changed, counters.lastAt));
+    counted = countersAfter(counted, before, changed.secret);
+    changedCount += 1;
+  }
+  return { changes, counters: counted, changedCount };
+}
+
+// What the place of a secret forbids, checked where every node does the same: a command that was
+// planned before another region took over must not come through after it.
+
+/**
+ * Refuses `replica_read_only` for a secret that another region decides about, and
+ * `secret_has_replicas` for the deletion of one that others have copies of.
+ */
+function refusalByPlace(
+  secret: SecretRecord | undefined,
+  command: SecretTarget & { readonly kind: CommandKind },
+): ReturnType<typeof refuse> | undefined {
+  // CreateSecret changes no secret that is there, and says so itself.
+  if (secret === undefined) return undefined;
+  if (secret.arn !== command.arn) return undefined;
+  if (command.kind === "create_secret") return undefined;
+  if (isReplica(secret)) return refuse("replica_read_only", {});
+  const regions = explicitCopies(secret).map(({ region }) => region);
+  if (command.kind !== "delete_secret" || regions.length === 0) return undefined;
+  return refuse("secret_has_replicas", { name: secret.name, arn: secret.arn, regions });
 }

@@ -7,19 +7,26 @@ import type { CreateSecret, CreateSecretReply } from "../secrets/commands/create
 import type {
   DeleteResourcePolicy,
   DeleteResourcePolicyReply,
-} from "../secrets/commands/delete-resource-policy.ts";
-import type { DeleteSecret, DeleteSecretReply } from "../secrets/commands/delete-secret.ts";
-import type { NoteAccesses, NoteAccessesReply } from "../secrets/commands/note-accesses.ts";
-import type { PurgeSecrets, PurgeSecretsReply } from "../secrets/commands/purge-secrets.ts";
-import type {
   PutResourcePolicy,
   PutResourcePolicyReply,
-} from "../secrets/commands/put-resource-policy.ts";
+} from "../secrets/commands/resource-policy.ts";
+import type {
+  DeleteSecret,
+  DeleteSecretReply,
+  RestoreSecret,
+  RestoreSecretReply,
+  PurgeSecrets,
+  PurgeSecretsReply,
+} from "../secrets/commands/delete-secret.ts";
+import type { NoteAccesses, NoteAccessesReply } from "../secrets/commands/note-accesses.ts";
 import type { PutSecretValue, PutSecretValueReply } from "../secrets/commands/put-secret-value.ts";
-import type { RestoreSecret, RestoreSecretReply } from "../secrets/commands/restore-secret.ts";
 import type { RewrapDataKeys, RewrapDataKeysReply } from "../secrets/commands/rewrap-data-keys.ts";
-import type { TagResource, TagResourceReply } from "../secrets/commands/tag-resource.ts";
-import type { UntagResource, UntagResourceReply } from "../secrets/commands/untag-resource.ts";
+import type {
+  TagResource,
+  TagResourceReply,
+  UntagResource,
+  UntagResourceReply,
+} from "../secrets/commands/tag-resource.ts";
 import type { UpdateSecret, UpdateSecretReply } from "../secrets/commands/update-secret.ts";
 import type {
   UpdateVersionStage,

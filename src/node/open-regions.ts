@@ -11,12 +11,11 @@ import {
   listenerHandlers,
 } from "../replication/receiving/announce-listener.ts";
 import { answerLink } from "../replication/receiving/answer-link.ts";
-import type { RegionServiceParts } from "../replication/region-card.ts";
+import { type RegionServiceParts, knownRegions } from "../replication/known-regions.ts";
 import { identityHandlers } from "../replication/operations/identity-handlers.ts";
-import { knownRegions } from "../replication/known-regions.ts";
 import { protectionHandlers } from "../replication/operations/protection-handlers.ts";
 import { RegionProtection } from "../replication/protection/region-protection.ts";
-import { lagOf, type RegionLag } from "../replication/sending/region-lag.ts";
+import { lagOf, type RegionLag } from "../replication/sending/failed-replicas.ts";
 import { regionHandlers } from "../replication/operations/region-handlers.ts";
 import { RegionLinks } from "../replication/sending/region-links.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";

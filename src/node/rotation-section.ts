@@ -6,7 +6,7 @@ import { functionAt } from "../rotation/function-at.ts";
 import { RotationUpkeep } from "../rotation/rotation-upkeep.ts";
 import type { RotationEvent } from "../rotation/run-rotation.ts";
 import { nodeCaller } from "../services/node-caller.ts";
-import { rotationRequestId } from "../services/secrets/tell-given-up.ts";
+import { rotationRequestId } from "../services/secrets/audit-events.ts";
 import type { ServiceParts } from "../services/parts.ts";
 import type { Configuration } from "./config/config.ts";
 

@@ -13,8 +13,7 @@ import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import { counterOf } from "../storage/codecs/internal-codec.ts";
 import { textOr } from "../storage/codecs/message-fields.ts";
 import { sharedSecrets } from "./document-digests.ts";
-import type { LinkAnswer, LinkRequest } from "./link-codec.ts";
-import type { RegionWire } from "./region-wire.ts";
+import type { LinkAnswer, LinkRequest, RegionWire } from "./region-wire.ts";
 
 /** In one answer, and so in one command of the home. */
 const readsMost = 500;

@@ -1,8 +1,9 @@
 // Another region becomes the home of many secrets: with the old home's consent, which loses
 // nothing, or without. Worked through in pieces, so that a call has an end; asked again it goes on.
 import { regionOf } from "../base/arn.ts";
-import type { EpochMs } from "../base/ids.ts";
+import { type EpochMs, epochMs } from "../base/ids.ts";
 import { featureLevel, returnFeatureLevel } from "../machine/feature-level.ts";
+import { sharedSecrets } from "./document-digests.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";
 import {
   homeRegionOf,
@@ -14,12 +15,11 @@ import {
   type Placement,
   type RegionCopy,
 } from "../secrets/placement.ts";
+import { rotationDueAt, type SecretRotation } from "../secrets/rotation.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import type { OperationCall } from "../services/operation-call.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import { stateTime } from "../services/state-time.ts";
-import { sharedSecrets } from "./document-digests.ts";
-import { pausedRotation } from "./rotation-pause.ts";
 
 /** What one command changes. */
 const atOnce = 100;
@@ -194,4 +194,28 @@ function isInSyncAt({ placement }: SecretRecord, region: string): boolean {
   const copy = placement?.copies.find((each) => each.region === region);
   if (placement === undefined || copy?.task !== "copy" || copy.failure !== undefined) return false;
   return !isOwed(copy, placement);
+}
+
+// A home that was taken over from may live on, and be in the middle of a rotation. Its successor
+// makes no value of its own for a while, so that the two do not tell one target different ones.
+
+const pauseMs = 600_000;
+
+/**
+ * The rotation of a secret that is taken over `now`, put off to the end of the pause. Nothing where
+ * it is not due before, or has its value: that is the old home's, and the target may have it.
+ */
+function pausedRotation(secret: SecretRecord, now: EpochMs): SecretRotation | undefined {
+  const { rotation, versions } = secret;
+  const delayMs = now + pauseMs - (rotationDueAt(secret) ?? Infinity);
+  if (rotation === undefined || delayMs <= 0) return undefined;
+  const later = (at: EpochMs): EpochMs => epochMs(at + delayMs);
+  const { run, window } = rotation;
+  const revision = rotation.revision + 1;
+  if (run?.state !== "running") {
+    const moved = window && { opensAt: later(window.opensAt), closesAt: later(window.closesAt) };
+    return { ...rotation, revision, window: moved };
+  }
+  if (versions.has(run.versionId)) return undefined;
+  return { ...rotation, revision, run: { ...run, at: later(run.at), until: later(run.until) } };
 }

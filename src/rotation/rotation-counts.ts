@@ -1,7 +1,7 @@
 // How many rotations want somebody's attention, for whoever watches the region.
 import type { EpochMs } from "../base/ids.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import { hourMs } from "../secrets/calendar.ts";
+import { hourMs } from "../secrets/rotation-window.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 
 export interface RotationCounts {

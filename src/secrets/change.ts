@@ -1,5 +1,5 @@
 // What a command made of one secret, in the few shapes that occur.
-import { without } from "../base/without.ts";
+import { without } from "../base/objects.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "./secret.ts";
 
 /**
@@ -36,4 +36,15 @@ export function isTarget(
 /** The identity that every reply carries. */
 export function identityOf({ name, arn }: SecretRecord): SecretTarget {
   return { name, arn };
+}
+
+// Optional texts of a secret, as callers give them.
+
+/** Not given keeps what there was; the empty string removes it (AWS: UpdateSecret). */
+export function textAfter(
+  before: string | undefined,
+  given: string | undefined,
+): string | undefined {
+  if (given === undefined) return before;
+  return given === "" ? undefined : given;
 }

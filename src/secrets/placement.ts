@@ -2,10 +2,9 @@
 // of a secret: every change makes a new one, and of two documents the later mark wins.
 import { regionOf, arnIn, type SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
-import { withMembers } from "../base/with-members.ts";
+import { withMembers, without } from "../base/objects.ts";
 import type { SecretChange, SecretRecord } from "./secret.ts";
 import { withVersion } from "./versions.ts";
-import { without } from "../base/without.ts";
 
 /** A moment in the life of a document. */
 export interface DocumentMark {

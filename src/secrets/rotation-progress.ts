@@ -1,16 +1,17 @@
 // What a rotation becomes by what happens to it: pure successors, made by the leader when it plans,
 // and while commands are applied when a value is written by hand. Rules of windows are elsewhere.
 import { epochMs, type EpochMs } from "../base/ids.ts";
-import { hourMs } from "./calendar.ts";
-import type { PartnerRotation, RotationRun, RotationStep, SecretRotation } from "./rotation.ts";
-import { parseRotationRules, type GivenRotationRules } from "./rotation-rules.ts";
 import {
+  hourMs,
   nextWindow,
   windowAfterFailure,
   type RotationWindow,
   type WindowOrigin,
 } from "./rotation-window.ts";
-import { currentLabel, type SecretRecord, type VersionId } from "./secret.ts";
+import type { Labels } from "./labels.ts";
+import { parseRotationRules, type GivenRotationRules } from "./rotation-rules.ts";
+import type { PartnerRotation, RotationRun, RotationStep, SecretRotation } from "./rotation.ts";
+import { currentLabel, type SecretRecord, type VersionId, pendingLabel } from "./secret.ts";
 
 /** What a caller asks of RotateSecret. An absent member keeps what it was. */
 export interface RotationWish {
@@ -212,4 +213,49 @@ function lastValueAt({ labels, versions, createdAt, rotation }: SecretRecord): E
   const valueAt = current?.createdAt ?? createdAt;
   const rotatedAt = rotation?.rotatedAt ?? valueAt;
   return rotatedAt > valueAt ? rotatedAt : valueAt;
+}
+
+// What a rotation makes of labels that somebody else moved (AWS: "Troubleshoot rotation"): of a
+// secret that was never rotated, nothing.
+
+export interface MovedByHand {
+  /** The new version, if the labels moved because a value was written. */
+  readonly written: VersionId | undefined;
+  readonly at: EpochMs;
+}
+
+/**
+ * A value that became current and is not the rotation's own counts as a rotation: the one under way
+ * is abandoned, and its version no longer pending. One that loses AWSPENDING, and is not current
+ * for it, is abandoned too.
+ */
+export function withRotation(
+  secret: SecretRecord,
+  moved: Labels,
+  { written, at }: MovedByHand,
+): { readonly labels: Labels; readonly rotation?: SecretRotation } {
+  const { rotation } = secret;
+  if (rotation === undefined) return { labels: moved };
+  const own = isOpen(rotation.run) ? rotation.run.versionId : undefined;
+  if (written !== undefined && written !== own && written === moved.get(currentLabel)) {
+    const labels = new Map(moved);
+    if (own !== undefined && labels.get(pendingLabel) === own) labels.delete(pendingLabel);
+    return { labels, rotation: overtaken(rotation, at) };
+  }
+  const isLost = own !== undefined && hasLostPending(secret.labels, moved, own);
+  return { labels: moved, rotation: isLost ? abandoned(rotation, at) : rotation };
+}
+
+/** A version that waits for its value has AWSPENDING as long as no other has. */
+function hasLostPending(before: Labels, after: Labels, own: VersionId): boolean {
+  const pending = after.get(pendingLabel);
+  if (own === pending || own === after.get(currentLabel)) return false;
+  return pending !== undefined || before.get(pendingLabel) === own;
+}
+
+/** AWSPENDING taken off a version that never got its value: nothing is left of it. */
+export function withoutEmptyVersion(secret: SecretRecord, at: EpochMs): SecretRecord {
+  const { rotation } = secret;
+  if (rotation === undefined) return secret;
+  return { ...secret, changedAt: at, rotation: abandoned(rotation, at) };
 }

@@ -1,7 +1,6 @@
 // How a secret is rotated, and how far its newest rotation has come. It is part of the secret's
 // record, so that a value written by hand and the rotation it ends are one change.
 import { epochMs, type EpochMs } from "../base/ids.ts";
-import { numberHash } from "./number-hash.ts";
 import type { GivenRotationRules } from "./rotation-rules.ts";
 import type { RotationWindow } from "./rotation-window.ts";
 import { currentLabel, pendingLabel, type SecretRecord, type VersionId } from "./secret.ts";
@@ -131,4 +130,16 @@ const spread = 4;
 function momentIn({ opensAt, closesAt }: RotationWindow, arn: string): EpochMs {
   const offset = numberHash(arn) % Math.max(1, Math.floor((closesAt - opensAt) / spread));
   return (opensAt + offset) as EpochMs;
+}
+
+// A number that a text always comes to, on every node and in every release: to spread things out,
+// and for nothing that anybody could gain by guessing.
+
+/** FNV-1a over UTF-16 units: 0 to 2^32 - 1. */
+function numberHash(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at += 1) {
+    hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193) >>> 0;
+  }
+  return hash;
 }

@@ -1,11 +1,11 @@
 // A new version of a secret: told from a retry, labelled, and room made for it.
-import { withMembers } from "../base/with-members.ts";
+import { withMembers } from "../base/objects.ts";
 import { hasSameBytes } from "../base/bytes.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import { labelledVersions, moveLabels, type Labels } from "./labels.ts";
 import { pruneAgeMs } from "./limits.ts";
-import { withRotation } from "./moved-by-hand.ts";
+import { withRotation } from "./rotation-progress.ts";
 import type {
   NewVersion,
   SecretChange,

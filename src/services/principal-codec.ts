@@ -2,8 +2,7 @@
 // request that it forwards.
 import { utf8, textOf } from "../base/bytes.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import type { Principal } from "../access/principal.ts";
-import type { Session } from "../access/session.ts";
+import type { Principal, Session } from "../access/principal.ts";
 import type { Origin } from "./authorization/caller.ts";
 
 export function encodePrincipal(

@@ -1,9 +1,13 @@
 // A restored or forced cluster starts on hold, because the original may still be running and its
 // state may be out of date. It serves requests, but does nothing that reaches outside it or cannot
 // be undone: no rotation, purge, key maintenance, scheduled backup or contact with other regions.
-import { refuseCall } from "../contract/errors/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
-import type { StateView } from "../machine/state-view.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
+import type { FoundRecord } from "../machine/record-place.ts";
+import type { StateView, IndexedName, QueryView } from "../machine/state-view.ts";
+import { changeRecords } from "./change-records.ts";
+import { requireAllowedNow, type Handler } from "./operation-call.ts";
+import { stateTime } from "./state-time.ts";
 import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
 import { holdPlace } from "../storage/new-cluster.ts";
 
@@ -36,4 +40,68 @@ export function holdOf(view: RecordView): ClusterHold | undefined {
     since: epochMs(since),
     ...(backupCreatedAt === undefined ? {} : { backupCreatedAt: epochMs(backupCreatedAt) }),
   };
+}
+
+// ResumeCluster: reports what the hold is keeping back (recovery-hold.ts), and lifts it.
+
+const pageSize = 1_000;
+/** Lists in the response are cut to this length; the counts are exact. */
+const maxNames = 100;
+
+/** Idempotent: a cluster that is not on hold responds with no hold and changes nothing. */
+export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) => {
+  await requireAllowedNow(call, "ResumeCluster", undefined);
+  const { view } = call.parts.group;
+  const hold = holdOf(view);
+  if (hold === undefined) return { resumed: false };
+  // The index is rebuilt after a restore. A plan from part of it would understate the effects.
+  if (!view.isIndexComplete()) return { hold, resumed: false, indexing: true };
+  const now = stateTime(call.parts);
+  const regions = await allRecords(view, recordTables.region.name);
+  const keys = await allRecords(view, recordTables.key.name);
+  const doomedKeys = keys.filter(({ content }) => recordTables.key.decode(content).deletion);
+  const plan = {
+    hold,
+    rotations: await scheduled(view, "rotation", now),
+    purges: await scheduled(view, "deletion", now),
+    keyDeletionCount: doomedKeys.length,
+    keyDeletions: doomedKeys.slice(0, maxNames).map(({ id }) => id),
+    regions: regions.map(({ id }) => id),
+  };
+  if (dryRun === true) return { ...plan, resumed: false };
+  await changeRecords(call, (records) => {
+    records.remove(recordTables.recoveryHold, holdPlace.id);
+  });
+  return { ...plan, resumed: true };
+};
+
+/** Walks an index whose terms are due times, earliest first. */
+async function scheduled(view: QueryView, index: "rotation" | "deletion", now: number) {
+  const first: IndexedName[] = [];
+  let [count, dueCount] = [0, 0];
+  let after: IndexedName | undefined;
+  do {
+    const range = { index, prefix: "", direction: "ascending", after, limit: pageSize } as const;
+    const page = await view.indexed(range);
+    first.push(...page.slice(0, maxNames - first.length));
+    count += page.length;
+    dueCount += page.filter(({ term }) => Number(term) <= now).length;
+    after = page.at(-1);
+  } while (after !== undefined);
+  const secrets = first.map(({ name, term }) => ({ name, dueAt: epochMs(Number(term)) }));
+  return { count, dueCount, secrets };
+}
+
+async function allRecords(view: QueryView, table: string): Promise<readonly FoundRecord[]> {
+  const found: FoundRecord[] = [];
+  for (;;) {
+    const page = await view.records({
+      table,
+      prefix: "",
+      after: found.at(-1)?.id,
+      limit: pageSize,
+    });
+    found.push(...page);
+    if (page.length < pageSize) return found;
+  }
 }

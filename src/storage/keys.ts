@@ -28,10 +28,9 @@
 //   0x30                          a snapshot that is being received: which, and how far
 //
 // Snapshots are received into the next generation and become live by one write.
-import { byteText } from "../base/bytes.ts";
+import { byteText, setU32, setU64 } from "../base/bytes.ts";
 import { logIndex, type LogIndex, type NodeId } from "../base/ids.ts";
 import { recordKey, type RecordPlace } from "../machine/record-place.ts";
-import { setU32, setU64 } from "../base/big-endian.ts";
 import { keyBytes, textInKey, u64Text, type KeyText } from "./codecs/key-text.ts";
 import type { KeyRange } from "./leveldb/database.ts";
 

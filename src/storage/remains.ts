@@ -4,7 +4,7 @@
 import { logIndex, type LogIndex } from "../base/ids.ts";
 import type { RowChange } from "../machine/state-view.ts";
 import { frame, unframe } from "./codecs/frame.ts";
-import { setU64 } from "../base/big-endian.ts";
+import { setU64 } from "../base/bytes.ts";
 import type { KeyText } from "./codecs/key-text.ts";
 import type { RowReader } from "./checked-rows.ts";
 import { keyAfter, remainsTag, valueRowKey } from "./keys.ts";

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { decide, type AccessPolicies } from "../../src/access/decide.ts";
-import { denialReason, describeExplanation } from "../../src/access/decision-sentences.ts";
-import { explainDecision } from "../../src/access/explain-decision.ts";
+import {
+  denialReason,
+  describeExplanation,
+  explainDecision,
+} from "../../src/access/explain-decision.ts";
 import { account, alice, attached, requestOf, secret } from "./example-access.ts";
 
 const action = "secretsmanager:GetSecretValue";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { broadStatements } from "../../src/access/policy-broad-access.ts";
+import { broadStatements } from "../../src/access/policy-findings.ts";
 import { policyOf, statement } from "./example-policy.ts";
 
 const anyone = { Principal: "*" };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { lockingStatements, repairingActions } from "../../src/access/policy-lockout.ts";
+import { lockingStatements, repairingActions } from "../../src/access/policy-findings.ts";
 import { policyOf, statement } from "./example-policy.ts";
 
 const account = "000000000000";

@@ -21,7 +21,7 @@ export const toldElsewhere: Readonly<Record<string, string>> = {
   "16 #52": "a replica, as above; on others `5.17 StopReplicationToReplica`",
   "16 #53": "a replica, as above",
   "16 #57": "another account's caller: there is one account",
-  "16 #58": "a caller with a policy of its own: test/services/access/authorization.test.ts",
+  "16 #58": "a caller with a policy of its own: test/services/authorization/authorization.test.ts",
 
   "5.4 Pending version reserved by rotation":
     "a rotation under way: test/rotation/rotation-upkeep.test.ts",

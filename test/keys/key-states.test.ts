@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs } from "../../src/base/ids.ts";
 import type { Key } from "../../src/generated/record-types.ts";
-import { newestVersion, nextRotationAt, nextVersionNumber } from "../../src/keys/key-rotation.ts";
 import {
+  newestVersion,
+  nextRotationAt,
+  nextVersionNumber,
   destroyed,
   doomed,
   isToBeDestroyed,

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, it } from "mocha";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { CommandOutcome, Envelope } from "../../src/machine/command.ts";
-import { MemoryState, type StateContents } from "../../src/machine/memory-state.ts";
+import { MemoryState, type StateContents } from "../support/memory-state.ts";
 import { indexEntriesOf } from "../../src/secrets/queries/index-entries.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
 import { anyEnvelope } from "./arbitrary-envelope.ts";

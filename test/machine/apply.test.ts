@@ -6,7 +6,7 @@ import { epochMs, logIndex } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Applied } from "../../src/machine/applied.ts";
 import type { Command } from "../../src/machine/command.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
 import { limits, newVersion, noon, stateOf, target } from "../secrets/example-secret.ts";
 import { keyring } from "./arbitrary-envelope.ts";

@@ -5,7 +5,7 @@ import { epochMs } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { ChangeRecords } from "../../src/machine/change-records.ts";
 import type { CommandOutcome } from "../../src/machine/command.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 
 const admins = { table: "group", id: "admins" };
 const readers = { table: "group", id: "readers" };

@@ -5,7 +5,7 @@ import { epochMs } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command, CommandOutcome } from "../../src/machine/command.ts";
 import { closedKeyVersions } from "../../src/machine/data-keys.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import { markOf, type RewrappedDataKey } from "../../src/secrets/data-keys.ts";
 import type { NewVersion } from "../../src/secrets/secret.ts";
 import { limits, target } from "../secrets/example-secret.ts";

@@ -4,7 +4,7 @@ import { epochMs, nodeId, type NodeId } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { CommandKind } from "../../src/machine/command.ts";
 import { featureLevel, isKnownToAll, ownFeatureLevel } from "../../src/machine/feature-level.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 
 const [n1, n2] = ["n1", "n2"].map(nodeId) as [NodeId, NodeId];

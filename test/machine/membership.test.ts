@@ -7,7 +7,7 @@ import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command, CommandOutcome, Envelope } from "../../src/machine/command.ts";
 import { joinTokensMax } from "../../src/machine/member-record.ts";
 import { leaveJointChanges } from "../../src/machine/membership.ts";
-import { MemoryState, type StateContents } from "../../src/machine/memory-state.ts";
+import { MemoryState, type StateContents } from "../support/memory-state.ts";
 import { members, votersOnly, type Configuration } from "../../src/raft/configuration.ts";
 import { anyMembershipEnvelope } from "./arbitrary-envelope.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import { newVersion, secretIn } from "../secrets/example-secret.ts";
 
 describe("MemoryState", () => {

@@ -9,7 +9,7 @@ export async function nodeInProcess(): Promise<ServiceUnderTest> {
   const node = await serviceNode({ limits: { secret: smallLimits } });
   const { group, clock, dispatcher, parts } = node;
 
-  /** What access-report.ts does, at once. */
+  /** What access-notes.ts does, at once. */
   async function tellReads(): Promise<void> {
     for (;;) {
       const noted = parts.accessNotes.batch(500);

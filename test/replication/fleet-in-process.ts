@@ -8,7 +8,7 @@ import { clusterId, epochMs, nodeId } from "../../src/base/ids.ts";
 import { RegionClock } from "../../src/consensus/region-clock.ts";
 import type { KnownRegion } from "../../src/generated/record-types.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
 import { listenerHandlers } from "../../src/replication/receiving/announce-listener.ts";
 import { identityHandlers } from "../../src/replication/operations/identity-handlers.ts";
@@ -20,7 +20,9 @@ import {
   type LinkAnswer,
   type LinkCall,
   type LinkRequest,
-} from "../../src/replication/link-codec.ts";
+  RegionUnreachable,
+  type RegionWire,
+} from "../../src/replication/region-wire.ts";
 import { protectionHandlers } from "../../src/replication/operations/protection-handlers.ts";
 import { RegionProtection } from "../../src/replication/protection/region-protection.ts";
 import { ownLinkKeys } from "../../src/replication/sending/own-link-keys.ts";
@@ -36,8 +38,7 @@ import {
   welcomeRegion,
   type LinkHandler,
 } from "../../src/replication/receiving/link-handlers.ts";
-import type { RegionServiceParts } from "../../src/replication/region-card.ts";
-import { RegionUnreachable, type RegionWire } from "../../src/replication/region-wire.ts";
+import type { RegionServiceParts } from "../../src/replication/known-regions.ts";
 import { accessHandlers } from "../../src/services/access/access-handlers.ts";
 import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
@@ -45,8 +46,7 @@ import { keyHandlers } from "../../src/services/keys/key-handlers.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
 import { nodeCaller } from "../../src/services/node-caller.ts";
 import type { DraftOf, OperationName, ResponseOf } from "../../src/contract/operations.ts";
-import { requireNotOnHold } from "../../src/services/recovery-hold.ts";
-import { resumeCluster } from "../../src/services/cluster/resume-cluster.ts";
+import { requireNotOnHold, resumeCluster } from "../../src/services/recovery-hold.ts";
 import { rotationHandlers } from "../../src/services/rotation/rotation-handlers.ts";
 import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
 import { holdPlace, holdRecord } from "../../src/storage/new-cluster.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { decodeLinkRequest, encodeLinkRequest } from "../../src/replication/link-codec.ts";
+import { decodeLinkRequest, encodeLinkRequest } from "../../src/replication/region-wire.ts";
 import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { principalIn } from "../../src/services/principal-codec.ts";
 import { assertRefused } from "../services/service-node.ts";

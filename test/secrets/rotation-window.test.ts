@@ -6,9 +6,15 @@ import fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs, type EpochMs } from "../../src/base/ids.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { dayNumber, monthOf, numberOfDay, weekdayOf } from "../../src/secrets/calendar.ts";
+import {
+  dayNumber,
+  monthOf,
+  numberOfDay,
+  weekdayOf,
+  nextWindow,
+  windowAfterFailure,
+} from "../../src/secrets/rotation-window.ts";
 import { parseRotationRules, type RotationRules } from "../../src/secrets/rotation-rules.ts";
-import { nextWindow, windowAfterFailure } from "../../src/secrets/rotation-window.ts";
 import { naiveWindow } from "./naive-windows.ts";
 
 const fixture = join(packageFolder(), "test/secrets/fixtures/rotation-windows.txt");

@@ -2,7 +2,7 @@
 import { epochMs, nodeId } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 
 export function announceAll(featureLevel = ownFeatureLevel): MemoryState {

@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import { epochMs, nodeId } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command } from "../../src/machine/command.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 import { propose } from "../../src/services/operation-call.ts";
 import { target } from "../secrets/example-secret.ts";

@@ -1,6 +1,6 @@
 // Secrets put into a state past the log, with all that a command would have written: for tests that
 // need many of them.
-import type { MemoryState } from "../../src/machine/memory-state.ts";
+import type { MemoryState } from "../support/memory-state.ts";
 import { indexChange } from "../../src/secrets/queries/index-entries.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
 

@@ -5,7 +5,7 @@ import { hasSameBytes } from "../../src/base/bytes.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command, CommandOutcome } from "../../src/machine/command.ts";
 import { leaveJointChanges } from "../../src/machine/membership.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "../support/memory-state.ts";
 import type { RowChange } from "../../src/machine/state-view.ts";
 import type { NodeId } from "../../src/base/ids.ts";
 import type { Configuration } from "../../src/raft/configuration.ts";

@@ -1,6 +1,6 @@
 // A state as it was at some moment, to begin a new one from: what a backup is, without its file.
 import type { ClusterId, EpochMs } from "../../src/base/ids.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "./memory-state.ts";
 import type { ForgottenTime, RowChange } from "../../src/machine/state-view.ts";
 import type { Configuration } from "../../src/raft/configuration.ts";
 

@@ -15,7 +15,7 @@ import type {
 import { StateClock } from "../../src/consensus/state-clock.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command, ReplyTo } from "../../src/machine/command.ts";
-import { MemoryState } from "../../src/machine/memory-state.ts";
+import { MemoryState } from "./memory-state.ts";
 
 export type Leader = (request: ReceivedRequest) => Promise<ForwardedAnswer>;
 

@@ -2,7 +2,7 @@
 import type { AuditFields } from "../../src/audit/audit-event.ts";
 import type { ServiceEventName } from "../../src/audit/service-event.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
-import type { NodeTrail } from "../../src/services/node-trail.ts";
+import type { NodeTrail } from "../../src/services/parts.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../../src/contract/operations.ts";
 
 export class ToldTrail implements NodeTrail {

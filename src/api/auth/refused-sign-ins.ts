@@ -4,7 +4,7 @@ import { RefusedError, type Refusal, type RefusalCode } from "../../contract/err
 import type { Clock } from "../../base/clock.ts";
 import { readShownToken, readBearer } from "../../crypto/credential-text.ts";
 import type { AuthorizationParts } from "../../services/authorization/authorization.ts";
-import { whyRefused } from "../../services/authorization/refused-credential.ts";
+import { whyRefused } from "../../services/authorization/decisions.ts";
 
 /** What a caller showed, as far as it came. */
 export interface ShownCredential {

@@ -3,7 +3,7 @@
 import type { NodeId } from "../../base/ids.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { members, type Configuration } from "../../raft/configuration.ts";
-import type { NodeTrail } from "../../services/node-trail.ts";
+import type { NodeTrail } from "../../services/parts.ts";
 
 export interface NodeStanding {
   readonly role: string;

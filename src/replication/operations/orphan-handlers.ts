@@ -2,19 +2,22 @@
 // and only ever by a person.
 import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
 import { textOf } from "../../base/bytes.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs, type ClusterId } from "../../base/ids.ts";
 import { Plaintext } from "../../base/plaintext.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import { keyRefOf } from "../../crypto/sealed-blob.ts";
 import type { Orphan } from "../../generated/record-types.ts";
 import type { QueryView } from "../../machine/state-view.ts";
+import { requireKnown } from "../known-regions.ts";
+import { reached, type RegionWire } from "../region-wire.ts";
+import { deliverAdoption } from "../sending/deliver-parcel.ts";
+import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord, ValueKind } from "../../secrets/secret.ts";
-import { changeRecords, planUntilApplied } from "../../services/change-records.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../../services/authorization/authorization.ts";
+import { changeRecords, planUntilApplied } from "../../services/change-records.ts";
 import { openingMaterial } from "../../services/keys/key-of-secret.ts";
-import { sealFor } from "../../services/secrets/seal-for-secret.ts";
 import {
   propose,
   requireAllowed,
@@ -23,14 +26,10 @@ import {
   type OperationCall,
   type Handlers,
 } from "../../services/operation-call.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
+import { sealFor } from "../../services/secrets/seal-for-secret.ts";
 import { internal } from "../../storage/codecs/internal-codec.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { decodeSecret } from "../../storage/codecs/row-codec.ts";
-import { requireKnown } from "../known-regions.ts";
-import { secretOfOrphan } from "./orphan-access.ts";
-import { reached, type RegionWire } from "../region-wire.ts";
-import { deliverAdoption } from "../sending/deliver-parcel.ts";
-import { ownLinkKeys } from "../sending/own-link-keys.ts";
 
 interface AdoptionDeps {
   readonly service: { readonly clusterId: ClusterId };
@@ -226,4 +225,45 @@ function openedOrphan(call: OperationCall, orphan: Orphan): Plaintext {
   const home = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
   const under = openingMaterial(call, keyRefOf(sealedDataKey), home);
   return call.keyring.openValue(home, { sealedValue, sealedDataKey }, under);
+}
+
+// Who may do what to something that was kept aside: whoever may do it to its secret. Its tags and
+// its policy have their say, as they are now, or as they were last of a secret that is gone.
+
+/** What a decision on it is about. */
+async function secretOfOrphan(
+  view: QueryView,
+  { name, arn }: Pick<Orphan, "name" | "arn">,
+): Promise<Resource> {
+  const resource = { named: name, arn: storedSecretArn(arn) };
+  const { settings, policy } = (await lastSettings(view, { name, arn })) ?? {};
+  const secret = view.secret(name);
+  const kept = settings && decodeSecret(settings);
+  if (secret?.arn === resource.arn && !wasOverwritten(kept, secret)) return { ...resource, secret };
+  return kept === undefined ? resource : { ...resource, secret: kept, keptPolicy: policy };
+}
+
+/** A promoted replica keeps its ARN, and so does the replica that later overwrites it. */
+function wasOverwritten(kept: SecretRecord | undefined, { placement }: SecretRecord): boolean {
+  const before = kept?.placement;
+  return before?.copies.length === 0 && before.family !== placement?.family;
+}
+
+/** Of all settings that were kept of a secret, those that were kept last. */
+async function lastSettings(
+  view: QueryView,
+  { name, arn }: Pick<Orphan, "name" | "arn">,
+): Promise<Orphan | undefined> {
+  const range = { table: table.name, prefix: `${name} `, limit: pageSize };
+  let last: Orphan | undefined;
+  let after: string | undefined;
+  do {
+    const page = await view.records({ ...range, after });
+    for (const orphan of page.map(({ content }) => table.decode(content))) {
+      const isMeant = orphan.settings !== undefined && orphan.arn === arn;
+      if (isMeant && orphan.keptAt >= (last?.keptAt ?? 0)) last = orphan;
+    }
+    after = page.length < pageSize ? undefined : page.at(-1)?.id;
+  } while (after !== undefined);
+  return last;
 }

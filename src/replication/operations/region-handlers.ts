@@ -1,18 +1,10 @@
 // The operations on the regions of a fleet: who knows whom, and who decides about which secrets.
-import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
+import { z } from "zod";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
+import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { QueryView } from "../../machine/state-view.ts";
-import { withoutOrigin } from "../../secrets/placement.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
-import { decidingRegion } from "../../services/identity-home.ts";
-import { changeRecords } from "../../services/change-records.ts";
-import { requireAllowedNow, type Handler, type Handlers } from "../../services/operation-call.ts";
-import { isOnHold } from "../../services/recovery-hold.ts";
-import { placeSecrets } from "../../services/secrets/place-secrets.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { sharedSecrets } from "../document-digests.ts";
-import { forgetIdentities } from "./identity-handlers.ts";
 import { identityHome } from "../identity-standing.ts";
 import {
   knownRegions,
@@ -20,19 +12,28 @@ import {
   ownAddresses,
   requireHeardOf,
   requireKnown,
+  cardFrom,
+  ownCard,
+  type RegionServiceParts,
 } from "../known-regions.ts";
-import type { LinkAnswer, LinkRequest } from "../link-codec.ts";
+import { forgetIdentities } from "./identity-handlers.ts";
 import { movingHandlers } from "./moving-handlers.ts";
 import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
-import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { forgetProtection } from "./protection-handlers.ts";
-import { cardFrom, ownCard, type RegionServiceParts } from "../region-card.ts";
-import { lagOf, type RegionLag } from "../sending/region-lag.ts";
-import type { LinkState, RegionLinks } from "../sending/region-links.ts";
 import { ticketId } from "../receiving/link-handlers.ts";
-import { ticketFrom, ticketText, type RegionTicketContent } from "./region-ticket.ts";
-import { reached, type RegionWire } from "../region-wire.ts";
+import { type LinkAnswer, type LinkRequest, reached, type RegionWire } from "../region-wire.ts";
+import { ownLinkKeys } from "../sending/own-link-keys.ts";
+import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
+import type { LinkState, RegionLinks } from "../sending/region-links.ts";
 import { repairCopies } from "../sending/repair-copies.ts";
+import { withoutOrigin } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { decidingRegion } from "../../services/identity-home.ts";
+import { requireAllowedNow, type Handler, type Handlers } from "../../services/operation-call.ts";
+import { isOnHold } from "../../services/recovery-hold.ts";
+import { placeSecrets } from "../../services/secrets/place-secrets.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 
 export interface RegionHandlerParts {
   readonly service: Omit<RegionServiceParts, "onHeard">;
@@ -220,4 +221,37 @@ function compareRegion({ wire }: RegionHandlerParts): Handler<"CompareRegion"> {
     const undecided = decide ? "decide" : "name";
     return reached(() => repairCopies({ call, wire }, known, { undecided }));
   };
+}
+
+// The ticket with which a region gets to know another: whom to call, whom to trust, and what to
+// say. One line of text, so that a person can carry it.
+
+const prefix = "hfr_";
+
+const ticketSchema = z.strictObject({
+  region: z.string(),
+  clusterId: z.string(),
+  authority: z.string(),
+  addresses: z.array(z.string()).min(1),
+  token: z.string(),
+});
+
+export type RegionTicketContent = z.infer<typeof ticketSchema>;
+
+function ticketText(ticket: RegionTicketContent): string {
+  return `${prefix}${Buffer.from(JSON.stringify(ticket)).toString("base64url")}`;
+}
+
+/** Nothing, when it is none. */
+function ticketFrom(text: string): RegionTicketContent | undefined {
+  if (!text.startsWith(prefix)) return undefined;
+  try {
+    const content: unknown = JSON.parse(
+      Buffer.from(text.slice(prefix.length), "base64url").toString("utf8"),
+    );
+    return ticketSchema.parse(content);
+  } catch {
+    // The parser's own message quotes the text, which lets somebody in.
+    return undefined;
+  }
 }

@@ -12,8 +12,7 @@ import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { sharedSecrets } from "../document-digests.ts";
 import type { RegionWire } from "../region-wire.ts";
-import { isMatched, withoutRuleReplica, withRuleReplica } from "./rules.ts";
-import { dependenciesOf } from "./superusers.ts";
+import { isMatched, withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
 import { askTarget } from "./target-status.ts";
 
 const { protectionRules: table } = recordTables;

@@ -1,7 +1,7 @@
 // What a region has of what it needs to take over from another: both ends of the link's `readiness`
 // call, and the conditions under which it accepts a rule's replica.
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { without } from "../../base/without.ts";
+import { without } from "../../base/objects.ts";
 import type { KnownRegion, ReadinessReport } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
 import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
@@ -18,8 +18,7 @@ import {
 } from "../../services/rotation/rotation-functions.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome } from "../identity-standing.ts";
-import type { LinkAnswer, LinkRequest } from "../link-codec.ts";
-import type { RegionWire } from "../region-wire.ts";
+import type { LinkAnswer, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
 
 /** Functions, and keys, that one call asks about. */

@@ -4,7 +4,7 @@ import type { RecordWrite } from "../../machine/change-records.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { outcomes } from "../link-codec.ts";
+import { outcomes } from "../region-wire.ts";
 import type { ReceivedItem } from "./receive-items.ts";
 
 const { "region-announcement": table } = recordTables;

@@ -1,20 +1,20 @@
 // One call by another region, from its bytes to those of the answer.
-import type { X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import type { EndSignal } from "../../base/call-end.ts";
+import type { EpochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { requireNotOnHold } from "../../services/recovery-hold.ts";
-import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
-import { textOr } from "../../storage/codecs/message-fields.ts";
-import { knownRegions } from "../known-regions.ts";
+import type { KnownRegion } from "../../generated/record-types.ts";
+import { knownRegions, type RegionServiceParts } from "../known-regions.ts";
+import { linkHandlers, welcomeRegion, type LinkHandler } from "./link-handlers.ts";
 import {
   decodeLinkRequest,
   encodeLinkAnswer,
   linkCallNamed,
   type LinkCall,
-} from "../link-codec.ts";
-import { isCertificateOf } from "./region-certificate.ts";
-import { linkHandlers, welcomeRegion, type LinkHandler } from "./link-handlers.ts";
-import type { RegionServiceParts } from "../region-card.ts";
+} from "../region-wire.ts";
+import { requireNotOnHold } from "../../services/recovery-hold.ts";
+import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
+import { textOr } from "../../storage/codecs/message-fields.ts";
 
 export interface LinkCallReceived {
   /** As it was named on the wire. */
@@ -94,4 +94,45 @@ async function answerKnown(
   // Each call has the handler of its name, which reads its request and writes its answer.
   const handler = linkHandlers[call] as LinkHandler<typeof call>;
   return encodeLinkAnswer(call, await handler(parts, decodeLinkRequest(call, body.bytes), from));
+}
+
+// Whether a certificate is that of a node of another region: issued by the authority that was
+// pinned when the two got to know each other, valid now, and naming that region and cluster alone.
+
+export type RegionName = Pick<KnownRegion, "region" | "clusterId">;
+
+/** Whether a subject alternative name is the one URI of a node of the region, and nothing else. */
+export function namesRegion(
+  subjectAltName: string | undefined,
+  { region, clusterId }: RegionName,
+): boolean {
+  const prefix = `URI:spiffe://holdfast/cluster/${clusterId}/region/${region}/node/`;
+  if (subjectAltName?.startsWith(prefix) !== true) return false;
+  return /^[A-Za-z0-9._-]+$/.test(subjectAltName.slice(prefix.length));
+}
+
+export function isCertificateOf(
+  certificate: X509Certificate,
+  known: RegionName & Pick<KnownRegion, "authority">,
+  now: EpochMs,
+): boolean {
+  if (!namesRegion(certificate.subjectAltName, known)) return false;
+  const isValid =
+    Date.parse(certificate.validFrom) <= now && now <= Date.parse(certificate.validTo);
+  const authority = parsed(known.authority);
+  return (
+    isValid &&
+    authority?.ca === true &&
+    certificate.checkIssued(authority) &&
+    certificate.verify(authority.publicKey)
+  );
+}
+
+function parsed(pem: string): X509Certificate | undefined {
+  try {
+    return new X509Certificate(pem);
+  } catch {
+    // It came with a message: what is no certificate has issued none.
+    return undefined;
+  }
 }

@@ -12,21 +12,26 @@ import type { RecordWrite } from "../../machine/change-records.ts";
 import { toldReads } from "../copy-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
 import { forgottenFrom } from "../forgotten-times.ts";
-import { ownAddresses, publicKeysOf } from "../known-regions.ts";
+import {
+  ownAddresses,
+  publicKeysOf,
+  cardFrom,
+  ownCard,
+  type RegionServiceParts,
+} from "../known-regions.ts";
 import {
   type LinkAnswer,
   type LinkCall,
   type LinkRequest,
   outcomes,
   type ItemAnswer,
-} from "../link-codec.ts";
+} from "../region-wire.ts";
 import { missingVersions } from "../offered-secret.ts";
 import { answerReadiness } from "../protection/target-status.ts";
 import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
 import { receiveItem, type ReceivedItem } from "./receive-items.ts";
 import { takeAdoption } from "./take-adoption.ts";
 import { standingFor, takeIdentities } from "./take-identities.ts";
-import { cardFrom, ownCard, type RegionServiceParts } from "../region-card.ts";
 import { maxNamedFailures } from "../sending/failed-replicas.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { isHolder, homeRegionOf } from "../../secrets/placement.ts";
@@ -333,7 +338,7 @@ function answerOf({ name, answer }: ReceivedItem, changed: readonly string[]): I
 }
 
 /** `unchanged`: names of those that were left alone. */
-export function tellReceived(
+function tellReceived(
   { trail, group }: ServiceParts,
   from: string,
   received: readonly ReceivedItem[],

@@ -1,16 +1,23 @@
 // What one region's word on its secrets comes to in another: changes to propose, answers to give,
 // and what has to be kept aside before.
-import { arnSuffix } from "../../base/arn.ts";
+import type { Principal } from "../../access/principal.ts";
+import { arnSuffix, unmintedArn } from "../../base/arn.ts";
+import { utf8 } from "../../base/bytes.ts";
 import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
-import type { ForgottenTime } from "../../machine/state-view.ts";
+import type { ForgottenTime, StateView } from "../../machine/state-view.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
-import { type ItemAnswer, outcomes } from "../link-codec.ts";
+import { identityHome } from "../identity-standing.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
+import {
+  judgeDocument,
+  judgeRemoval,
+  type HeardSecret,
+  type Judgement,
+  hasNewerCredential,
+  returnedPlacement,
+} from "./judge-document.ts";
 import { orphansOf, type Successor } from "./orphans.ts";
-import { judgeDocument, judgeRemoval, type HeardSecret, type Judgement } from "./judge-document.ts";
-import { mayReplace, type OverwriteDeps } from "./overwrite-access.ts";
-import { hasNewerCredential, returnedPlacement } from "./return-document.ts";
 import {
   bringsKnownValue,
   heardDocument,
@@ -18,6 +25,7 @@ import {
   type HeardDocument,
   type Receiver,
 } from "./take-document.ts";
+import { type ItemAnswer, outcomes } from "../region-wire.ts";
 import type { PlacedSecret, PlacementChange } from "../../secrets/commands/place-secret.ts";
 import {
   compareMarks,
@@ -29,6 +37,8 @@ import {
   withNewHome,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
+import type { Asker, Authorize } from "../../services/authorization/authorization.ts";
+import { decodeOrigin, principalIn } from "../../services/principal-codec.ts";
 import { MalformedBytesError, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom, markTo } from "../../storage/codecs/placement-row.ts";
@@ -283,4 +293,53 @@ function orphansLeftBehind(
     successor: { ...successor, versionsMost, isForgotten: isForgotten || isOverwritten },
     now,
   });
+}
+
+// Whether a principal of another region may replace a secret here with a replica. It may if it
+// could do the same directly: delete that secret without recovery, and create another of its name.
+
+export interface OverwriteDeps {
+  readonly view: StateView;
+  readonly authorize: Authorize;
+  readonly region: string;
+  readonly account: string;
+  /** The region that sent the replica. */
+  readonly from: string;
+}
+
+/** `requester`: the encoded principal; absent from a release that does not send it. */
+export function mayReplace(
+  deps: OverwriteDeps,
+  secret: SecretRecord,
+  requester: string | undefined,
+): boolean {
+  const { authorize, region, account } = deps;
+  const encoded = utf8(requester ?? "");
+  const principal = requester === undefined ? administratorOf(account) : principalIn(encoded);
+  if (principal === undefined || !isKnownHere(deps, principal)) return false;
+  const { name, arn } = secret;
+  const asker: Asker = { principal, ...decodeOrigin(encoded), isUntold: true };
+  const deleting = { ...asker, asked: { forceDeleteWithoutRecovery: true } };
+  const creating = { ...asker, asked: { name } };
+  const successor = {
+    named: name,
+    arn: unmintedArn({ region, account }, name),
+    isNew: true as const,
+  };
+  const denial =
+    authorize(deleting, "secretsmanager:DeleteSecret", { named: name, arn, secret }) ??
+    authorize(creating, "secretsmanager:CreateSecret", successor);
+  return denial === undefined;
+}
+
+/**
+ * Users and roles are the same principals only where identities are shared. The administrator of a
+ * peered region is trusted with replication, and the secret's policy still applies to it.
+ */
+function isKnownHere({ view, from }: OverwriteDeps, { kind }: Principal): boolean {
+  return kind === "administrator" || identityHome(view)?.regions.includes(from) === true;
+}
+
+function administratorOf(account: string): Principal {
+  return { arn: `arn:aws:iam::${account}:user/administrator`, account, kind: "administrator" };
 }

@@ -12,7 +12,7 @@ import { requireKeyring } from "../../services/parts.ts";
 import { paddingIn, sealVersion } from "../../services/secrets/request-value.ts";
 import { present, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
-import { outcomes, type ItemAnswer } from "../link-codec.ts";
+import { outcomes, type ItemAnswer } from "../region-wire.ts";
 import { kindFrom } from "./take-document.ts";
 
 /** Sent again, it changes nothing. Throws `MalformedBytesError`. */

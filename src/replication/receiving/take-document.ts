@@ -4,7 +4,7 @@ import { inRegion } from "../../base/arn.ts";
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { Plaintext } from "../../base/plaintext.ts";
-import { without } from "../../base/without.ts";
+import { without } from "../../base/objects.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { featureLevel, returnFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";

@@ -10,10 +10,9 @@ import type { OperationCall } from "../../services/operation-call.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
 import { identityHome } from "../identity-standing.ts";
 import { ownAddresses } from "../known-regions.ts";
-import { type LinkAnswer, outcomes, type ItemAnswer } from "../link-codec.ts";
+import { type LinkAnswer, outcomes, type ItemAnswer, type RegionWire } from "../region-wire.ts";
 import { identityFormat } from "../linked-tables.ts";
 import { offerBytes, offerOf } from "../offered-secret.ts";
-import type { RegionWire } from "../region-wire.ts";
 import { deliver, nextPosition, writeAnswers, type ParcelPosition } from "./deliver-parcel.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
 import {
@@ -21,7 +20,7 @@ import {
   type OfferedSecret,
   type OfferedSecrets,
   type PackedParcel,
-} from "./packed-parcel.ts";
+} from "./packed-item.ts";
 import { identitiesFor } from "./tell-identities.ts";
 
 export interface PushParts {

@@ -4,7 +4,7 @@ import type { LookupAddress } from "node:dns";
 import { checkServerIdentity, rootCertificates } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import { rotationFunctionService } from "../../base/public-services.ts";
-import { serverNameOf } from "../../base/server-name.ts";
+import { serverNameOf } from "../../base/host-and-port.ts";
 import type { FunctionAddress } from "../../services/function-address.ts";
 import { RotationError, type RotationFailure } from "../functions/rotation-function.ts";
 import type { StepName, TokenCall } from "./external-function.ts";

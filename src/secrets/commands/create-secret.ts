@@ -1,8 +1,7 @@
 // CreateSecret: a new secret, with its first version when the caller gave a value.
 import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
-import { changeTo, identityOf } from "../change.ts";
-import { textAfter } from "../given-text.ts";
+import { changeTo, identityOf, textAfter } from "../change.ts";
 import { isHiddenTombstone, type Placement } from "../placement.ts";
 import { mergeTags } from "../tags.ts";
 import { tokenUse, writeValue } from "../write-value.ts";

@@ -72,3 +72,62 @@ export function deleteSecret(
   const marked = { ...secret, changedAt: at, deletion: { requestedAt: at, scheduledFor } };
   return accept(changeTo(marked), { ...identityOf(secret), deletionDate: scheduledFor });
 }
+
+// RestoreSecret: take back a planned deletion.
+
+export interface RestoreSecret extends SecretTarget {
+  readonly kind: "restore_secret";
+}
+
+export type RestoreSecretReply = SecretTarget;
+
+/**
+ * Restoring a secret that nobody deleted succeeds and changes nothing.
+ *
+ * Refuses `secret_not_found`.
+ */
+export function restoreSecret(
+  secret: SecretRecord | undefined,
+  command: RestoreSecret,
+  at: EpochMs,
+): Outcome<SecretChange, RestoreSecretReply> {
+  if (!isTarget(secret, command)) return refuse("secret_not_found", {});
+  const { deletion } = secret;
+  if (deletion === undefined) return accept(changeTo(secret), identityOf(secret));
+  // Removed at once, and kept only until other regions have heard of it.
+  if (isEmptied(secret)) return refuse("secret_not_found", {});
+  return accept(changeTo({ ...secret, changedAt: at, deletion: undefined }), identityOf(secret));
+}
+
+// The end of secrets whose recovery window is over. What is sealed goes with its data key: no call
+// gives it any more. Older files and the log lose both some minutes later (consensus/shredding.ts).
+
+export interface PurgeSecrets {
+  readonly kind: "purge_secrets";
+  /** At most `purgeSecretsMax`. */
+  readonly targets: readonly SecretTarget[];
+}
+
+export interface PurgeSecretsReply {
+  /** How many were removed. */
+  readonly purged: number;
+}
+
+/** What a proposer puts into one command; apply takes any number. */
+export const purgeSecretsMax = 100;
+
+/**
+ * Whether it is due is decided by the time of the state: a restored secret, and one whose window is
+ * longer than the proposer's clock believes, are left alone.
+ */
+export function purgeSecret(
+  secret: SecretRecord | undefined,
+  target: SecretTarget,
+  at: EpochMs,
+): SecretChange | undefined {
+  if (!isTarget(secret, target)) return undefined;
+  const { deletion, placement } = secret;
+  // Another region has yet to hear of it: see delete-secret.ts.
+  if ((placement?.copies.length ?? 0) > 0) return undefined;
+  return deletion !== undefined && deletion.scheduledFor <= at ? removed(secret) : undefined;
+}

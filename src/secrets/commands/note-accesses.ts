@@ -1,6 +1,6 @@
 // On which day secrets were last read (AWS: LastAccessedDate). Many reads travel in one command, so
 // that a read costs the log nothing.
-import { withMembers } from "../../base/with-members.ts";
+import { withMembers } from "../../base/objects.ts";
 import { changeTo, isTarget } from "../change.ts";
 import type { SecretChange, SecretRecord, SecretTarget, VersionId } from "../secret.ts";
 import { withVersion } from "../versions.ts";

@@ -3,8 +3,7 @@
 // when that is not there any more.
 import type { SecretArn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { without } from "../../base/without.ts";
-import { withMembers } from "../../base/with-members.ts";
+import { without, withMembers } from "../../base/objects.ts";
 import { changeTo, removed } from "../change.ts";
 import { hasSamePlacement, type Placement } from "../placement.ts";
 import type { SealedValue, SecretChange, SecretRecord, VersionId } from "../secret.ts";

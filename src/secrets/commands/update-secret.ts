@@ -1,9 +1,8 @@
 // UpdateSecret: change what is known of a secret, and its value when one is given.
 import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
-import { changeTo, identityOf, isTarget } from "../change.ts";
+import { changeTo, identityOf, isTarget, textAfter } from "../change.ts";
 import { withDataKeys, type RewrappedDataKey } from "../data-keys.ts";
-import { textAfter } from "../given-text.ts";
 import { tokenUse, writeValue } from "../write-value.ts";
 import type {
   NewVersion,

@@ -3,7 +3,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import { moveLabels } from "../labels.ts";
-import { withoutEmptyVersion, withRotation } from "../moved-by-hand.ts";
+import { withoutEmptyVersion, withRotation } from "../rotation-progress.ts";
 import { versionWithoutValue } from "../rotation.ts";
 import {
   pendingLabel,

@@ -1,10 +1,10 @@
 // Under which terms the search index holds a secret. The index only narrows a search down: what it
 // finds is held against the whole search again, so a term may be cut short.
+import { keyIdOf } from "../data-keys.ts";
 import { failedRegions, isReplica, regionsToTell } from "../placement.ts";
+import { searchWords, wantedBy, type SecretFilter, type Wanted } from "./list-secrets.ts";
 import { rotationDueAt } from "../rotation.ts";
 import type { SecretRecord } from "../secret.ts";
-import { keyIdOf } from "../data-keys.ts";
-import { searchWords } from "./search-words.ts";
 import { keyRefsOf } from "../versions.ts";
 
 /**
@@ -14,7 +14,7 @@ import { keyRefsOf } from "../versions.ts";
  * - `rotation`: of a secret that is rotated, when the leader has something to do for it, or
  *   `neverDue`; `rotation-failed`: when its newest rotation failed; as digits too.
  * - `description`: its words; `word`: those of name, description, tag keys and tag values; in
- *   small letters, as `search-words.ts` breaks them up.
+ *   small letters, as `list-secrets.ts` breaks them up.
  * - `tag-key`, `tag-value`: as they are.
  * - `owed`: the regions that have yet to hear of the secret as it is, as `owedTerm` writes them.
  * - `replica-failed`: the regions to which replication has failed, in the same form.
@@ -219,4 +219,54 @@ function onlyIn(terms: readonly string[], others: readonly string[]): readonly s
 
 function wordsOf(text: string): readonly string[] {
   return searchWords(text).map((word) => word.toLowerCase());
+}
+
+// Under which terms of the index a filter finds what it finds. The index knows what a secret has,
+// not what it lacks: a filter with a negated value cannot be looked up.
+
+/** Every entry of an index whose term begins with `prefix`. */
+export interface IndexLookup {
+  readonly index: IndexName;
+  readonly prefix: string;
+}
+
+/** Whatever a value finds has an entry under each of these: any one will do. */
+export type ValueLookups = readonly IndexLookup[];
+
+/** Of a value with more words only the longest are of use: they have the fewest entries, mostly. */
+const lookupsMax = 3;
+
+/**
+ * For each value where to look. Not all that has an entry there is found by the filter. An empty
+ * list: the filter finds nothing at all. Absent: the index does not help.
+ */
+export function lookupsFor({ key, values }: SecretFilter): readonly ValueLookups[] | undefined {
+  const wanted = values.map(wantedBy);
+  if (wanted.some(({ isUnwanted }) => isUnwanted)) return undefined;
+  switch (key) {
+    case "name":
+    case "tag-key":
+    case "tag-value":
+      return wanted.map(({ text }) => [{ index: key, prefix: indexTerm(text) }]);
+    case "description":
+      return byWords("description", wanted);
+    case "all":
+      return byWords("word", wanted);
+    case "primary-region":
+      // Nearly every secret of a region has the same: an index of it would not narrow anything.
+      return undefined;
+    case "owning-service":
+      return [];
+  }
+}
+
+function byWords(index: IndexName, wanted: readonly Wanted[]): readonly ValueLookups[] {
+  return wanted
+    .filter(({ words }) => words.length > 0)
+    .map(({ words }) =>
+      [...new Set(words.map(indexTerm))]
+        .sort((one, other) => other.length - one.length)
+        .slice(0, lookupsMax)
+        .map((prefix) => ({ index, prefix })),
+    );
 }

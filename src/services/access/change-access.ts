@@ -1,17 +1,23 @@
 // Changing who may do what: asked for like everything else, and never a way to more than one has.
 // Whoever has a permissions boundary gives rights only to principals under the same one; who has
 // none must be able to give itself any policy before it gives others one, or acts in their place.
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import type { Resource } from "../authorization/authorization.ts";
-import { requireAllowed, type OperationCall } from "../operation-call.ts";
+import {
+  describeRefusal,
+  refuseCall,
+  type RefusalFacts,
+  type RefusedError,
+  refuse,
+} from "../../contract/errors/errors.ts";
 import type { AccessOperationName } from "../../contract/operations.ts";
-import { denyCall } from "./deny-call.ts";
-import { requireDecidesHere } from "../identity-home.ts";
-import { administratorReplaced } from "../authorization/known-principals.ts";
 import { entityArn, entityId, type EntityName } from "./names.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
 import { recordRevocations } from "./revocations.ts";
+import type { Resource } from "../authorization/authorization.ts";
+import { administratorReplaced } from "../authorization/known-principals.ts";
+import { changeRecords, type PlannedRecords } from "../change-records.ts";
+import { requireDecidesHere } from "../identity-home.ts";
+import { requireAllowed, type OperationCall } from "../operation-call.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 
 export interface AccessChange {
   readonly action: AccessOperationName;
@@ -130,4 +136,19 @@ function requireMayGive(
 function callerId({ caller }: Pick<OperationCall, "caller">): string {
   const { arn, session } = caller.principal;
   return session?.role.id ?? arn.slice(arn.lastIndexOf(":") + 1);
+}
+
+// A denial that no policy decided: it can be explained all the same.
+
+type DenialCode = "access_denied" | "beyond_boundary" | "limited_session";
+
+/** Its sentence says why; it is kept, and the refusal names it. */
+export function denyCall<Code extends DenialCode>(
+  { parts, caller }: Pick<OperationCall, "parts" | "caller">,
+  code: Code,
+  facts: RefusalFacts[Code],
+): RefusedError {
+  const reasons = [describeRefusal(refuse(code, facts).refusal)];
+  const decision = parts.access.decisions.keep(caller, { decidedAt: parts.clock.now(), reasons });
+  return refuseCall(code, { ...facts, decision });
 }

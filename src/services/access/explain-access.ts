@@ -1,8 +1,11 @@
 // Why somebody may do something, or may not: of a request that was denied, and of one that nobody
 // makes.
-import type { ContextKeys } from "../../access/policy-template.ts";
-import { describeExplanation } from "../../access/decision-sentences.ts";
-import { explainDecision, type Explanation } from "../../access/explain-decision.ts";
+import type { ContextKeys } from "../../access/policy-pattern.ts";
+import {
+  describeExplanation,
+  explainDecision,
+  type Explanation,
+} from "../../access/explain-decision.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { requireAllowed, type Handler } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";

@@ -7,8 +7,7 @@ import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { boundaryOfCaller, changeAccess, requireAccess } from "./change-access.ts";
-import { denyCall } from "./deny-call.ts";
+import { boundaryOfCaller, changeAccess, requireAccess, denyCall } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
 import {

@@ -1,6 +1,5 @@
 // The operations on sessions: somebody becomes a role for a while, and all such are ended at once.
-import type { Principal } from "../../access/principal.ts";
-import type { Session, SessionRole } from "../../access/session.ts";
+import type { Principal, Session, SessionRole } from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
@@ -8,8 +7,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../authorization/authorization.ts";
 import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { changeAccess } from "./change-access.ts";
-import { denyCall } from "./deny-call.ts";
+import { changeAccess, denyCall } from "./change-access.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { entityArn, entityId, parseEntity, type EntityName } from "./names.ts";
 import { needPrincipal, requireSessionsKnown } from "./plan-entities.ts";

@@ -2,8 +2,7 @@
 // in the session token, under the region's keys, so that any node that has them can tell.
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
-import type { Principal } from "../../access/principal.ts";
-import { sessionCaller, type Session } from "../../access/session.ts";
+import { type Principal, sessionCaller, type Session } from "../../access/principal.ts";
 import { textOf, utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Entropy } from "../../base/entropy.ts";

@@ -2,18 +2,16 @@
 // policies that have a say and what the request is about, and lets access/ decide.
 import type { RequestFacts } from "../../access/access-facts.ts";
 import { decide, type DecidingStatement, type Decision } from "../../access/decide.ts";
-import { describeExplanation } from "../../access/decision-sentences.ts";
-import { explainDecision } from "../../access/explain-decision.ts";
+import { describeExplanation, explainDecision } from "../../access/explain-decision.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { type Refusal, type RefusalFacts, refuse } from "../../contract/errors/errors.ts";
 import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { CredentialUses } from "./credential-uses.ts";
-import { Decisions } from "./decisions.ts";
+import { Decisions, whyRefused } from "./decisions.ts";
 import { KnownPrincipals, standingOf } from "./known-principals.ts";
 import { questionOf, type Asking, type Question } from "./question.ts";
-import { whyRefused } from "./refused-credential.ts";
 import type { Caller } from "./caller.ts";
 
 /** What an action is about. */

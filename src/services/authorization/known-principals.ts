@@ -20,8 +20,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import type { FactTag } from "../../access/access-facts.ts";
-import type { Principal } from "../../access/principal.ts";
-import type { Session, SessionRole } from "../../access/session.ts";
+import type { Principal, Session, SessionRole } from "../../access/principal.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
 

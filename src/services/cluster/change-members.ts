@@ -6,7 +6,7 @@ import { nodeId, type NodeId } from "../../base/ids.ts";
 import { numberedNodeId, withAddresses } from "../../contract/join-token.ts";
 import type { ClusterMember, InviteMemberRequest } from "../../generated/public-contract.ts";
 import type { Member } from "../../consensus/membership/region-membership.ts";
-import { resumeCluster } from "./resume-cluster.ts";
+import { resumeCluster } from "../recovery-hold.ts";
 import { isUsed } from "../../machine/membership.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";

@@ -13,7 +13,12 @@ import {
 } from "../secrets/change-secret.ts";
 import { listSecrets, listSecretVersionIds } from "../secrets/list-secrets.ts";
 import { describeSecret, getRandomPassword, getSecretValue } from "../secrets/read-secret.ts";
-import { recreateSecret } from "../secrets/recreate-secret.ts";
+import {
+  recreateSecret,
+  createSecret,
+  putSecretValue,
+  updateSecret,
+} from "../secrets/write-secret.ts";
 import {
   removeRegionsFromReplication,
   replicateSecretToRegions,
@@ -25,7 +30,6 @@ import {
   putResourcePolicy,
   validateResourcePolicy,
 } from "../secrets/resource-policy.ts";
-import { createSecret, putSecretValue, updateSecret } from "../secrets/write-secret.ts";
 
 export const secretHandlers: Handlers & Required<Pick<Handlers, SecretOperationName>> = {
   BatchGetSecretValue: batchGetSecretValue,

@@ -4,8 +4,7 @@ import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/er
 import type { EpochMs } from "../../base/ids.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { parseKeyId } from "../../keys/key-name.ts";
-import { newestVersion } from "../../keys/key-rotation.ts";
-import { mayDo, type KeyAction } from "../../keys/key-states.ts";
+import { newestVersion, mayDo, type KeyAction } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { keyRefFor } from "../../crypto/keyring.ts";
 import { isKnownToAll } from "../../machine/feature-level.ts";

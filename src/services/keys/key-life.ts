@@ -1,15 +1,21 @@
 // The operations on the state of a key: on, off, doomed, spared. Each holds on every node for
 // whatever is asked after it was answered.
-import { pendingWindowDays } from "../../contract/limits.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
+import type { RegionIdentity } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
-import { keyArn } from "../../keys/key-name.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { pendingWindowDays } from "../../contract/limits.ts";
+import type { Key } from "../../generated/record-types.ts";
+import { keyArn, aliasArn } from "../../keys/key-name.ts";
 import { doomed, moved } from "../../keys/key-states.ts";
-import type { Handler } from "../operation-call.ts";
-import { WorkSlices } from "../search/work-slices.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { keyIdOf } from "../../secrets/data-keys.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
 import { accepted, allowedKey, changeKey, requireChangeable, requireOwn } from "./change-key.ts";
 import { keySearch } from "./find-key.ts";
-import { secretsUnder } from "./secrets-of-key.ts";
+import { orphansUnder } from "./key-material-of.ts";
+import type { Handler } from "../operation-call.ts";
+import type { ServiceParts } from "../parts.ts";
+import { WorkSlices } from "../search/work-slices.ts";
 
 /** AWS: EnableKey. */
 export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {
@@ -81,3 +87,78 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
     secrets,
   };
 };
+
+// Whose key a key is: the secrets that are lost with it.
+
+const pageSize = 200;
+
+/**
+ * The names of the first `most` secrets whose key it is: it was chosen for them, or seals one of
+ * their labelled versions or a value of theirs that was kept aside. Versions without a label may be
+ * gone any day, and do not count.
+ *
+ * Throws `timed_out` where there is no index, and more to look through than there is time.
+ */
+async function secretsUnder(
+  { group, identity }: Pick<ServiceParts, "group" | "identity">,
+  key: Key,
+  { slices, most }: { readonly slices: WorkSlices; readonly most: number },
+): Promise<readonly string[]> {
+  const { view } = group;
+  const names = new Set<string>();
+  const choices = waysToChoose(identity, key);
+  const pages = view.isIndexComplete() ? indexedUnder(view, choices) : allSecrets(view);
+  for await (const page of pages) {
+    for (const { name } of page) {
+      const secret = view.secret(name, "once");
+      if (secret !== undefined && isUnder(secret, key.id, choices)) names.add(name);
+      if (names.size >= most) return [...names];
+      if (slices.isOver()) await slices.rest();
+    }
+  }
+  for await (const { name } of orphansUnder(view, key)) {
+    names.add(name);
+    if (names.size >= most) break;
+  }
+  return [...names];
+}
+
+/** Everything that means the key as `KmsKeyId`. */
+function waysToChoose(identity: RegionIdentity, { id, aliases }: Key): readonly string[] {
+  return [
+    id,
+    keyArn(identity, id),
+    ...aliases.flatMap((alias) => [alias, aliasArn(identity, alias)]),
+  ];
+}
+
+function isUnder(secret: SecretRecord, keyId: string, choices: readonly string[]): boolean {
+  const { kmsKeyId, labels, versions } = secret;
+  if (kmsKeyId !== undefined && choices.includes(kmsKeyId)) return true;
+  return [...new Set(labels.values())].some((versionId) => {
+    const version = versions.get(versionId);
+    return version !== undefined && keyIdOf(version.keyRef) === keyId;
+  });
+}
+
+type Page = readonly { readonly name: string }[];
+
+async function* indexedUnder(view: QueryView, choices: readonly string[]): AsyncGenerator<Page> {
+  for (const prefix of choices) {
+    const range = { index: "key", prefix, direction: "ascending", limit: pageSize } as const;
+    let page = await view.indexed({ ...range, after: undefined });
+    while (page.length > 0) {
+      yield page;
+      page = await view.indexed({ ...range, after: page.at(-1) });
+    }
+  }
+}
+
+async function* allSecrets(view: QueryView): AsyncGenerator<Page> {
+  const range = { direction: "ascending", limit: pageSize } as const;
+  let page = await view.namesByOrder({ ...range, after: undefined });
+  while (page.length > 0) {
+    yield page;
+    page = await view.namesByOrder({ ...range, after: page.at(-1)?.order });
+  }
+}

@@ -4,13 +4,14 @@
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
+import { keyRefOf } from "../../crypto/sealed-blob.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { newestVersion } from "../../keys/key-rotation.ts";
-import { mayDo } from "../../keys/key-states.ts";
+import { newestVersion, mayDo } from "../../keys/key-states.ts";
+import type { QueryView } from "../../machine/state-view.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { noSuchKey } from "./change-key.ts";
 import { findKey, keyWithId, type KeySearch } from "./find-key.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 
 /**
  * What seals under the key that a `KmsKeyId` names. Throws `kms_key_not_found`,
@@ -62,4 +63,33 @@ export function newestMaterial(key: Key): SealedMaterial {
   const newest = newestVersion(key);
   if (newest === undefined || !mayDo(key, "use")) throw refuseCall("encryption_failed", {});
   return { keyId: key.id, version: newest.version, sealedMaterial: newest.sealedMaterial };
+}
+
+// Values that were kept aside when another region took over: they stay sealed as they were, under
+// the keys that they had, until a person decides about them.
+
+const { orphan: table } = recordTables;
+const pageSize = 100;
+
+export interface SealedOrphan {
+  /** Of the secret that it was a version of. */
+  readonly name: string;
+  readonly keyRef: string;
+}
+
+export async function* orphansUnder(
+  view: Pick<QueryView, "records">,
+  { id }: Pick<Key, "id">,
+): AsyncGenerator<SealedOrphan> {
+  let after: string | undefined;
+  for (;;) {
+    const page = await view.records({ table: table.name, prefix: "", after, limit: pageSize });
+    for (const { content } of page) {
+      const { name, sealedDataKey } = table.decode(content);
+      const keyRef = sealedDataKey && keyRefOf(sealedDataKey);
+      if (keyRef !== undefined && keyIdOf(keyRef) === id) yield { name, keyRef };
+    }
+    if (page.length < pageSize) return;
+    after = page.at(-1)?.id;
+  }
 }

@@ -4,22 +4,24 @@
 // secret.
 import type { KeyUseFacts } from "../../access/access-facts.ts";
 import type { RegionIdentity, SecretArn } from "../../base/arn.ts";
-import { refuseCall, type RefusalFacts } from "../../contract/errors/errors.ts";
+import { refuseCall, type RefusalFacts, RefusedError } from "../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
+import { OpenError } from "../../crypto/open-error.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
-import { keyIdOf } from "../../secrets/data-keys.ts";
+import { keyIdOf, markOf, type RewrappedDataKey } from "../../secrets/data-keys.ts";
 import {
   currentLabel,
   pendingLabel,
   type SecretRecord,
   type VersionId,
+  previousLabel,
 } from "../../secrets/secret.ts";
 import type { Resource } from "../authorization/authorization.ts";
-import { askerOf, type OperationCall } from "../operation-call.ts";
 import { noSuchKey } from "./change-key.ts";
 import { defaultKey, findKey, keyResource, keySearch, keyWithId } from "./find-key.ts";
 import { defaultMaterial, materialThatOpens, newestMaterial } from "./key-material-of.ts";
+import { askerOf, type OperationCall } from "../operation-call.ts";
 
 /** The version that a key is used for. */
 export interface KeyUse {
@@ -145,7 +147,7 @@ export interface KeyRequest extends Omit<KeyUse, "versionId"> {
 }
 
 /** Throws `kms_access_denied`. */
-export function requireUse(call: OperationCall, key: Key, request: KeyRequest): void {
+function requireUse(call: OperationCall, key: Key, request: KeyRequest): void {
   const { parts, caller } = call;
   for (const { action, resource, asked } of useQuestions(call, key, request)) {
     const refusal = parts.authorize(askerOf(caller, asked), action, resource);
@@ -180,4 +182,66 @@ function keyUseOf({ region }: RegionIdentity, { arn, versionId }: KeyRequest): K
     secretArn: arn,
     secretVersionId: versionId,
   };
+}
+
+// A secret that gets another key: the data keys of its versions in use are sealed again under it
+// (AWS: UpdateSecret, KmsKeyId). Those with other labels or none stay under the key they have.
+
+const movedLabels = [currentLabel, pendingLabel, previousLabel];
+
+/**
+ * `choice` is what `requireChoice` gave. Without the right to open what there is, or to seal under
+ * the new key, nothing is moved, and only later values use it; so it is with AWS. What was sealed
+ * under a key that is destroyed is left alone. Throws `decryption_failed` when a key that is only
+ * disabled, or is to be deleted, stands in the way.
+ */
+export function movedDataKeys(
+  call: OperationCall,
+  secret: SecretRecord,
+  choice: string,
+): readonly RewrappedDataKey[] {
+  const search = keySearch(call.parts);
+  const target = choice === "" ? defaultKey(search) : findKey(search, choice);
+  if (target === undefined) throw refuseCall("encryption_failed", {});
+  const to = newestMaterial(target);
+  const versionIds = movedLabels.flatMap((label) => secret.labels.get(label) ?? []);
+  try {
+    return [...new Set(versionIds)].flatMap((versionId) => {
+      const keyRef = secret.versions.get(versionId)?.keyRef;
+      if (keyRef === undefined || keyIdOf(keyRef) === target.id) return [];
+      const isLost = keyWithId(search, keyIdOf(keyRef))?.state === "Destroyed";
+      if (isLost) return [];
+      const { arn } = secret;
+      requireUse(call, target, { actions: ["Encrypt"], arn, versionId });
+      return rewrapped(call, { secret, versionId, keyRef }, to) ?? [];
+    });
+  } catch (error) {
+    const isDenied = error instanceof RefusedError && error.refusal.code === "kms_access_denied";
+    if (isDenied) return [];
+    throw error;
+  }
+}
+
+interface SealedVersion {
+  readonly secret: SecretRecord;
+  readonly versionId: VersionId;
+  readonly keyRef: string;
+}
+
+function rewrapped(
+  call: OperationCall,
+  { secret: { name, arn }, versionId, keyRef }: SealedVersion,
+  to: SealedMaterial,
+): RewrappedDataKey | undefined {
+  const from = openingMaterial(call, keyRef, { arn, versionId });
+  const stored = call.parts.group.view.sealedValue(name, versionId);
+  if (stored === undefined) return undefined;
+  const { sealedDataKey } = stored;
+  try {
+    const sealed = call.keyring.rewrapDataKey({ arn, versionId }, sealedDataKey, { from, to });
+    return { versionId, ...sealed, replaces: markOf(sealedDataKey) };
+  } catch (cause) {
+    if (cause instanceof OpenError) throw refuseCall("decryption_failed", {});
+    throw cause;
+  }
 }

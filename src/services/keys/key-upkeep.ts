@@ -2,8 +2,7 @@
 // sealed before a rotation is sealed again.
 import { isKnownToAll } from "../../machine/feature-level.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { nextRotationAt } from "../../keys/key-rotation.ts";
-import { destroyed, isToBeDestroyed } from "../../keys/key-states.ts";
+import { nextRotationAt, destroyed, isToBeDestroyed } from "../../keys/key-states.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Caller } from "../authorization/caller.ts";

@@ -2,7 +2,7 @@
 import { epochMs } from "../../base/ids.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { keyArn } from "../../keys/key-name.ts";
-import { nextRotationAt } from "../../keys/key-rotation.ts";
+import { nextRotationAt } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { ResponseOf } from "../../contract/operations.ts";

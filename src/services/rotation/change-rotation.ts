@@ -8,7 +8,7 @@ import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
-import { tellGivenUp } from "../secrets/tell-given-up.ts";
+import { tellGivenUp } from "../secrets/audit-events.ts";
 import { stateTime } from "../state-time.ts";
 
 export interface PlannedRotation {

@@ -1,19 +1,23 @@
 // One page of the secrets that a search finds, in one of the orders that AWS knows. A page costs
 // what it passes and not what there is: the few secrets that the index knows to fit one of the
 // filters, or else a bounded walk through the order that was asked for.
+import { lookupsFor } from "../../secrets/queries/index-entries.ts";
 import { nameFinder, secretFinder } from "../../secrets/queries/list-secrets.ts";
-import { lookupsFor } from "../../secrets/queries/search-lookups.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { FirstFew } from "./first-few.ts";
-import { walkBeginnings } from "./search-beginnings.ts";
-import { candidatesFor, termsFor, type Candidates, type GatherLimits } from "./search-plan.ts";
-import { walkTerms } from "./search-terms.ts";
+import {
+  candidatesFor,
+  termsFor,
+  type Candidates,
+  type GatherLimits,
+  walkTerms,
+} from "./search-terms.ts";
 import {
   namesInOrder,
   walkCreation,
   walkNames,
   walkSorted,
   type PlacedName,
+  type WalkStart,
 } from "./search-walks.ts";
 import {
   comparePlaces,
@@ -23,7 +27,9 @@ import {
   type SecretPage,
   type SecretPosition,
   type SortedSearch,
+  type Direction,
 } from "./sorted-search.ts";
+import type { WorkSlices } from "./work-slices.ts";
 
 export interface SearchLimits {
   readonly gathered: GatherLimits;
@@ -219,4 +225,105 @@ function pageOf(found: Iterable<Placed>, next: SecretPosition | undefined): Secr
     places: all.map(({ place }) => place),
     next,
   };
+}
+
+// The names with certain beginnings, in the order of creation. No index has them so, and there are
+// two ways to them: to skim all names in that order, which is short where they lie close, and to
+// collect them by name and sort them, which is short where they are few. Both are gone in step, so
+// that a page costs at most twice the shorter one. Neither reads a record.
+
+/**
+ * For a reader that takes `passed` names at most. Once `skimmed` others were left out it leaves
+ * out no more, so that the reader comes to its bound and has a place to go on from. The index has
+ * to be complete.
+ *
+ * Throws `timed_out` when the deadline of the slices passes.
+ */
+async function* walkBeginnings(
+  { view, slices }: SearchedState,
+  prefixes: readonly string[],
+  start: WalkStart,
+  { skimmed, passed }: { readonly skimmed: number; readonly passed: number },
+): AsyncGenerator<PlacedName> {
+  const byName = walkNames(view, prefixes, { ...start, after: undefined });
+  const collected: PlacedName[] = [];
+  for await (const met of walkCreation(view, start)) {
+    if (collected.length >= skimmed || prefixes.some((prefix) => met.name.startsWith(prefix))) {
+      yield met;
+      continue;
+    }
+    if (slices.isOver()) await slices.rest();
+    const next = await byName.next();
+    if (next.done === true) {
+      yield* await firstAfter(collected, met, { slices, direction: start.direction, passed });
+      return;
+    }
+    collected.push(next.value);
+  }
+}
+
+async function firstAfter(
+  collected: readonly PlacedName[],
+  reached: PlacedName,
+  {
+    slices,
+    direction,
+    passed,
+  }: { readonly slices: WorkSlices; readonly direction: Direction; readonly passed: number },
+): Promise<readonly PlacedName[]> {
+  const sign = direction === "ascending" ? 1 : -1;
+  const compare = (one: PlacedName, other: PlacedName): number =>
+    sign * (one.place.order - other.place.order);
+  const ahead = new FirstFew(passed, compare);
+  for (const each of collected) {
+    if (slices.isOver()) await slices.rest();
+    if (compare(each, reached) > 0) ahead.offer(each);
+  }
+  return ahead.items.map(({ place: { order }, name }) => ({
+    place: { sortedBy: order, order },
+    name,
+  }));
+}
+
+// The first few of many in an order, without keeping the many.
+
+export class FirstFew<Item> {
+  readonly #most: number;
+  readonly #compare: (one: Item, other: Item) => number;
+  /** In order. */
+  readonly #kept: Item[] = [];
+
+  constructor(most: number, compare: (one: Item, other: Item) => number) {
+    this.#most = most;
+    this.#compare = compare;
+  }
+
+  /** In order, at most as many as were asked for. */
+  get items(): readonly Item[] {
+    return this.#kept;
+  }
+
+  /** Whether an offer of it would be kept as things stand. */
+  wouldKeep(item: Item): boolean {
+    const last = this.#kept.at(-1);
+    return this.#kept.length < this.#most || (last !== undefined && this.#compare(item, last) < 0);
+  }
+
+  offer(item: Item): void {
+    if (!this.wouldKeep(item)) return;
+    this.#kept.splice(this.#placeFor(item), 0, item);
+    if (this.#kept.length > this.#most) this.#kept.pop();
+  }
+
+  #placeFor(item: Item): number {
+    let from = 0;
+    let below = this.#kept.length;
+    while (from < below) {
+      const middle = (from + below) >>> 1;
+      const kept = this.#kept[middle];
+      if (kept !== undefined && this.#compare(kept, item) <= 0) from = middle + 1;
+      else below = middle;
+    }
+    return from;
+  }
 }

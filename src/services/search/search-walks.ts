@@ -1,8 +1,11 @@
 // Walks through the secrets in each of the orders that ListSecrets knows: every one is an index, so
 // that a walk costs what it passes, from wherever it begins.
 import type { IndexPlace, OrderedName, QueryView } from "../../machine/state-view.ts";
-import type { IndexLookup } from "../../secrets/queries/search-lookups.ts";
-import { numberTerm, type IndexName } from "../../secrets/queries/index-entries.ts";
+import {
+  type IndexLookup,
+  numberTerm,
+  type IndexName,
+} from "../../secrets/queries/index-entries.ts";
 import type { Direction, SecretPosition, SortKey } from "./sorted-search.ts";
 
 /** A secret as an index names it: whether it still is what it was is for the reader to see. */

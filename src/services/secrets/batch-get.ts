@@ -13,7 +13,7 @@ import { AnswerRoom } from "../../contract/answer-room.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../page-token.ts";
 import { readVersion } from "./read-secret.ts";
-import { completeFilters } from "./request-filters.ts";
+import { completeFilters } from "./list-secrets.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";

@@ -1,8 +1,10 @@
 // The operations that change a secret and leave its values alone: labels, tags, deletion.
 import { mintSecretArn, type SecretReference } from "../../base/arn.ts";
 import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
-import { tagResource as tagged } from "../../secrets/commands/tag-resource.ts";
-import { untagResource as untagged } from "../../secrets/commands/untag-resource.ts";
+import {
+  tagResource as tagged,
+  untagResource as untagged,
+} from "../../secrets/commands/tag-resource.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";
 import { isReplica, explicitCopies } from "../../secrets/placement.ts";
 import { pendingLabel, type SecretChange, type SecretRecord } from "../../secrets/secret.ts";
@@ -10,9 +12,8 @@ import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
 import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { requireRotatable, rotatedLabels } from "../keys/key-of-secret.ts";
-import { tellGivenUp } from "./tell-given-up.ts";
+import { tellGivenUp, tellVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { tellVersions } from "./tell-versions.ts";
 
 /** AWS: UpdateSecretVersionStage. */
 export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = async (

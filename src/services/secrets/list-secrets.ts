@@ -1,6 +1,8 @@
 // ListSecrets and ListSecretVersionIds: a page at a time.
-import { withMembers } from "../../base/with-members.ts";
-import { without } from "../../base/without.ts";
+import { withMembers, without } from "../../base/objects.ts";
+import { AnswerRoom } from "../../contract/answer-room.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { keyArn } from "../../keys/key-name.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import { describeSecret } from "../../secrets/queries/describe-secret.ts";
@@ -8,18 +10,16 @@ import {
   listSecretVersionIds as listVersions,
   type VersionCursor,
 } from "../../secrets/queries/list-secret-version-ids.ts";
+import type { SecretFilter } from "../../secrets/queries/list-secrets.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
-import { findSecret } from "./find-secret.ts";
 import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
-import { shownPlacement } from "./replication.ts";
-import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { AnswerRoom } from "../../contract/answer-room.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import { completeFilters } from "./request-filters.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
-import { describedMembers, shownDay, stagesByVersion } from "./shown-secret.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
+import { findSecret } from "./find-secret.ts";
+import { shownPlacement } from "./replication.ts";
+import { describedMembers, shownDay, stagesByVersion } from "./shown-secret.ts";
 import { visiblePage } from "../stand-in.ts";
 
 const standardPageSize = 100;
@@ -115,5 +115,20 @@ function listed(secret: SecretRecord): ListedSecret {
   return withMembers<ListedSecret>(describedMembers(description), {
     secretVersionsToStages: stagesByVersion(description),
     ...without(shownPlacement(secret), "replicationStatus"),
+  });
+}
+
+// The filters in a request, each complete.
+
+type RequestFilter = NonNullable<RequestOf<"ListSecrets">["filters"]>[number];
+
+/** The model makes both members optional; AWS refuses a filter without either. */
+export function completeFilters(filters: readonly RequestFilter[]): readonly SecretFilter[] {
+  return filters.map(({ key, values }) => {
+    if (key === undefined) throw refuseCall("invalid_filter", { reason: "Invalid filter key" });
+    if (values === undefined) {
+      throw refuseCall("invalid_filter", { reason: `Invalid filter values for key: ${key}` });
+    }
+    return { key, values };
   });
 }

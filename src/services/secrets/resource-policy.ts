@@ -1,7 +1,6 @@
 // The policies that are attached to secrets. They are read, checked and kept as they were given;
 // who may do what is decided elsewhere.
-import { broadStatements } from "../../access/policy-broad-access.ts";
-import { findingsOn, malformedFindings } from "../../access/policy-findings.ts";
+import { broadStatements, findingsOn, malformedFindings } from "../../access/policy-findings.ts";
 import { parseResourcePolicy } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { featureLevel, namingFeatureLevel } from "../../machine/feature-level.ts";

@@ -3,32 +3,33 @@
 //
 // What is wrong with a request by itself comes after what is wrong with the secret: AWS looks for
 // the secret, and whether it is deleted, before it compares parameters or asks for a key.
-import { mintSecretArn, unmintedArn, type SecretArn } from "../../base/arn.ts";
+import { mintSecretArn, unmintedArn, type SecretArn, parseSecretId } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
+import type { QueryView } from "../../machine/state-view.ts";
 import { mayBeRetry } from "../../secrets/commands/create-secret.ts";
 import { isHiddenTombstone } from "../../secrets/placement.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { planUntilApplied } from "../change-records.ts";
-import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
-import { requireChoice, requireRotatable } from "../keys/key-of-secret.ts";
-import { movedDataKeys } from "../keys/move-data-keys.ts";
-import { sealFor } from "./seal-for-secret.ts";
+import { requireChoice, requireRotatable, movedDataKeys } from "../keys/key-of-secret.ts";
 import {
   propose,
   requireAllowed,
   requireToken,
   type Handler,
   type OperationCall,
+  requireAllowedNow,
 } from "../operation-call.ts";
-import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { addCopies, requireReplicaRegions } from "./replication.ts";
-import { tellGivenUp } from "./tell-given-up.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
+import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
+import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue } from "./request-value.ts";
-import { tellPruned } from "./tell-versions.ts";
+import { sealFor } from "./seal-for-secret.ts";
+import { tellGivenUp, tellPruned } from "./audit-events.ts";
 import { standInPlacement } from "../stand-in.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 
 /**
  * AWS: CreateSecret. A retry plans another ARN and is answered with the one that was stored.
@@ -41,7 +42,7 @@ export const createSecret: Handler<"CreateSecret"> = (call, request) => {
   return createSecretWithArn(call, request, arn);
 };
 
-export async function createSecretWithArn(
+async function createSecretWithArn(
   call: OperationCall,
   request: RequestOf<"CreateSecret">,
   arn: SecretArn,
@@ -186,4 +187,44 @@ function requirePossibleRetry(existing: SecretRecord, token: VersionId): void {
 function asItIs({ parts }: OperationCall, found: SecretRecord): SecretRecord {
   const secret = parts.group.view.secret(found.name);
   return secret?.arn === found.arn ? secret : found;
+}
+
+// RecreateSecret: CreateSecret with the ARN that a purged secret had, and without a value. Values
+// and the resource policy follow through the ordinary operations, under their own authorization.
+//
+// Policies and applications trust an ARN, so choosing one is a right of its own. It is needed in
+// addition to everything that CreateSecret requires, both of a new secret and of this ARN.
+
+const pageSize = 100;
+
+/** Throws `secret_arn_mismatch`, `secret_has_orphans`, and what CreateSecret throws. */
+export const recreateSecret: Handler<"RecreateSecret"> = async (call, request) => {
+  await requireAllowedNow(call, "RecreateSecret", undefined);
+  const { name, tags } = request;
+  const reference = parseSecretId(call.parts.identity, request.arn);
+  if (reference.kind !== "arn" || reference.name !== name) {
+    throw refuseCall("secret_arn_mismatch", {});
+  }
+  const { arn } = reference;
+  const resource = { named: name, arn, isNew: true } as const;
+  requireAllowed(call, "CreateSecret", resource);
+  if (tags !== undefined) requireAllowed(call, "TagResource", resource);
+  if (await hasOrphans(call.parts.group.view, name, arn)) {
+    throw refuseCall("secret_has_orphans", {});
+  }
+  const created = await createSecretWithArn(call, request, arn);
+  return { arn: created.arn, name: created.name };
+};
+
+/** Access to an orphan follows its secret's tags and policy, which the caller would now set. */
+async function hasOrphans(view: QueryView, name: string, arn: string): Promise<boolean> {
+  const { orphan: table } = recordTables;
+  let after: string | undefined;
+  do {
+    const range = { table: table.name, prefix: `${name} `, after, limit: pageSize };
+    const page = await view.records(range);
+    if (page.some(({ content }) => table.decode(content).arn === arn)) return true;
+    after = page.at(-1)?.id;
+  } while (after !== undefined);
+  return false;
 }

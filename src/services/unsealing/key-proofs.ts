@@ -1,17 +1,16 @@
 // The unseal key from what somebody shows of it: a passphrase, shares, the path of a key file, or
 // nothing, when the node can fetch it by itself.
+import type { Clock } from "../../base/clock.ts";
 import type { KeyProof } from "../../contract/local/node-order.ts";
 import type { SealSource } from "../../contract/seal-source.ts";
-import { KeyringError } from "../../crypto/keyring-fields.ts";
 import { ShareError, type SharesSource } from "../../crypto/key-shares.ts";
+import { KeyringError } from "../../crypto/keyring-fields.ts";
 import { passphraseKey } from "../../crypto/passphrase-key.ts";
-import { loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import type { SecretKey } from "../../crypto/secret-key.ts";
+import { loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
-import { OperatorRefusal } from "./operator-refusal.ts";
 import type { ShareCollection } from "./share-collection.ts";
-import type { WrongTries } from "./wrong-tries.ts";
+import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
 
 export interface ProofParts {
   readonly sources: readonly UnsealKeySource[];
@@ -87,4 +86,39 @@ async function addShare(
     wrongTries.note();
     throw new OperatorRefusal(cause.message, { cause });
   }
+}
+
+// How often somebody may bring a wrong key: a few times a minute, whatever they bring.
+
+const minuteMs = 60_000;
+const perMinute = 5;
+
+export class WrongTries {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  #atMs: readonly number[] = [];
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  note(): void {
+    this.#atMs = [...this.#atMs, this.#clock.monotonicMs()];
+  }
+
+  /** Throws `OperatorRefusal` while there were too many. */
+  requireFew(): void {
+    const sinceMs = this.#clock.monotonicMs() - minuteMs;
+    this.#atMs = this.#atMs.filter((atMs) => atMs > sinceMs);
+    const [first] = this.#atMs;
+    if (first === undefined || this.#atMs.length < perMinute) return;
+    const seconds = Math.ceil((first - sinceMs) / 1_000);
+    throw new OperatorRefusal(`Too many wrong keys were tried: wait ${seconds} seconds`);
+  }
+}
+
+// What the operator of a node is told when it does not do what they asked for.
+
+/** The message is a sentence for them, and holds nothing that they gave. */
+export class OperatorRefusal extends Error {
+  override readonly name = "OperatorRefusal";
 }

@@ -8,11 +8,9 @@ import type {
 } from "../../contract/local/node-order.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { KeyringService } from "./keyring-service.ts";
-import { keyFromProof } from "./key-proofs.ts";
-import { OperatorRefusal } from "./operator-refusal.ts";
+import { keyFromProof, WrongTries, OperatorRefusal } from "./key-proofs.ts";
 import { SealChange, type SealChangeParts } from "./seal-change.ts";
 import { ShareCollection } from "./share-collection.ts";
-import { WrongTries } from "./wrong-tries.ts";
 
 export interface OperatorParts extends Omit<SealChangeParts, "wrongTries" | "keys"> {
   readonly keys: KeyringService;

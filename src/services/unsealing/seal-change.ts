@@ -17,9 +17,8 @@ import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import { isKnownToAll } from "../../machine/feature-level.ts";
 import type { KeysCommand } from "../../machine/keyring-commands.ts";
 import type { KeyringService } from "./keyring-service.ts";
-import { keyFromProof, type ProofParts } from "./key-proofs.ts";
+import { keyFromProof, type ProofParts, OperatorRefusal } from "./key-proofs.ts";
 import { isKeySourceError, type SealingKey } from "./unseal-key-sources.ts";
-import { OperatorRefusal } from "./operator-refusal.ts";
 import { proposeSeal } from "./seal-proposal.ts";
 import { ShareCollection } from "./share-collection.ts";
 

@@ -2,8 +2,7 @@
 // values and the keys they were sealed with (AWS: DeleteSecret, which promises no hour for it). Up
 // to the very command that removes it, RestoreSecret brings it back.
 import type { WaitOptions } from "../../consensus/raft-group.ts";
-import { emptied, isEmptied } from "../../secrets/commands/delete-secret.ts";
-import { purgeSecretsMax } from "../../secrets/commands/purge-secrets.ts";
+import { emptied, isEmptied, purgeSecretsMax } from "../../secrets/commands/delete-secret.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Caller } from "../authorization/caller.ts";
@@ -16,7 +15,7 @@ import {
   type RecoveryWindowsDeps,
 } from "./recovery-windows.ts";
 import { placeSecrets } from "../secrets/place-secrets.ts";
-import { tellVersions } from "../secrets/tell-versions.ts";
+import { tellVersions } from "../secrets/audit-events.ts";
 import { stateTime } from "../state-time.ts";
 
 export interface DeletionUpkeepParts extends RecoveryWindowsDeps {

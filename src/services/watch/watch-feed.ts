@@ -5,9 +5,8 @@ import type { Clock } from "../../base/clock.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
 import type { RaftGroup } from "../../consensus/raft-group.ts";
-import type { LiveWatch } from "./live-watch.ts";
-import { shownEvents, type ShownEvent } from "./watch-events.ts";
-import type { WatchHome } from "./watch-position.ts";
+import { type LiveWatch, shownEvents, type ShownEvent } from "./live-watch.ts";
+import type { WatchHome } from "./watch-request.ts";
 
 export interface WatchFeedParts {
   readonly group: Pick<RaftGroup, "view" | "readBarrier" | "onApplied">;

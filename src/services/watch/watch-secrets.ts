@@ -7,12 +7,22 @@ import type { SecretEvent } from "../../secrets/secret-event.ts";
 import type { Asker, Authorize } from "../authorization/authorization.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { requireKeyring, type KeyringHolder } from "../parts.ts";
-import { heartbeat, LiveWatch, type Confirmation } from "./live-watch.ts";
-import { isAfter, shownEvents } from "./watch-events.ts";
+import {
+  heartbeat,
+  LiveWatch,
+  type Confirmation,
+  isAfter,
+  shownEvents,
+  WatchQueue,
+} from "./live-watch.ts";
 import { WatchFeed, type WatchFeedParts } from "./watch-feed.ts";
-import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
-import { WatchQueue } from "./watch-queue.ts";
-import { watchFilter, type WatchFilter } from "./watch-request.ts";
+import {
+  parsePosition,
+  positionText,
+  type WatchPosition,
+  watchFilter,
+  type WatchFilter,
+} from "./watch-request.ts";
 
 export interface WatchParts extends Omit<WatchFeedParts, "heartbeatMs"> {
   readonly authorize: Authorize;

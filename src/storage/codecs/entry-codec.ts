@@ -1,8 +1,7 @@
 // Log entries as bytes and back, and the chain that ties each to the one before.
-import { hasSameBytes, ownBytes } from "../../base/bytes.ts";
+import { hasSameBytes, ownBytes, setU64 } from "../../base/bytes.ts";
 import { logIndex, term } from "../../base/ids.ts";
 import type { Entry } from "../../raft/input.ts";
-import { setU64 } from "../../base/big-endian.ts";
 import { hashParts } from "./hash-parts.ts";
 import { counterOf, decodeAs, encodeAs, internal, MalformedBytesError } from "./internal-codec.ts";
 import { bytesOr } from "./message-fields.ts";

@@ -3,8 +3,7 @@
 // every read is checked by us; the key is covered too, so that no row can stand under another's.
 //
 //   u8 version | u32 crc32(key ‖ payload) | payload
-import { hex, shortLivedBytes } from "../../base/bytes.ts";
-import { setU32, u32At } from "../../base/big-endian.ts";
+import { hex, shortLivedBytes, setU32, u32At } from "../../base/bytes.ts";
 import { checksumOf } from "./checksum.ts";
 import { CorruptionError } from "../corruption.ts";
 

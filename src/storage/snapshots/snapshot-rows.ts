@@ -1,7 +1,7 @@
 // The rows of a snapshot on their way: packed into chunks on one side, unpacked on the other. A
 // chunk is `u32 length, key, u32 length, payload` over and over, under a checksum of its own.
 import { crc32 } from "node:zlib";
-import { setU32 } from "../../base/big-endian.ts";
+import { setU32 } from "../../base/bytes.ts";
 import { MalformedBytesError } from "../codecs/internal-codec.ts";
 
 /** A state row without its generation and its frame: the same on every node. */

@@ -2,7 +2,7 @@
 // SHA-256(key, value) over all rows, modulo 2^256. A sum because one row's change is one
 // subtraction and one addition, and because the order of rows does not matter. It also catches what
 // no checksum of a row can: a row that is missing.
-import { setU32 } from "../../base/big-endian.ts";
+import { setU32 } from "../../base/bytes.ts";
 import { hashParts } from "../codecs/hash-parts.ts";
 import type { KeyText } from "../codecs/key-text.ts";
 

@@ -1,6 +1,6 @@
 // A change of a state row as what is stored: the key within its generation, and the bytes.
 import { utf8 } from "../../base/bytes.ts";
-import { withMembers } from "../../base/with-members.ts";
+import { withMembers } from "../../base/objects.ts";
 import type { RowChange } from "../../machine/state-view.ts";
 import {
   countersRowKey,

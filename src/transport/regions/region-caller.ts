@@ -14,9 +14,10 @@ import {
   type LinkAnswer,
   type LinkCall,
   type LinkRequest,
-} from "../../replication/link-codec.ts";
-import { namesRegion } from "../../replication/receiving/region-certificate.ts";
-import { RegionUnreachable, type RegionWire } from "../../replication/region-wire.ts";
+  RegionUnreachable,
+  type RegionWire,
+} from "../../replication/region-wire.ts";
+import { namesRegion } from "../../replication/receiving/answer-link.ts";
 
 /** Whom to ask, and by what it is recognised. */
 export type RegionAddress = Pick<KnownRegion, "region" | "clusterId" | "authority" | "addresses">;

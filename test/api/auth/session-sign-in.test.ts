@@ -1,8 +1,7 @@
 // Somebody in a session signs in, by a signature or by a token, as long as the session is good.
 import { beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
-import type { Principal } from "../../../src/access/principal.ts";
-import type { Session } from "../../../src/access/session.ts";
+import type { Principal, Session } from "../../../src/access/principal.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import type { CredentialStore } from "../../../src/api/auth/credential-store.ts";

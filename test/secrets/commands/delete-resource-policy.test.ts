@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import {
   deleteResourcePolicy,
   type DeleteResourcePolicy,
-} from "../../../src/secrets/commands/delete-resource-policy.ts";
+} from "../../../src/secrets/commands/resource-policy.ts";
 import { deletion, noon, otherArn, secretIn, target } from "../example-secret.ts";
 import { accepted, assertWritesNothing, step } from "../outcome-checks.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
-import { purgeSecret } from "../../../src/secrets/commands/purge-secrets.ts";
+import { purgeSecret } from "../../../src/secrets/commands/delete-secret.ts";
 import { deletion, otherArn, secretIn, target } from "../example-secret.ts";
 
 const due = deletion.scheduledFor;

@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import {
   putResourcePolicy,
   type PutResourcePolicy,
-} from "../../../src/secrets/commands/put-resource-policy.ts";
+} from "../../../src/secrets/commands/resource-policy.ts";
 import { deletion, noon, otherArn, secretIn, target } from "../example-secret.ts";
 import { accepted, step } from "../outcome-checks.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { restoreSecret } from "../../../src/secrets/commands/restore-secret.ts";
+import { restoreSecret } from "../../../src/secrets/commands/delete-secret.ts";
 import { deletion, noon, otherArn, secretIn, target } from "../example-secret.ts";
 import { accepted, assertWritesNothing, step, successor } from "../outcome-checks.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { searchWords } from "../../../src/secrets/queries/search-words.ts";
+import { searchWords } from "../../../src/secrets/queries/list-secrets.ts";
 
 const rows: readonly (readonly [text: string, words: readonly string[]])[] = [
   ["SecretOne", ["Secret", "One"]],

@@ -1,6 +1,5 @@
 // Roles as the region's records know them, and sessions of theirs, made without a wire between.
-import type { Principal } from "../../../src/access/principal.ts";
-import { sessionCaller, type Session } from "../../../src/access/session.ts";
+import { type Principal, sessionCaller, type Session } from "../../../src/access/principal.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import type { PrincipalRecord } from "../../../src/generated/record-types.ts";

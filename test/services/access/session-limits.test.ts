@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import fc from "fast-check";
 import { decide } from "../../../src/access/decide.ts";
-import { sessionCaller } from "../../../src/access/session.ts";
+import { sessionCaller } from "../../../src/access/principal.ts";
 import { compilePolicy } from "../../../src/access/compiled-policy.ts";
 import type { PolicyKind } from "../../../src/access/policy-parse.ts";
 

@@ -8,7 +8,7 @@ import { Plaintext } from "../../../src/base/plaintext.ts";
 import { OpenError } from "../../../src/crypto/open-error.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
-import { AccessReport } from "../../../src/services/upkeep/access-report.ts";
+import { AccessReport } from "../../../src/services/access-notes.ts";
 import type { NotedUses } from "../../../src/services/authorization/credential-uses.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";

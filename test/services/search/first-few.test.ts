@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { FirstFew } from "../../../src/services/search/first-few.ts";
+import { FirstFew } from "../../../src/services/search/search-secrets.ts";
 
 const ascending = (one: number, other: number): number => one - other;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
-import { MemoryState } from "../../../src/machine/memory-state.ts";
+import { MemoryState } from "../../support/memory-state.ts";
 import type { QueryView } from "../../../src/machine/state-view.ts";
 import { secretFinder, type SecretFilter } from "../../../src/secrets/queries/list-secrets.ts";
 import type { SecretRecord } from "../../../src/secrets/secret.ts";

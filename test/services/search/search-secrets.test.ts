@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
-import { MemoryState } from "../../../src/machine/memory-state.ts";
+import { MemoryState } from "../../support/memory-state.ts";
 import type { QueryView } from "../../../src/machine/state-view.ts";
 import type { SecretFilter } from "../../../src/secrets/queries/list-secrets.ts";
 import { searchSecrets, usualSearchLimits } from "../../../src/services/search/search-secrets.ts";

@@ -6,7 +6,7 @@ import { logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import type { Command } from "../../../src/machine/command.ts";
 import { ownFeatureLevel } from "../../../src/machine/feature-level.ts";
-import { MemoryState } from "../../../src/machine/memory-state.ts";
+import { MemoryState } from "../../support/memory-state.ts";
 import type { QueryView } from "../../../src/machine/state-view.ts";
 import { defaultSecretLimits } from "../../../src/secrets/limits.ts";
 import type { SecretFilter } from "../../../src/secrets/queries/list-secrets.ts";

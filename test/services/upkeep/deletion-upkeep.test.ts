@@ -5,7 +5,7 @@ import { nodeId } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import { ownFeatureLevel } from "../../../src/machine/feature-level.ts";
 import type { MemberRecord } from "../../../src/machine/member-record.ts";
-import type { PurgeSecrets } from "../../../src/secrets/commands/purge-secrets.ts";
+import type { PurgeSecrets } from "../../../src/secrets/commands/delete-secret.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
 import { DeletionUpkeep } from "../../../src/services/upkeep/deletion-upkeep.ts";

@@ -6,7 +6,7 @@ import { describe, it } from "mocha";
 import { logIndex } from "../../../src/base/ids.ts";
 import { packageFolder } from "../../../src/base/package-folder.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
-import { MemoryState } from "../../../src/machine/memory-state.ts";
+import { MemoryState } from "../../support/memory-state.ts";
 import type { SecretRecord } from "../../../src/secrets/secret.ts";
 import { buildIndexStep } from "../../../src/storage/state/build-index.ts";
 import { openDatabase, type Database } from "../../../src/storage/leveldb/database.ts";

@@ -4,7 +4,7 @@ import { describe, it } from "mocha";
 import { epochMs, logIndex } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import type { Command, Envelope } from "../../../src/machine/command.ts";
-import { MemoryState } from "../../../src/machine/memory-state.ts";
+import { MemoryState } from "../../support/memory-state.ts";
 import type { IndexRange, RowChange } from "../../../src/machine/state-view.ts";
 import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
 import { CorruptionError } from "../../../src/storage/corruption.ts";

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, it } from "mocha";
 import { InvariantViolation } from "../../../src/base/assert.ts";
 import { logIndex, term } from "../../../src/base/ids.ts";
-import { MemoryState } from "../../../src/machine/memory-state.ts";
+import { MemoryState } from "../../support/memory-state.ts";
 import type { OrderRange, RowChange } from "../../../src/machine/state-view.ts";
 import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
 import { CorruptionError } from "../../../src/storage/corruption.ts";

@@ -10,10 +10,9 @@ import { epochMs } from "../../../src/base/ids.ts";
 import {
   answerLink,
   type LinkCallReceived,
+  isCertificateOf,
 } from "../../../src/replication/receiving/answer-link.ts";
-import { encodeLinkAnswer } from "../../../src/replication/link-codec.ts";
-import { isCertificateOf } from "../../../src/replication/receiving/region-certificate.ts";
-import { RegionUnreachable } from "../../../src/replication/region-wire.ts";
+import { encodeLinkAnswer, RegionUnreachable } from "../../../src/replication/region-wire.ts";
 import { listenForRegions } from "../../../src/transport/regions/listen-regions.ts";
 import { RegionCaller, type RegionAddress } from "../../../src/transport/regions/region-caller.ts";
 import { fairWeather, LinkProxy } from "../../nemesis/link-proxy.ts";

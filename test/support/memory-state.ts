@@ -1,19 +1,19 @@
 // The replicated state in memory: what tests and the simulator apply commands to.
-import { utf8 } from "../base/bytes.ts";
-import { logIndex, type LogIndex, type NodeId } from "../base/ids.ts";
-import type { KeyringRecord } from "../keys/keyring-record.ts";
-import { votersOnly, type Configuration } from "../raft/configuration.ts";
-import { termIn, type IndexEntry, type IndexName } from "../secrets/queries/index-entries.ts";
-import type { SealedValue, SecretRecord, VersionId } from "../secrets/secret.ts";
-import { initialCounters } from "./initial-counters.ts";
-import type { JoinTokenRecord, MemberRecord, RemovedNode } from "./member-record.ts";
+import { utf8 } from "../../src/base/bytes.ts";
+import { logIndex, type LogIndex, type NodeId, epochMs } from "../../src/base/ids.ts";
+import type { KeyringRecord } from "../../src/keys/keyring-record.ts";
+import type {
+  JoinTokenRecord,
+  MemberRecord,
+  RemovedNode,
+} from "../../src/machine/member-record.ts";
 import {
   recordKey,
   type FoundRecord,
   type RecordPlace,
   type RecordRange,
   type StoredRecord,
-} from "./record-place.ts";
+} from "../../src/machine/record-place.ts";
 import type {
   Counters,
   EventPage,
@@ -25,7 +25,14 @@ import type {
   OrderRange,
   QueryView,
   RowChange,
-} from "./state-view.ts";
+} from "../../src/machine/state-view.ts";
+import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
+import {
+  termIn,
+  type IndexEntry,
+  type IndexName,
+} from "../../src/secrets/queries/index-entries.ts";
+import type { SealedValue, SecretRecord, VersionId } from "../../src/secrets/secret.ts";
 
 /** Everything a state holds, as plain maps: to compare two states, or to look inside one. */
 export interface StateContents {
@@ -265,3 +272,7 @@ function write<Key, Row>(rows: Map<Key, Row>, key: Key, row: Row | undefined): v
   if (row === undefined) rows.delete(key);
   else rows.set(key, row);
 }
+
+// What a region counts before its first command.
+
+export const initialCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };

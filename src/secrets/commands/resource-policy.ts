@@ -1,8 +1,8 @@
 // PutResourcePolicy: give a secret a policy that says who may do what with it, or another one.
 import type { EpochMs } from "../../base/ids.ts";
-import { without } from "../../base/without.ts";
+import { without } from "../../base/objects.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
-import { changeTo, identityOf, isTarget } from "../change.ts";
+import { changeTo, identityOf, isTarget, withoutPolicy } from "../change.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";
 
 export interface PutResourcePolicy extends SecretTarget {
@@ -32,4 +32,26 @@ export function putResourcePolicy(
     ...(principals !== undefined && { policyPrincipals: principals }),
   };
   return accept({ ...changeTo(successor), policy }, identityOf(secret));
+}
+
+// DeleteResourcePolicy: take a secret's policy away. One that has none is left as it is.
+
+export interface DeleteResourcePolicy extends SecretTarget {
+  readonly kind: "delete_resource_policy";
+}
+
+export type DeleteResourcePolicyReply = SecretTarget;
+
+/** Refuses `secret_not_found` and `secret_deleted`. */
+export function deleteResourcePolicy(
+  secret: SecretRecord | undefined,
+  command: DeleteResourcePolicy,
+  at: EpochMs,
+): Outcome<SecretChange, DeleteResourcePolicyReply> {
+  if (!isTarget(secret, command)) return refuse("secret_not_found", {});
+  if (secret.deletion !== undefined) return refuse("secret_deleted", {});
+
+  if (secret.hasResourcePolicy === undefined) return accept(changeTo(secret), identityOf(secret));
+  const rest = withoutPolicy(secret);
+  return accept({ ...changeTo({ ...rest, changedAt: at }), policy: null }, identityOf(secret));
 }

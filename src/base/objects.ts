@@ -10,3 +10,13 @@ export function withMembers<Content extends object>(
 ): Content {
   return Object.assign({}, record, members);
 }
+
+// A record with one member less.
+
+export function without<Content extends object, Name extends keyof Content>(
+  record: Content,
+  member: Name,
+): Omit<Content, Name> {
+  const { [member]: dropped, ...rest } = record;
+  return dropped === undefined ? { ...rest } : rest;
+}
