@@ -121,7 +121,7 @@ export function denialReason(
     case "no_allow":
       return `because no ${kindNames[decision.source]} allows the ${action} action`;
     case "too_costly":
-      return "because its policies are too costly to compare with the request";
+      return "because its policies are too costly to evaluate";
   }
 }
 
@@ -139,7 +139,7 @@ export function describeExplanation(explanation: Explanation): readonly string[]
       ? `${caller.arn} may call ${asked}.`
       : `${caller.arn} may not call ${asked}, ${denialReason(decision, action)}.`,
     ...onAction.map(describeStatement),
-    ...(onAction.length === 0 ? [`No statement of any policy is about ${action}.`] : []),
+    ...(onAction.length === 0 ? [`No policy statement applies to ${action}.`] : []),
   ];
 }
 
@@ -156,9 +156,9 @@ function describeStatement(considered: ConsideredStatement): string {
 function describeMiss(miss: Miss, { statement }: ConsideredStatement): string {
   switch (miss.kind) {
     case "principal":
-      return "it is not about this caller";
+      return "its principal does not match the caller";
     case "namesake":
-      return "it names somebody who had this name before, and means this caller once it is put again";
+      return "it names a deleted principal with the caller's name; put the policy again to name the caller";
     case "action":
       return `the action is ${outside(statement.actions)}`;
     case "resource":
@@ -169,13 +169,13 @@ function describeMiss(miss: Miss, { statement }: ConsideredStatement): string {
 }
 
 function outside({ sense, items }: Clause<string>): string {
-  return `${sense === "these" ? "not" : "left out by"} ${listed(items)}`;
+  return `${sense === "these" ? "not" : "excluded by"} ${listed(items)}`;
 }
 
 function describeCondition(condition: PolicyCondition, found: readonly string[]): string {
   const { key, values } = condition;
   const state = found.length === 0 ? "is not in the request" : `is ${listed(found)}`;
-  const wants = isNegated(condition) ? "rules out" : "asks for";
+  const wants = isNegated(condition) ? "excludes" : "requires";
   return `${key} ${state}, and ${operatorName(condition)} ${wants} ${listed(values)}`;
 }
 

@@ -104,16 +104,16 @@ export function readConditions(
     const placeOfOperator = `${at}.${name}`;
     const operator = readOperator(name);
     if (operator === undefined) {
-      problems.report("syntax", at, `${shownText(name)} is no condition operator`);
+      problems.report("syntax", at, `${shownText(name)} is not a condition operator`);
       return [];
     }
     const members = membersOf(keys, placeOfOperator, problems);
     if (keys.kind === "object" && members.length === 0) {
-      problems.report("syntax", placeOfOperator, "it compares nothing");
+      problems.report("syntax", placeOfOperator, "it has no condition keys");
     }
     return members.flatMap(([key, values]) => {
       if (!keyForm.test(key) || key.length > mostKeyCharacters) {
-        problems.report("syntax", placeOfOperator, `${shownText(key)} is no condition key`);
+        problems.report("syntax", placeOfOperator, `${shownText(key)} is not a condition key`);
         return [];
       }
       const valuesAt = `${placeOfOperator}.${key}`;
@@ -146,7 +146,7 @@ function readValues(
   return items.flatMap((item, place) => {
     const itemAt = json.kind === "list" ? `${at}[${place}]` : at;
     if (item.kind === "list" || item.kind === "object" || item.kind === "null") {
-      problems.report("syntax", itemAt, "a text, a number, true or false is expected");
+      problems.report("syntax", itemAt, "a string, a number, true or false is expected");
       return [];
     }
     const form = valueForms.find(({ begins }) => begins.test(operator));

@@ -54,7 +54,7 @@ export function malformedFindings(
   const more = count - problems.length;
   if (more === 0) return findings;
   const places = more === 1 ? "place" : "places";
-  return [...findings, { check: "Syntax", sentence: `It is wrong in ${more} more ${places}.` }];
+  return [...findings, { check: "Syntax", sentence: `It has errors in ${more} more ${places}.` }];
 }
 
 function broadFindings(policy: PolicyDocument): readonly PolicyFinding[] {
@@ -62,7 +62,7 @@ function broadFindings(policy: PolicyDocument): readonly PolicyFinding[] {
     check: "BroadAccess",
     sentence:
       "This resource policy grants broad access to your secret. " +
-      `At Statement[${place}]: it allows anyone, and no condition limits that to callers that are named.`,
+      `At Statement[${place}]: it allows anyone, and no condition restricts it to specific principals.`,
   }));
 }
 
@@ -75,7 +75,7 @@ function lockOutFindings(
     check: "LockOut",
     sentence:
       "This resource policy would lock you out of the secret. " +
-      `At Statement[${place}]: it denies you to put or to delete the policy.`,
+      `At Statement[${place}]: it denies you permission to put or delete the policy.`,
   }));
 }
 

@@ -75,7 +75,7 @@ class JsonReader {
 
   document(): PolicyJson {
     const json = this.#value();
-    if (this.#next() !== "") throw this.#trouble("something follows the end of the document");
+    if (this.#next() !== "") throw this.#trouble("there is content after the end of the document");
     return json;
   }
 
@@ -134,8 +134,10 @@ class JsonReader {
     const end = this.#endOfString();
     this.#at = end;
     const text = parsedString(this.#text.slice(start, end));
-    if (text === undefined) throw new JsonTrouble(start, "the text is not valid JSON");
-    if (halfSurrogate.test(text)) throw new JsonTrouble(start, "the text has half a character");
+    if (text === undefined) throw new JsonTrouble(start, "the string is not valid JSON");
+    if (halfSurrogate.test(text)) {
+      throw new JsonTrouble(start, "the string has an unpaired surrogate");
+    }
     return text;
   }
 
@@ -146,7 +148,7 @@ class JsonReader {
       // What follows a backslash cannot end the string.
       if (char === "\\") at += 1;
     }
-    throw this.#trouble("the text has no end");
+    throw this.#trouble("the string is not terminated");
   }
 
   #literal(): PolicyLiteral {

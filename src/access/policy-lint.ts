@@ -85,7 +85,7 @@ function* lintAction(item: string, statement: PolicyStatement, context: Context)
     const isGlobal = matched.every(({ about }) => about === "nothing");
     const why = isGlobal
       ? 'is authorized only on the Resource "*"'
-      : "is of another service than the resources";
+      : "belongs to a different service than the resources";
     yield ["NoEffect", `${shownText(item)} has no effect here: it ${why}`];
   }
 }

@@ -136,7 +136,7 @@ function elementsOf(
   }
   for (const name of json.members.keys()) {
     if (known.includes(name)) continue;
-    problems.report("syntax", shownAt, `${shownText(name)} is no element of it`);
+    problems.report("syntax", shownAt, `${shownText(name)} is not a valid element`);
   }
   return { at, members: json.members };
 }
@@ -150,7 +150,7 @@ function readVersion({ members }: Elements, problems: ProblemList): PolicyVersio
   if (json === undefined) return "2008-10-17";
   const version = versions.find((known) => json.kind === "text" && json.text === known);
   if (version !== undefined) return version;
-  problems.report("syntax", "Version", `it is none of ${versions.join(" and ")}`);
+  problems.report("syntax", "Version", `it must be ${versions.join(" or ")}`);
   return "2008-10-17";
 }
 
@@ -158,7 +158,7 @@ function readName(elements: Elements, name: string, problems: ProblemList): stri
   const json = elements.members.get(name);
   if (json === undefined) return undefined;
   if (json.kind === "text") return json.text;
-  problems.report("syntax", placeOf(elements, name), "a text is expected");
+  problems.report("syntax", placeOf(elements, name), "a string is expected");
   return undefined;
 }
 
@@ -234,7 +234,8 @@ function readWhom(
     );
   }
   for (const name of principalElements.filter((known) => elements.members.has(known))) {
-    const reason = "such a policy is about whoever it is attached to, and names nobody";
+    const reason =
+      "this kind of policy applies to the principal it is attached to, and cannot name one";
     problems.report("syntax", placeOf(elements, name), reason);
   }
   return { sense: "these", items: [{ kind: "anyone" }] };
@@ -251,7 +252,7 @@ function readWhat(
     );
   }
   for (const name of resourceElements.filter((known) => elements.members.has(known))) {
-    const reason = "such a policy is about the role it belongs to, and names nothing";
+    const reason = "a trust policy applies to its own role, and cannot name a resource";
     problems.report("syntax", placeOf(elements, name), reason);
   }
   return { sense: "these", items: ["*"] };

@@ -52,7 +52,7 @@ export function readPrincipals(
     const reason =
       json.kind === "text"
         ? `${shownText(json.text)} is neither "*" nor an object`
-        : 'neither "*" nor an object is there';
+        : '"*" or an object is expected';
     problems.report("syntax", at, reason);
     return [];
   }
@@ -64,12 +64,12 @@ function readByKind(
   at: string,
   problems: ProblemList,
 ): readonly PolicyPrincipal[] {
-  if (members.size === 0) problems.report("syntax", at, "it names nobody");
+  if (members.size === 0) problems.report("syntax", at, "it names no principal");
   return [...members].flatMap(([kind, named]) => {
     const read = readers.get(kind);
     if (read === undefined) {
       const known = [...readers.keys()].join(", ");
-      problems.report("syntax", at, `${shownText(kind)} is no kind of principal (${known})`);
+      problems.report("syntax", at, `${shownText(kind)} is not a principal type (${known})`);
       return [];
     }
     return readOfKind(kind, read, { json: named, at: `${at}.${kind}` }, problems);
@@ -86,7 +86,7 @@ function readOfKind(
     const principal = text.length > mostCharacters ? undefined : read(text);
     if (principal !== undefined) return [principal];
     const problem = kind === "Service" ? "service_principal" : "principal";
-    problems.report(problem, textAt, `${shownText(text)} is none that a policy can name`);
+    problems.report(problem, textAt, `${shownText(text)} is not a valid principal`);
     return [];
   });
 }

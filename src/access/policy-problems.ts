@@ -71,11 +71,11 @@ export function textsOf(
 
 function textOf(json: PolicyJson, at: string, problems: ProblemList): readonly LocatedText[] {
   if (json.kind !== "text") {
-    problems.report("syntax", at, "a text is expected");
+    problems.report("syntax", at, "a string is expected");
     return [];
   }
   if (json.text === "") {
-    problems.report("syntax", at, "the text is empty");
+    problems.report("syntax", at, "the string is empty");
     return [];
   }
   return [{ text: json.text, at }];

@@ -207,7 +207,7 @@ function refusalOfNewcomers(
     named.size === change.addLearners.length &&
     change.addLearners.every((node) => named.has(node));
   if (!isComplete) {
-    const reason = "those who join are not those who were let in";
+    const reason = "the joining nodes differ from those that were admitted";
     return refuse("membership_change_impossible", { reason }).refusal;
   }
   for (const { nodeId, tokenDigest } of newcomers) {

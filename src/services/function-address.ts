@@ -33,11 +33,11 @@ export function functionAddress(
   }
   const { host, isPlain } = address;
   if (isPlain && !(rules.plainOnLoopback && isLoopback(host))) {
-    return `The function ${name} must be reached by TLS: its address is ${host}.`;
+    return `The function ${name} must use TLS to reach ${host}. Register an https:// URL.`;
   }
   return isAllowed(host, rules.hosts)
     ? address
-    : `The configuration of this region allows no rotation function on ${host}.`;
+    : `The configuration of this region allows no rotation function on ${host}. Add the host to rotation.functionHosts.`;
 }
 
 function urlAddress(text: string): FunctionAddress | undefined {

@@ -45,17 +45,17 @@ describe("an explanation", () => {
         `the ${action} action.`,
       'Statement[0] of the identity-based policy "identity" would allow it, but does not apply: ' +
         `the resource is not "${resourceArn}"; ` +
-        'aws:SourceIp is "192.168.1.1", and IpAddress asks for "10.0.0.0/8" or "172.16.0.0/12"; ' +
-        'aws:SourceIp is "192.168.1.1", and ForAnyValue:StringEqualsIfExists asks for "x"; ' +
-        'aws:PrincipalTag/Team is not in the request, and StringEquals asks for "red"; ' +
-        'aws:SourceIp is "192.168.1.1", and NotIpAddress rules out "192.168.0.0/16".',
+        'aws:SourceIp is "192.168.1.1", and IpAddress requires "10.0.0.0/8" or "172.16.0.0/12"; ' +
+        'aws:SourceIp is "192.168.1.1", and ForAnyValue:StringEqualsIfExists requires "x"; ' +
+        'aws:PrincipalTag/Team is not in the request, and StringEquals requires "red"; ' +
+        'aws:SourceIp is "192.168.1.1", and NotIpAddress excludes "192.168.0.0/16".',
     ]);
   });
 
   it("says so when no policy is about the action", () => {
     assert.equal(
       sentences({ identity: [attached("identity", other)] }).at(-1),
-      `No statement of any policy is about ${action}.`,
+      `No policy statement applies to ${action}.`,
     );
   });
 
@@ -65,9 +65,9 @@ describe("an explanation", () => {
 
     assert.deepEqual(sentences({ identity, resource }).slice(1), [
       'Statement[0] of the identity-based policy "identity" would allow it, but does not apply: ' +
-        `the resource is left out by "${secret}".`,
+        `the resource is excluded by "${secret}".`,
       'Statement[0] of the resource-based policy "resource" would allow it, but does not apply: ' +
-        "it is not about this caller.",
+        "its principal does not match the caller.",
     ]);
   });
 

@@ -24,13 +24,13 @@ describe("the findings on a policy", () => {
         check: "BroadAccess",
         sentence:
           "This resource policy grants broad access to your secret. At Statement[0]: it allows " +
-          "anyone, and no condition limits that to callers that are named.",
+          "anyone, and no condition restricts it to specific principals.",
       },
       {
         check: "LockOut",
         sentence:
           "This resource policy would lock you out of the secret. At Statement[1]: it denies you " +
-          "to put or to delete the policy.",
+          "permission to put or delete the policy.",
       },
     ]);
   });
@@ -57,8 +57,8 @@ describe("the findings on a policy", () => {
     const last = (count: number) =>
       findingsOn(JSON.stringify({ Statement: Array(count).fill(7) }), author).at(-1)?.sentence;
 
-    assert.equal(last(12), "It is wrong in 2 more places.");
-    assert.equal(last(11), "It is wrong in 1 more place.");
+    assert.equal(last(12), "It has errors in 2 more places.");
+    assert.equal(last(11), "It has errors in 1 more place.");
     assert.match(last(10) ?? "", /At Statement\[9\]: an object is expected\.$/);
   });
 });

@@ -34,7 +34,7 @@ describe("the policy linter", () => {
       { Action: "secretsmanager:ListSecrets", Resource: `${secrets}*` },
       /^NoEffect: .*only on the Resource "\*"\.$/,
     ],
-    [{ Action: "kms:Decrypt", Resource: `${secrets}*` }, /^NoEffect: .*another service.*$/],
+    [{ Action: "kms:Decrypt", Resource: `${secrets}*` }, /^NoEffect: .*a different service.*$/],
     [{ Effect: "Permit" }, /^Syntax: .*Statement\[0\]\.Effect.*$/],
   ];
   for (const [change, finding] of mistakes) {

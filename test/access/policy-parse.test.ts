@@ -23,11 +23,11 @@ const wrongDocuments: readonly (readonly [text: string, at: string, reason: RegE
   ['{"Statement":[]}', "Statement", /the list is empty/],
   ['{"Statement":[7]}', "Statement[0]", /an object is expected/],
   ['{"Statement":null}', "Statement", /an object is expected/],
-  [document({ Version: "2012-10-18" }), "Version", /none of 2008-10-17 and 2012-10-17/],
-  [document({ Version: 2012 }), "Version", /none of/],
-  [document({ Id: 7 }), "Id", /a text is expected/],
-  [document({ Extra: 1 }), "the document", /"Extra" is no element/],
-  [document({ version: "2012-10-17" }), "the document", /"version" is no element/],
+  [document({ Version: "2012-10-18" }), "Version", /must be 2008-10-17 or 2012-10-17/],
+  [document({ Version: 2012 }), "Version", /must be .* or /],
+  [document({ Id: 7 }), "Id", /a string is expected/],
+  [document({ Extra: 1 }), "the document", /"Extra" is not a valid element/],
+  [document({ version: "2012-10-17" }), "the document", /"version" is not a valid element/],
 ];
 
 function document(members: Record<string, unknown>): string {
@@ -47,12 +47,12 @@ const wrongStatements: readonly (readonly [members: object, at: string, reason: 
   [{ NotAction: "a:b" }, "Statement[0]", /both Action and NotAction/],
   [without("Resource"), "Statement[0]", /neither Resource nor NotResource/],
   [{ NotResource: "*" }, "Statement[0]", /both Resource and NotResource/],
-  [{ Sid: 7 }, "Statement[0].Sid", /a text is expected/],
-  [{ Condtion: {} }, "Statement[0]", /"Condtion" is no element/],
+  [{ Sid: 7 }, "Statement[0].Sid", /a string is expected/],
+  [{ Condtion: {} }, "Statement[0]", /"Condtion" is not a valid element/],
   [{ Action: [] }, "Statement[0].Action", /the list is empty/],
-  [{ Action: "" }, "Statement[0].Action", /the text is empty/],
-  [{ Action: 7 }, "Statement[0].Action", /a text is expected/],
-  [{ Action: ["a:b", ["a:c"]] }, "Statement[0].Action[1]", /a text is expected/],
+  [{ Action: "" }, "Statement[0].Action", /the string is empty/],
+  [{ Action: 7 }, "Statement[0].Action", /a string is expected/],
+  [{ Action: ["a:b", ["a:c"]] }, "Statement[0].Action[1]", /a string is expected/],
   [{ Action: "GetSecretValue" }, "Statement[0].Action", /is not an action such as/],
   [{ Action: "a:b c" }, "Statement[0].Action", /is not an action such as/],
   [{ Action: "a:b\n" }, "Statement[0].Action", /is not an action such as/],
@@ -166,7 +166,7 @@ describe("a resource policy", () => {
         "This resource policy contains a syntax error. " +
           'At Statement[0].Effect: it is neither "Allow" nor "Deny".',
         "This resource policy contains an invalid service principal. " +
-          'At Statement[0].Principal.Service: "nobody" is none that a policy can name.',
+          'At Statement[0].Principal.Service: "nobody" is not a valid principal.',
       ],
     );
     assert.ok(problems.length > 4);

@@ -170,7 +170,7 @@ describe("the commands on a region's members", () => {
       } as Command,
       refused: {
         code: "membership_change_impossible",
-        facts: { reason: "those who join are not those who were let in" },
+        facts: { reason: "the joining nodes differ from those that were admitted" },
       },
     },
     "a learner that comes without its record": {
@@ -178,7 +178,7 @@ describe("the commands on a region's members", () => {
       command: change({ add: [n5] }),
       refused: {
         code: "membership_change_impossible",
-        facts: { reason: "those who join are not those who were let in" },
+        facts: { reason: "the joining nodes differ from those that were admitted" },
       },
     },
     "a second change before the first is complete": {

@@ -372,7 +372,7 @@ describe("a parcel", () => {
 
     await assert.rejects(
       deliver((item) => [{ ...item, name: "app" }]),
-      /another secret/,
+      /name or primary region does not match/,
     );
     assert.equal(europe.group.view.secret("app"), undefined);
   });
@@ -380,7 +380,7 @@ describe("a parcel", () => {
   it("is refused with a secret that is there twice", async () => {
     await assert.rejects(
       deliver((item) => [item, item]),
-      /"web" is there twice/,
+      /"web" appears twice/,
     );
     assert.equal(europe.group.view.secret("web"), undefined);
   });

@@ -39,18 +39,13 @@ describe("functionAddress", () => {
   }
 
   for (const [what, place, rules, sentence] of [
-    [
-      "plain HTTP unless it is allowed",
-      { url: "http://127.0.0.1/x" },
-      strict,
-      /must be reached by TLS/,
-    ],
-    ["plain HTTP to others", { url: "http://10.0.0.7/x" }, local, /must be reached by TLS/],
+    ["plain HTTP unless it is allowed", { url: "http://127.0.0.1/x" }, strict, /must use TLS/],
+    ["plain HTTP to others", { url: "http://10.0.0.7/x" }, local, /must use TLS/],
     [
       "a name that only looks like this machine",
       { url: "http://127.evil.example/" },
       local,
-      /by TLS/,
+      /must use TLS/,
     ],
     ["a name in the URL", { url: "https://me:pw@a.example.com/" }, strict, /needs a URL/],
     ["another scheme", { url: "file:///etc/passwd" }, strict, /needs a URL/],

@@ -274,7 +274,7 @@ function requireOnce(received: readonly ReceivedItem[]): void {
   const names = new Set<string>();
   for (const { name } of received) {
     if (names.has(name)) {
-      throw new MalformedBytesError(`Cannot take a parcel: "${name}" is there twice`);
+      throw new MalformedBytesError(`Invalid replication batch: "${name}" appears twice`);
     }
     names.add(name);
   }

@@ -253,7 +253,9 @@ function requireAnnounced(
     compareMarks(placement, markFrom(item.mark)) === 0 &&
     [from, region].includes(placement.home);
   if (isAnnounced) return;
-  throw new MalformedBytesError("Cannot read a document: it is of another secret, or home");
+  throw new MalformedBytesError(
+    "Invalid replicated secret: its name or primary region does not match",
+  );
 }
 
 function hasAll(local: SecretRecord, heard: SecretRecord): boolean {

@@ -228,5 +228,5 @@ function sealedAgain(
 export function kindFrom(code: Fields<"PlainValue">["kind"]): ValueKind {
   if (code === internal.ValueKind.VALUE_KIND_STRING) return "string";
   if (code === internal.ValueKind.VALUE_KIND_BINARY) return "binary";
-  throw new MalformedBytesError("Cannot read a document: the kind of a value is not known");
+  throw new MalformedBytesError("Invalid replicated secret: a value has an unknown type");
 }

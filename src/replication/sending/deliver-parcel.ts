@@ -167,7 +167,7 @@ function tellAnswered(
     if (outcome === outcomes.ITEM_OUTCOME_DONE || outcome === outcomes.ITEM_OUTCOME_PARTIAL) {
       trail.tell("ReplicationSucceeded", told);
     } else {
-      const errorMessage = textOr(reason) || "The region has not taken it.";
+      const errorMessage = textOr(reason) || "The replica region did not accept the secret.";
       trail.tell("ReplicationFailed", told, { errorMessage });
     }
   }

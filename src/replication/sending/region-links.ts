@@ -326,13 +326,13 @@ function sentenceOn({ stranded, undecided }: Comparison, region: string): string
   const [[first], [waiting]] = [stranded, undecided];
   if (waiting !== undefined) {
     return (
-      `Nobody can change ${undecided.length} secrets, such as ${waiting}: this region decides ` +
-      `about them after "holdfast region compare ${region} --decide".`
+      `${undecided.length} secrets have no primary region and cannot be changed, such as ${waiting}. ` +
+      `Run "holdfast region compare ${region} --decide" to make this region their primary.`
     );
   }
   if (first === undefined) return undefined;
   return (
-    `Nobody keeps ${stranded.length} copies up to date that are there, such as ${first}: ` +
-    "a comparison by hand names them all."
+    `${stranded.length} replicas in ${region} no longer receive updates, such as ${first}. ` +
+    `Run "holdfast region compare ${region}" to list them.`
   );
 }

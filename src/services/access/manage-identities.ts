@@ -118,8 +118,8 @@ function requireOneName(claims: readonly { readonly key: string; readonly value:
   if (isName && others.length === 0 && !claim.value.startsWith(nodeNames)) return;
   throw refuseCall("validation_failed", {
     violations: [
-      "Value at 'claims' failed to satisfy constraint: Member must be one name of a certificate, " +
-        "uri or dns, and not that of a node",
+      "Value at 'claims' failed to satisfy constraint: Member must be a single certificate name, " +
+        "uri or dns, that does not identify a node",
     ],
   });
 }

@@ -25,9 +25,9 @@ function ofTokens(
   rules: FunctionRules,
 ): Described {
   if (!mayBeAsked(issuer, rules)) throw invalid("issuer", "be a URL that begins with https://");
-  if (audience === undefined) throw invalid("audience", "not be null beside an issuer");
+  if (audience === undefined) throw invalid("audience", "not be null when issuer is set");
   if ((keys === undefined) === (keysUrl === undefined)) {
-    throw invalid("keys", "be there, or keysUrl, but not both");
+    throw invalid("keys", "be set if and only if keysUrl is not");
   }
   if (keysUrl !== undefined && !mayBeAsked(keysUrl, rules)) {
     throw invalid("keysUrl", "be a URL that begins with https://");
@@ -45,7 +45,7 @@ function ofTokens(
 function ofCertificates(request: ProviderRequest): Described {
   const { authorities = "", audience, keys, keysUrl } = request;
   if ([audience, keys, keysUrl].some((member) => member !== undefined)) {
-    throw invalid("issuer", "not be null beside an audience or keys");
+    throw invalid("issuer", "not be null when audience or keys is set");
   }
   const issuer = requireAuthorities(authorities);
   return { kind: "certificates", issuer, audience: "", keys, keysUrl, authorities };
@@ -56,7 +56,7 @@ function requireAuthorities(pem: string): string {
   const names = new Set<string>();
   try {
     for (const certificate of certificatesIn(pem)) {
-      if (!certificate.ca) throw new TypeError("not an authority");
+      if (!certificate.ca) throw new TypeError("not a CA certificate");
       names.add(certificate.subject);
     }
   } catch {
@@ -65,7 +65,7 @@ function requireAuthorities(pem: string): string {
   }
   const [name, ...others] = names;
   if (name !== undefined && others.length === 0) return name;
-  throw invalid("authorities", "be certificates of one authority, as PEM");
+  throw invalid("authorities", "be PEM certificates of a single CA");
 }
 
 /** By TLS, or on this machine where the configuration lets rotation functions do without. */

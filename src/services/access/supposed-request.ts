@@ -64,7 +64,7 @@ function requireAction(text: string): NonNullable<ReturnType<typeof actionNamed>
   if (!isOfOurServices.test(text)) return { action: text, about: "resource" };
   throw refuseCall("validation_failed", {
     violations: [
-      "Value at 'action' failed to satisfy constraint: Member must be an action that there is, " +
+      "Value at 'action' failed to satisfy constraint: Member must be a known action, " +
         "such as secretsmanager:GetSecretValue",
     ],
   });

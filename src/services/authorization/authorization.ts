@@ -127,12 +127,12 @@ interface Denial {
 
 const forNodesOnly: Denial = {
   told: {},
-  reasons: () => ["What nodes do by themselves nobody else may do, and nodes may do nothing else."],
+  reasons: () => ["Only nodes may perform internal actions, and nodes may perform no others."],
 };
 
 const ofUnknownKind: Denial = {
   told: {},
-  reasons: () => ["This node knows no callers of this kind: a newer release may."],
+  reasons: () => ["This node does not support this kind of principal. Upgrade the node."],
 };
 
 function byPolicies(
@@ -155,7 +155,10 @@ function lost(
   if (asker.isUntold === true) return refuse(code, {}).refusal;
   const { arn, credential = "" } = asker.principal;
   const now = clock.now();
-  const reasons = [`${arn} has lost what it signed in with.`, whyRefused(credential, known, now)];
+  const reasons = [
+    `${arn} authenticated with a credential that is no longer valid.`,
+    whyRefused(credential, known, now),
+  ];
   return refuse(code, { decision: decisions.keep(asker, { decidedAt: now, reasons }) }).refusal;
 }
 

@@ -99,25 +99,26 @@ export function whyRefused(id: string, known: KnownPrincipals, now: EpochMs): st
   if (kept === undefined) return whyUnknown(id, known);
   const { principal, active, expiresAt = Infinity } = kept;
   const named = `The credential ${id} of ${principal}`;
-  if (!active) return `${named} is switched off.`;
-  if (expiresAt <= now) return `${named} ended at ${new Date(expiresAt).toISOString()}.`;
+  if (!active) return `${named} is deactivated.`;
+  if (expiresAt <= now) return `${named} expired at ${new Date(expiresAt).toISOString()}.`;
   const holder = known.principal(principal)?.record;
-  if (holder?.disabled !== false) return `${named} is good, but ${principal} is disabled.`;
-  return `${named} is good: it was not used with its own secret, or what was signed was changed.`;
+  if (holder?.disabled !== false) return `${named} is valid, but ${principal} is disabled.`;
+  return `${named} is valid, but the secret is wrong or the signed request was modified.`;
 }
 
 function whyUnknown(id: string, known: KnownPrincipals): string {
   if (id.startsWith("ASIA")) {
     return (
-      `${id} is of a session. It is over or was ended, with its role or by whoever may, or what ` +
-      "was shown with it does not belong to it."
+      `${id} belongs to a session. The session expired or was revoked, its role was deleted or ` +
+      "disabled, or the request used another session's secret or token."
     );
   }
   if (id.startsWith("identity:")) {
-    return "Another platform vouched for it: that is over, was unbound, or is not trusted any more.";
+    return "The workload identity expired or was unbound, or its provider is no longer trusted.";
   }
-  const first = "That of a first administrator ends as soon as somebody else has taken over.";
+  const first =
+    "The bootstrap administrator's one-time credential stops working once another administrator takes over.";
   if (id.startsWith("one-time")) return first;
-  const unknown = `This region has no access key or token ${id}: it was deleted, or is of elsewhere.`;
+  const unknown = `This region has no access key or token ${id}: it was deleted, or belongs to another region.`;
   return known.isAdministratorReplaced() ? `${unknown} ${first}` : unknown;
 }

@@ -92,13 +92,15 @@ function placeProblem(
 ): string | undefined {
   const known = rules.builtIn.join(", ");
   if (rules.builtIn.includes(name)) {
-    return `Holdfast brings a function ${name} along: take another name.`;
+    return `${name} is the name of a built-in function. Choose another name.`;
   }
   if ([url, grpc, builtin].filter((place) => place !== undefined).length !== 1) {
-    return "A rotation function is at a URL, or at a gRPC address, or one that holdfast brings along.";
+    return "Specify exactly one of a URL, a gRPC address and a built-in function.";
   }
   if (builtin !== undefined) {
-    return rules.builtIn.includes(builtin) ? undefined : `There is no ${builtin}, but: ${known}.`;
+    return rules.builtIn.includes(builtin)
+      ? undefined
+      : `There is no built-in function ${builtin}. Choose one of: ${known}.`;
   }
   const address = functionAddress({ name, url, grpc }, rules);
   return typeof address === "string" ? address : undefined;

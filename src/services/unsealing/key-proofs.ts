@@ -20,9 +20,9 @@ export interface ProofParts {
 
 const wanted = {
   passphrase: "a passphrase",
-  shares: "shares of a key",
+  shares: "key shares",
   key_file: "a key file",
-  command: "the key program of the node",
+  command: "the node's key program",
 } as const;
 
 /**
@@ -39,7 +39,9 @@ export async function keyFromProof(
   const brought = bring(proof, source, parts, sealedIn);
   if (brought === undefined) {
     const kind = source?.kind ?? "key_file";
-    throw new OperatorRefusal(`The region's keys are sealed with ${wanted[kind]}: bring that`);
+    throw new OperatorRefusal(
+      `The region's keys are sealed with ${wanted[kind]}: unseal with that instead`,
+    );
   }
   try {
     return await brought;

@@ -42,14 +42,15 @@ const patience = { firstMs: 1_000, mostMs: 60_000 };
 
 const lockedBecause: Readonly<Record<KeyringFailure, string>> = {
   wrong_unseal_key: "its unseal key is not the one that the region's keys were sealed with",
-  damaged_record: "its unseal key fits, but the region's sealed keys do not open: they are damaged",
+  damaged_record:
+    "its unseal key is correct, but the region's keyring is corrupt: restore a backup",
 };
 
 const byHand = {
-  passphrase: 'it waits for the passphrase: "holdfast unseal"',
-  shares: 'it waits for shares of the unseal key: "holdfast unseal"',
-  key_file: "the region's keys want a key file, and its configuration names none",
-  command: "the region's keys want a key program, and its configuration names none",
+  passphrase: 'it is waiting for the passphrase: run "holdfast unseal"',
+  shares: 'it is waiting for shares of the unseal key: run "holdfast unseal"',
+  key_file: "the region's keys need a key file: add one under unseal in the node's configuration",
+  command: "the region's keys need a key program: add one under unseal in the node's configuration",
 } as const;
 
 export class KeyringService implements KeyringHolder, Disposable {
@@ -97,7 +98,7 @@ export class KeyringService implements KeyringHolder, Disposable {
   /** Drops the keys at once. The node stays locked until somebody unlocks it, or it starts anew. */
   lock(): void {
     if (this.#will === "closed") return;
-    this.#forgetKeys("locked", 'it was locked by hand: "holdfast unseal"');
+    this.#forgetKeys("locked", 'it was sealed manually: run "holdfast unseal"');
   }
 
   /** Tries what the node has by itself, now, also after it was locked by hand. */
@@ -153,7 +154,7 @@ export class KeyringService implements KeyringHolder, Disposable {
     const { group, home, clock, entropy, sources } = this.#parts;
     const [source] = sources;
     if (source === undefined) {
-      this.#stayLocked('the region has no keys yet: "holdfast init" makes them');
+      this.#stayLocked('the region has no keys yet: run "holdfast init"');
       return false;
     }
     // A release that does not know how the key is had would forget it.

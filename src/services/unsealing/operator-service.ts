@@ -66,7 +66,7 @@ export class OperatorService implements Disposable {
     if (keys.status().kind === "open") return;
     const record = group.view.keyring();
     if (record === undefined && proof.kind !== "own_source") {
-      throw new OperatorRefusal('The region has no keys yet: "holdfast init" makes them');
+      throw new OperatorRefusal('The region has no keys yet: run "holdfast init"');
     }
     if (record === undefined || proof.kind === "own_source") {
       await keys.unlockByItself();
@@ -79,8 +79,8 @@ export class OperatorService implements Disposable {
     this.#wrongTries.note();
     throw new OperatorRefusal(
       failure === "wrong_unseal_key"
-        ? "That is not what the region's keys were sealed with"
-        : "It fits, but the region's sealed keys do not open: they are damaged",
+        ? "Failed to unseal: the region's keys were sealed with a different passphrase or key"
+        : "The unseal key is correct, but the region's keyring is corrupt: restore a backup",
     );
   }
 

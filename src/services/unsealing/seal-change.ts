@@ -65,7 +65,7 @@ export class SealChange implements Disposable {
   /** Throws `OperatorRefusal`. Nothing of the region changes. */
   async prepare(next: NextSeal, proofs: readonly KeyProof[]): Promise<PreparedSeal> {
     if (this.#pending.size >= pendingMax) {
-      throw new OperatorRefusal("Too many new seals wait to be confirmed: try again later");
+      throw new OperatorRefusal("Too many rekey operations are awaiting confirmation: retry later");
     }
     await this.#catchUp();
     const record = this.#parts.group.view.keyring();
@@ -91,7 +91,9 @@ export class SealChange implements Disposable {
   async confirm(sealId: string): Promise<void> {
     const pending = this.#pending.get(sealId);
     if (pending === undefined) {
-      throw new OperatorRefusal("No such seal waits to be confirmed: nothing was changed");
+      throw new OperatorRefusal(
+        "No such rekey operation is awaiting confirmation. Nothing was changed; start again",
+      );
     }
     const standing = await this.#carryOut(pending.command);
     const record = this.#parts.group.view.keyring();
@@ -100,7 +102,9 @@ export class SealChange implements Disposable {
     }
     this.#forget(sealId);
     if (standing === sealId) return;
-    throw new OperatorRefusal("Somebody else changed the seal meanwhile: the new one is void");
+    throw new OperatorRefusal(
+      "The seal was changed concurrently, so the new one does not apply: start again",
+    );
   }
 
   [Symbol.dispose](): void {
@@ -129,7 +133,9 @@ export class SealChange implements Disposable {
         throw error;
       }
     }
-    throw new OperatorRefusal("The seal that is there was not opened: more is needed for that");
+    throw new OperatorRefusal(
+      "Failed to open the current seal: provide its passphrase, its key file or enough shares",
+    );
   }
 
   #opening<Made>(open: () => Made): Made {
@@ -162,7 +168,9 @@ export class SealChange implements Disposable {
         case "command": {
           const own = sources.find(({ kind }) => kind === "command");
           if (own !== undefined) return { ...(await own.draw()), shares: [] };
-          throw new OperatorRefusal("The configuration of this node names no key program");
+          throw new OperatorRefusal(
+            "The configuration of this node names no key program: add one under unseal",
+          );
         }
       }
     } catch (cause) {
@@ -178,8 +186,8 @@ export class SealChange implements Disposable {
     } catch (cause) {
       if (!(cause instanceof RefusedError)) throw cause;
       throw new OperatorRefusal(
-        `${cause.message} Keep what opens the old seal and the new one until "holdfast status" ` +
-          "shows which of them stands",
+        `${cause.message} Keep both the old and the new unseal keys until "holdfast status" ` +
+          "shows which seal is in effect",
         { cause },
       );
     }
@@ -206,7 +214,7 @@ export class SealChange implements Disposable {
       await group.readBarrier({ deadlineMs: clock.monotonicMs() + catchUpMs });
     } catch (cause) {
       if (!(cause instanceof RefusedError)) throw cause;
-      throw new OperatorRefusal("The region has no leader at the moment: try again", { cause });
+      throw new OperatorRefusal("The region has no leader at the moment: retry later", { cause });
     }
   }
 }

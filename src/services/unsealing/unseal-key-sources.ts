@@ -61,7 +61,7 @@ export function commandSource(
       if (!unsealKey.isSameAs(drawn)) {
         unsealKey[Symbol.dispose]();
         throw new KeyCommandError(
-          `The key program "${command.program[0]}" does not give back the key that it wrapped`,
+          `The key program "${command.program[0]}" did not return the key that it wrapped: check its unwrap step`,
         );
       }
       return { unsealKey, source: { kind: "command", wrappedKey } };

@@ -97,7 +97,7 @@ export function parsePosition(home: WatchHome, text: string): WatchPosition {
   const { region, cluster, index, seen } = pattern.exec(text)?.groups ?? {};
   if (region === undefined || cluster === undefined) {
     const violation =
-      "Value at 'position' failed to satisfy constraint: Member must be a position that a watch gave";
+      "Value at 'position' failed to satisfy constraint: Member must be a position returned by a watch";
     throw refuseCall("validation_failed", { violations: [violation] });
   }
   if (region !== home.region || cluster !== home.clusterId) {

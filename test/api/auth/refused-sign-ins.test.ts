@@ -82,13 +82,13 @@ describe("a sign-in that is refused", function () {
       [await refusedTo({ ...unknown, accessKeyId: first }), `${first} is of the administrator in`],
       [
         await refusedTo({ accessKeyId, secretAccessKey: unknown.secretAccessKey }),
-        `${accessKeyId} of user/alice is good: it was not used with its own secret`,
+        `${accessKeyId} of user/alice is valid, but the secret is wrong`,
       ],
     ] as [Awaited<ReturnType<typeof refusedTo>>, string][];
     await client.access("UpdateAccessKey", { principal, accessKeyId, active: false });
     refusals.push([
       await refusedTo({ accessKeyId, secretAccessKey }),
-      `${accessKeyId} of user/alice is switched off`,
+      `${accessKeyId} of user/alice is deactivated`,
     ]);
     await client.access("UpdateAccessKey", { principal, accessKeyId, active: true });
     await client.access("UpdatePrincipal", { principal, disabled: true });

@@ -169,7 +169,7 @@ describe("the links of a region", () => {
 
     assert.match(
       links.stateOf(there).trouble ?? "",
-      /^Nobody can change 1 secrets, such as db: .* "holdfast region compare eu-west-1 --decide"\.$/,
+      /^1 secrets have no primary region .* such as db\. Run "holdfast region compare eu-west-1 --decide" to make this region their primary\.$/,
     );
   });
 });

@@ -265,7 +265,7 @@ describe("ExplainDecision", () => {
       [() => making(caller), /permissions boundary limits/],
       [() => making(limited), /session with a session policy/],
       [() => node.call("AssumeRole", session), /is not authorized to perform: sts:AssumeRole/],
-      [() => node.call("ListSecrets", {}, stranger), /no callers of this kind/],
+      [() => node.call("ListSecrets", {}, stranger), /does not support this kind of principal/],
     ];
     for (const [call, expected] of calls) {
       const error: unknown = await call().catch((caught: unknown) => caught);

@@ -57,7 +57,7 @@ describe("a policy that names a user", () => {
     await assertRefused(node.call("GetSecretValue", secret, namesake), "access_denied");
     const test = { principal: "user/reader", action: "secretsmanager:GetSecretValue" };
     const { reasons } = await node.call("TestAccess", { ...test, resource: "db" });
-    assert.match(String(reasons), /names somebody who had this name before/);
+    assert.match(String(reasons), /names a deleted principal with the caller's name/);
     await protect(toReader);
     await node.call("GetSecretValue", secret, namesake);
   });

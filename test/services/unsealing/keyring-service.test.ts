@@ -105,7 +105,7 @@ describe("KeyService", () => {
 
     assert.deepEqual(keys.status(), {
       kind: "locked",
-      reason: 'the region has no keys yet: "holdfast init" makes them',
+      reason: 'the region has no keys yet: run "holdfast init"',
     });
     assert.equal(keys.keyring(), undefined);
     assert.deepEqual(group.proposed, []);
@@ -163,7 +163,7 @@ describe("KeyService", () => {
 
     const status = late.keys.status();
     assert.ok(status.kind === "locked");
-    assert.match(status.reason, /they are damaged/);
+    assert.match(status.reason, /keyring is corrupt/);
   });
 
   it("tries again by itself after a while, ever more seldom, until the key fits", async () => {

@@ -57,7 +57,7 @@ describe("a region whose keys are made by hand", () => {
 
     await node.timers.run(1);
 
-    assert.match(await node.refusal({ kind: "confirm_seal", sealId }), /nothing was changed/);
+    assert.match(await node.refusal({ kind: "confirm_seal", sealId }), /Nothing was changed/);
     assert.equal(node.group.view.keyring(), undefined);
   });
 });
@@ -131,7 +131,10 @@ describe("a new seal for the root key", () => {
     assert.deepEqual(between.keys.status(), { kind: "open" }, "until then the old one opens");
     assert.match(await after.refusal({ kind: "unlock", proof: proofs[0] ?? own }), /a passphrase/);
     const wrong = { kind: "passphrase", passphrase: "correct horse batterie" } as const;
-    assert.match(await after.refusal({ kind: "unlock", proof: wrong }), /^That is not what/);
+    assert.match(
+      await after.refusal({ kind: "unlock", proof: wrong }),
+      /^Failed to unseal: .* a different passphrase or key/,
+    );
     assert.ok((await after.unlock({ kind: "passphrase", passphrase })).isOpen);
   });
 
@@ -158,7 +161,7 @@ describe("a new seal for the root key", () => {
 
     const refusal = await node.refusal({ kind: "confirm_seal", sealId: slow.sealId });
 
-    assert.match(refusal, /the new one is void/);
+    assert.match(refusal, /the new one does not apply/);
     assert.equal(node.group.view.keyring()?.sealId, fast.sealId);
   });
 

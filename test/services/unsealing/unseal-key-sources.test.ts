@@ -69,7 +69,7 @@ describe("a region whose unseal key a program keeps", () => {
     assert.equal(group.view.keyring(), undefined);
     const status = keys.status();
     assert.ok(status.kind === "locked");
-    assert.match(status.reason, /does not give back the key that it wrapped$/);
+    assert.match(status.reason, /did not return the key that it wrapped: check its unwrap step$/);
   });
 });
 
