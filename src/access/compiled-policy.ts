@@ -1,4 +1,4 @@
-// A policy made ready to be asked of many requests: read, checked and taken apart once.
+// A policy and its conditions, parsed and compiled once to be evaluated for many requests.
 import { comparisonMakers, type Comparison } from "./policy-comparison.ts";
 import { isNegated, type PolicyCondition } from "./policy-condition.ts";
 import type { Clause, PolicyDocument, PolicyStatement, PolicyVersion } from "./policy-document.ts";
@@ -20,9 +20,9 @@ export interface CompiledPolicy {
 export interface CompiledStatement {
   /** As it was written. */
   readonly statement: PolicyStatement;
-  /** Its place in the document, from 0. */
+  /** Its index in the document, from 0. */
   readonly place: number;
-  /** `action` in small letters. */
+  /** `action` is in lower case. */
   readonly coversAction: (action: string, question: AccessQuestion) => boolean;
   readonly coversResource: (resource: string, question: AccessQuestion) => boolean;
   readonly conditions: readonly CompiledCondition[];
@@ -32,7 +32,7 @@ export type PolicyCompilation =
   | { readonly ok: true; readonly policy: CompiledPolicy }
   | Exclude<PolicyParsing, { readonly ok: true }>;
 
-/** Total, as the parser is. Whoever has many requests keeps what comes of it. */
+/** Never throws. Callers cache the result. */
 export function compilePolicy(text: string, kind: PolicyKind): PolicyCompilation {
   const parsing = parsePolicy(text, kind);
   return parsing.ok ? { ok: true, policy: compileDocument(parsing.policy) } : parsing;
@@ -61,7 +61,7 @@ function compileActions({ sense, items }: Clause<string>): CompiledStatement["co
     patterns.some((pattern) => isCovered(action, pattern, allowance)) === isCovering;
 }
 
-/** Nothing when a variable in it has no value: then it is no resource's. */
+/** Undefined if a variable has no value: the pattern then matches no resource. */
 type QuestionPattern = (question: AccessQuestion) => Pattern | undefined;
 
 function compileResources(
@@ -90,8 +90,6 @@ function resourcePattern(text: string, version: PolicyVersion): QuestionPattern 
     return pieces === undefined ? undefined : patternOf(pieces);
   };
 }
-
-// One condition of a statement, made ready to be asked of many requests.
 
 export interface CompiledCondition {
   readonly condition: PolicyCondition;
@@ -131,8 +129,8 @@ function compileCondition(
 }
 
 /**
- * Nothing when a variable in it has no value, or one that is not of the operator's kind. Then no
- * value is like it: `StringEquals` fails, `StringNotEquals` holds (AWS: "Variables and tags").
+ * Undefined if a variable has no value, or one of the wrong type. Then nothing matches:
+ * `StringEquals` fails, `StringNotEquals` holds (AWS: "Variables and tags").
  */
 type QuestionComparison = (question: AccessQuestion) => Comparison | undefined;
 
@@ -160,15 +158,15 @@ function holdsWhenMissing(condition: PolicyCondition): boolean {
 }
 
 /**
- * A request may have several values where a policy expects one. AWS does not say what then, so it
- * is decided against the caller: an Allow wants all of them as asked for, a Deny one.
+ * A request may have several values where a policy expects one. AWS does not specify this, so it is
+ * decided against the caller: an Allow needs all of them to match, a Deny only one.
  */
 function isAskedOfAll({ quantifier }: PolicyCondition, effect: PolicyStatement["effect"]): boolean {
   if (quantifier === "one_value") return effect === "allow";
   return quantifier === "for_all_values";
 }
 
-/** In characters compared, as everything that an allowance pays for. */
+/** In characters compared, the unit of the matching budget. */
 const costOfComparison = 5;
 
 interface Wanted {

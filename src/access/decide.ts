@@ -28,11 +28,11 @@ export interface AccessRequest {
   /** The ARN; `*` for an action that is about none. */
   readonly resource: string;
   readonly context: ContextKeys;
-  /** Whoever the policy of the resource does not let in stays out, as with the keys of AWS KMS. */
+  /** The resource's policy must allow the caller, as with AWS KMS keys. */
   readonly needsResourcePolicy?: boolean | undefined;
 }
 
-/** Everything that has a say. A policy that is absent does not limit; one that is empty would. */
+/** Every policy that applies. An absent policy does not limit access; an empty one does. */
 export interface AccessPolicies {
   /** The caller's own and those of its groups. */
   readonly identity: readonly AttachedPolicy[];
@@ -43,10 +43,10 @@ export interface AccessPolicies {
 }
 
 export interface AttachedPolicy {
-  /** What people know it by. */
+  /** Its name in explanations. */
   readonly name: string;
   readonly policy: CompiledPolicy;
-  /** Whom it named when it was put, by unique ids. Absent: its names mean whoever has them. */
+  /** Unique IDs of the principals that it named when put. Absent: names match their owners. */
   readonly named?: readonly string[] | undefined;
 }
 
@@ -57,7 +57,7 @@ export type Decision =
   | { readonly allowed: false; readonly reason: "explicit_deny"; readonly by: DecidingStatement }
   /** `source` is the first side that would have had to allow it. */
   | { readonly allowed: false; readonly reason: "no_allow"; readonly source: PolicySource }
-  /** The patterns were too costly to compare. */
+  /** Matching the patterns exceeded the budget. */
   | { readonly allowed: false; readonly reason: "too_costly" };
 
 export interface DecidingStatement {
@@ -67,15 +67,15 @@ export interface DecidingStatement {
 }
 
 /**
- * In characters compared, so that every node comes to the same decision, however busy it is. An
- * ordinary decision needs some hundreds; all of it takes a few milliseconds.
+ * The matching budget, in characters compared, so that every node decides alike under any load. An
+ * ordinary decision needs some hundreds; the whole budget takes a few milliseconds.
  */
 const wholeAllowance = 250_000;
 
-/** A request as statements are asked about it. */
+/** A request, prepared for matching against statements. */
 export interface StatementQuestion extends AccessQuestion {
   readonly caller: PolicyCaller;
-  /** In small letters. */
+  /** In lower case. */
   readonly action: string;
   readonly resource: string;
 }
@@ -103,7 +103,7 @@ function decideWithin(question: StatementQuestion, policies: AccessPolicies): De
   const given = findGrant(question, policies.resource);
   if (isOfCallersAccount(question)) {
     if (given?.reach === "caller") return { allowed: true, by: given.by };
-    // An account that is named is trusted to say by its own policies who may.
+    // Naming an account delegates the decision to that account's own policies.
     return limited(question, policies, own ?? (given?.reach === "role" ? given.by : undefined));
   }
   if (own !== undefined && given === undefined) return notAllowedBy("resource");
@@ -150,7 +150,7 @@ function findStatement(
     for (const compiled of policy.policy.statements) {
       const { statement } = compiled;
       if (statement.effect !== effect || !covers(compiled, question)) continue;
-      // Of the four, only the policy of a resource says whom it is about.
+      // Of the four kinds, only a resource policy names principals.
       const isMeant =
         source !== "resource" || isDenied(statement.principals, question.caller, policy.named);
       if (isMeant) return { source, policy, statement: compiled };
@@ -181,7 +181,7 @@ function findGrant(
   )[0];
 }
 
-/** Whether a statement is about what is asked, whoever asks. */
+/** Whether a statement matches the request, ignoring the principal. */
 function covers(statement: CompiledStatement, question: StatementQuestion): boolean {
   return (
     statement.coversAction(question.action, question) &&
@@ -206,23 +206,23 @@ export function policiesOf(
   return policy === undefined ? [] : [policy];
 }
 
-/** What has no account in its ARN is of the caller's own. */
+/** A resource without an account in its ARN belongs to the caller's account. */
 function isOfCallersAccount({ resource, caller }: StatementQuestion): boolean {
   const account = /^(?:[^:]*:){4}([^:]*)/.exec(resource)?.[1] ?? "";
   return account === "" || account === caller.account;
 }
 
-// Whom a statement of a resource policy reaches, and how directly (AWS: IAM User Guide, "Policy
-// evaluation logic" and "AWS JSON policy elements: NotPrincipal"). What gives rights gives them to
-// those who had the names when the policy was put; what denies, denies whoever has them now, too.
+// Which principals a resource policy's statement matches, and how directly (AWS: IAM User Guide,
+// "Policy evaluation logic" and "AWS JSON policy elements: NotPrincipal"). An Allow applies to the
+// principals that had the names when the policy was put; a Deny also to their current owners.
 
 /** From the most direct to the least. */
 const reaches = ["caller", "role", "account"] as const;
 
 /**
- * `caller`: the user or session itself, or anyone: no permissions boundary and no session policy
- * has a say. `role`: the role that the caller is, or that its session was made of, which they do
- * limit. `account`: the account is trusted, and says by its own policies which of its people may.
+ * `caller`: the user or session itself, or anyone; boundaries and session policies do not apply.
+ * `role`: the caller's role, or that of its session; they do apply. `account`: the account's own
+ * policies decide.
  */
 export type Reach = (typeof reaches)[number];
 
@@ -250,14 +250,14 @@ function reachBy(principal: PolicyPrincipal, caller: PolicyCaller): Reach {
   return "caller";
 }
 
-/** Whether it signed in by itself, and not for a session: with a token, say, or a certificate. */
+/** Whether it authenticated as the role itself, such as by token or certificate. */
 function isRole({ arn }: PolicyCaller): boolean {
   return arn.includes(":role/");
 }
 
 /**
- * Whether a Deny covers the caller. Of a session, a NotPrincipal leaves it out only when it names
- * the session and its role; and one that names the account leaves out nobody of it but the root.
+ * Whether a Deny covers the caller. NotPrincipal exempts a session only if it names both the
+ * session and its role, and naming an account exempts only its root.
  */
 export function isDenied(
   { sense, items }: Clause<PolicyPrincipal>,

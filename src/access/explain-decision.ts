@@ -1,5 +1,5 @@
-// Why a request is allowed or denied: every statement that had a say, and what was missing for
-// those that do not apply. It asks the same questions as the decision does, and all of them.
+// Explains why a request is allowed or denied: every relevant statement, and why those that do not
+// apply did not match. It makes the same checks as decide.ts, without stopping early.
 import type { CompiledStatement } from "./compiled-policy.ts";
 import {
   decide,
@@ -29,17 +29,17 @@ export interface ConsideredStatement {
   readonly source: PolicySource;
   /** The name of its policy. */
   readonly policy: string;
-  /** Its place in the policy, from 0. */
+  /** Its index in the policy, from 0. */
   readonly place: number;
   readonly statement: PolicyStatement;
-  /** What keeps it from applying; none: it applies. */
+  /** Why it does not apply; empty if it does. */
   readonly misses: readonly Miss[];
 }
 
 /** The elements of a statement that do not cover the request. */
 export type Miss =
   | { readonly kind: "principal" | "action" | "resource" }
-  /** It names somebody who had the caller's name before. */
+  /** It names a deleted principal that had the caller's name. */
   | { readonly kind: "namesake" }
   | {
       readonly kind: "condition";
@@ -99,8 +99,6 @@ function isReached(
     : reachOf(principals, caller, named) !== undefined;
 }
 
-// An explained decision as sentences for people, and the reason for a denial as AWS words it.
-
 const kindNames: Readonly<Record<PolicySource, string>> = {
   identity: "identity-based policy",
   boundary: "permissions boundary",
@@ -108,7 +106,7 @@ const kindNames: Readonly<Record<PolicySource, string>> = {
   resource: "resource-based policy",
 };
 
-/** The end of AWS's sentence "User: ... is not authorized to perform: ...". */
+/** The end of AWS's message "User: ... is not authorized to perform: ...". */
 export function denialReason(
   decision: Exclude<Decision, { readonly allowed: true }>,
   action: string,
@@ -126,8 +124,8 @@ export function denialReason(
 }
 
 /**
- * First the decision, then what each statement on this action had to say to it. Statements on other
- * actions are left out: of them there are many, and they would not help.
+ * The decision, then one message for each statement that covers the action. Statements on other
+ * actions are omitted, because they are many and do not help.
  */
 export function describeExplanation(explanation: Explanation): readonly string[] {
   const { request, decision, considered } = explanation;

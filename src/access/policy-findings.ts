@@ -1,4 +1,4 @@
-// Everything that is to be said against a resource policy, as sentences (AWS:
+// The findings on a resource policy: syntax errors, broad access and lockout (AWS:
 // ValidateResourcePolicy, ValidationErrors).
 import { parseAddressRange } from "./policy-address.ts";
 import { isNegated, type PolicyCondition } from "./policy-condition.ts";
@@ -28,13 +28,13 @@ const checks: Readonly<Record<PolicyProblemKind, PolicyCheck>> = {
   service_principal: "InvalidServicePrincipal",
 };
 
-/** Whose policy it would be; the secret where it is known. */
+/** The caller who would attach the policy, and the secret if it is known. */
 export interface PolicyAuthor {
   readonly caller: PolicyCaller;
   readonly resource: string | undefined;
 }
 
-/** Empty when nothing is to be said. What is malformed is not asked whom it lets in. */
+/** Empty for a sound policy. A malformed one gets no further checks. */
 export function findingsOn(text: string, author: PolicyAuthor): readonly PolicyFinding[] {
   const parsing = parseResourcePolicy(text);
   return parsing.ok
@@ -42,7 +42,7 @@ export function findingsOn(text: string, author: PolicyAuthor): readonly PolicyF
     : malformedFindings(parsing);
 }
 
-/** The problems as sentences, the last of which says how many more there are. */
+/** The problems as messages; the last says how many more there are. */
 export function malformedFindings(
   { problems, count }: Exclude<PolicyParsing, { readonly ok: true }>,
   subject = "resource policy",
@@ -94,7 +94,7 @@ function lockOutFindings(
 //     every value of it is fixed               no variable, no wildcard, but for the end of an
 //                                              ARN or of a path that names its owner before
 
-/** The places of the statements that let strangers in, from 0. */
+/** The indexes of the statements that grant broad access, from 0. */
 export function broadStatements({ statements }: PolicyDocument): readonly number[] {
   return statements.flatMap((statement, place) => (isBroad(statement) ? [place] : []));
 }
@@ -128,7 +128,7 @@ const ofArn: NarrowingKey = { operators: arns, isFixed: isFixedArn };
 const ofPath: NarrowingKey = { operators: texts, isFixed: isFixedPath };
 const ofAddress: NarrowingKey = { operators: ["IpAddress"], isFixed: isFixedRange };
 
-/** Keys of a policy, in small letters. */
+/** Condition keys, in lower case. */
 const narrowingKeys: ReadonlyMap<string, NarrowingKey> = new Map([
   ["aws:principalaccount", ofText],
   ["aws:principalarn", ofArn],
@@ -150,7 +150,7 @@ function isPlain(value: string): boolean {
   return value !== "" && !hasWildcard(value) && !value.includes("${");
 }
 
-/** `arn:aws:iam::111122223333:role/*`: whose it is, is fixed before anything is left open. */
+/** `arn:aws:iam::111122223333:role/*`: the account is fixed before the first wildcard. */
 function isFixedArn(value: string): boolean {
   if (isPlain(value)) return true;
   const fields = fixedBeginning(value).split(":");
@@ -163,7 +163,7 @@ function isFixedPath(value: string): boolean {
   return isPlain(value) || /^[^/:]+[/:]/.test(fixedBeginning(value));
 }
 
-/** Up to the first thing in it that is left open. */
+/** The prefix before the first wildcard or variable. */
 function fixedBeginning(value: string): string {
   const open = value.search(/[*?]|\$\{/);
   return open === -1 ? value : value.slice(0, open);
@@ -176,11 +176,11 @@ function isFixedRange(value: string): boolean {
   return range.prefixLength >= (range.family === 4 ? 8 : 32);
 }
 
-// Whether a resource policy would keep its own author from putting it right again (AWS:
-// ValidateResourcePolicy: "that the policy doesn't lock you out"). A Deny counts when it surely
-// covers the caller: what a condition asks about another request than this one is not known.
+// Lockout: whether a policy would keep its author from replacing it (AWS: ValidateResourcePolicy).
+// A Deny counts only if it certainly covers the caller, because the context of a later request is
+// unknown.
 
-/** What is asked: may `caller` still do `actions`, on `resource` where that is known? */
+/** May `caller` still perform `actions`, on `resource` if that is known? */
 export interface LockOutQuestion {
   readonly caller: PolicyCaller;
   readonly actions: readonly string[];
@@ -188,13 +188,13 @@ export interface LockOutQuestion {
   readonly resource: string | undefined;
 }
 
-/** The actions that a policy would be put right with. */
+/** The actions needed to replace or remove a policy. */
 export const repairingActions: readonly string[] = [
   "secretsmanager:PutResourcePolicy",
   "secretsmanager:DeleteResourcePolicy",
 ];
 
-/** The places of the statements that lock the caller out of one of the actions, from 0. */
+/** The indexes of the statements that deny the caller one of the actions, from 0. */
 export function lockingStatements(
   { statements }: PolicyDocument,
   question: LockOutQuestion,
@@ -218,7 +218,7 @@ function locksOut(statement: PolicyStatement, question: LockOutQuestion): boolea
 
 type Comparison = (wanted: string, actual: string) => boolean;
 
-/** Those that compare texts: the only ones a caller's own keys are compared with. */
+/** String operators: the only ones that apply to the caller's own keys. */
 const comparisons: ReadonlyMap<string, Comparison> = new Map<string, Comparison>([
   ["StringEquals", (wanted, actual) => wanted === actual],
   ["StringEqualsIgnoreCase", (wanted, actual) => wanted.toLowerCase() === actual.toLowerCase()],
@@ -227,7 +227,7 @@ const comparisons: ReadonlyMap<string, Comparison> = new Map<string, Comparison>
   ["ArnLike", matchesPattern],
 ]);
 
-/** A condition on who calls is decided; any other may or may not hold for a later request. */
+/** Only conditions on the caller are evaluated; others may differ for a later request. */
 function surelyHolds({ operator, key, values }: PolicyCondition, caller: PolicyCaller): boolean {
   const actual = callerKeys.get(key.toLowerCase())?.(caller);
   const compare = comparisons.get(operator.replace("Not", ""));

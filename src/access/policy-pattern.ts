@@ -1,16 +1,16 @@
-// Whether a pattern of a policy covers a text. Two pointers and one place to come back to: no text
-// of a stranger becomes a regular expression, and the time is at worst the product of the lengths,
-// out of an allowance that a whole decision shares.
+// Wildcard patterns and policy variables. Matching uses two pointers and one backtrack position, so
+// untrusted input never becomes a regular expression. The worst case is the product of the lengths,
+// charged to a budget that the whole decision shares.
 import type { PolicyVersion } from "./policy-document.ts";
 
 export interface Pattern {
-  /** What stands before the first wildcard: most texts are told apart by it. */
+  /** The literal prefix before the first wildcard, which rejects most strings. */
   readonly beginning: string;
   /** The rest, character by character; it begins with a wildcard, and is empty without one. */
   readonly rest: readonly PatternUnit[];
 }
 
-/** The code of a character, or a wildcard: no text that is put into a pattern can spell one. */
+/** A character code or a wildcard. A substituted string cannot produce a wildcard. */
 type PatternUnit = number;
 
 const anyCharacters: PatternUnit = -1;
@@ -23,7 +23,7 @@ export interface PatternPiece {
   readonly wildcards: "live" | "literal";
 }
 
-/** What matching may still cost, in characters compared. At nothing, no pattern covers any text. */
+/** The remaining budget, in characters compared. At zero, no pattern matches. */
 export interface MatchingAllowance {
   left: number;
 }
@@ -103,10 +103,10 @@ export function hasWildcard(text: string): boolean {
   return text.includes("*") || text.includes("?");
 }
 
-// A text of a policy with variables in it, such as `.../${aws:username}/*` (AWS: IAM JSON policy,
-// "Variables and tags"). What a variable stands for is literal: a star in a tag is a star.
+// Policy variables, such as `.../${aws:username}/*` (AWS: IAM JSON policy, "Variables and tags"). A
+// variable's value is literal: a star in a tag is not a wildcard.
 
-/** The values that a request has for a key, given in small letters; nothing when it has not. */
+/** The request's values for a lower-case key; undefined if the key is absent. */
 export type ContextKeys = (key: string) => readonly string[] | undefined;
 
 /** What the elements of a statement are compared with. */
@@ -118,7 +118,7 @@ export interface AccessQuestion {
 export type Template = readonly (PatternPiece | TemplateVariable)[];
 
 interface TemplateVariable {
-  /** In small letters. */
+  /** In lower case. */
   readonly key: string;
   readonly otherwise: string | undefined;
 }
@@ -144,12 +144,12 @@ export function templateOf(text: string, version: PolicyVersion): Template {
   return [...parts, { text: text.slice(at), wildcards: "live" }];
 }
 
-/** The pieces of a template that stays the same whatever is asked; nothing for another. */
+/** The pieces of a template without variables; undefined for any other. */
 export function fixedPieces(template: Template): readonly PatternPiece[] | undefined {
   return template.every(isPiece) ? template : undefined;
 }
 
-/** Nothing when a variable has no value, or several: then nothing can be like it. */
+/** Undefined if a variable has no value or several: such a template matches nothing. */
 export function filledIn(
   template: Template,
   { context, allowance }: AccessQuestion,

@@ -1,4 +1,4 @@
-// What is wrong with a policy, with the places. The sentences that begin a finding are AWS's
+// Collects a policy's errors with their positions. The first sentence of a finding is AWS's
 // (Secrets Manager User Guide, "Validate a resource-based policy").
 import type { PolicyJson } from "./policy-json.ts";
 
@@ -13,8 +13,8 @@ export interface PolicyProblem {
 }
 
 /**
- * More are counted and not kept: a policy can be wrong in thousands of places, and what is said of
- * it travels in a gRPC trailer too.
+ * Further problems are only counted: a policy can have thousands, and the message must fit into a
+ * gRPC trailer.
  */
 const most = { problems: 10, characters: 3_000 } as const;
 
@@ -51,14 +51,12 @@ export function describeProblem({ kind, at, reason }: PolicyProblem, subject: st
   return `This ${subject} ${leads[kind]} At ${at}: ${reason}.`;
 }
 
-// One text or a list of texts: what most elements of a policy hold.
-
 export interface LocatedText {
   readonly text: string;
   readonly at: string;
 }
 
-/** Reports what is neither, and an empty list or text, which would say nothing. */
+/** Reads a string or a list of strings. Reports anything else, and empty lists or strings. */
 export function textsOf(
   json: PolicyJson,
   at: string,

@@ -1,4 +1,4 @@
-// Who asks. A principal is what authentication proves; what it may do is decided elsewhere.
+// Principals and role sessions: the result of authentication.
 import type { FactTag } from "./access-facts.ts";
 import type { EpochMs } from "../base/ids.ts";
 
@@ -8,17 +8,16 @@ export interface Principal {
   /** The account of the region, twelve digits. */
   readonly account: string;
   /**
-   * `administrator`: the one of the configuration file. `user`: one that the region's records know.
-   * `session`: somebody who acts as a role for a while; `session` says as which. `node`: a node of
-   * the region by itself, of which no public wire knows.
+   * `administrator`: from the configuration file. `user`: from the region's records. `session`: an
+   * assumed role, see `session`. `node`: a node acting on its own, never on a public transport.
    */
   readonly kind: "administrator" | "node" | "session" | "user";
-  /** Never given to another, however often the name is. Absent where the name is not in records. */
+  /** Never reused, even if the name is. Absent for principals that have no record. */
   readonly userId?: string | undefined;
   /**
-   * The public id of what it signed in with. It is looked up again behind the read barrier, when it
-   * is decided what the principal may: what was taken back meanwhile is good nowhere any more.
-   * Absent where a record names somebody for later, such as who configured a rotation.
+   * The public ID of the credential. Authorization looks it up again behind the read barrier, so
+   * revocation is immediate. Absent for a stored principal, such as the one that configured a
+   * rotation.
    */
   readonly credential?: string | undefined;
   /** Of the kind `session` only, and always there. */
@@ -27,43 +26,42 @@ export interface Principal {
   readonly signedFor?: string | undefined;
 }
 
-/** Whose share a caller takes of what is limited: all sessions of a role have one. */
+/** The key under which a caller's quotas are counted: all sessions of a role share one. */
 export function shareOf({ arn, session }: Principal): string {
   return session?.role.id ?? arn;
 }
 
-// A session: somebody who acts as a role for a while. What it may is what the role may, and no more
-// than its own policy allows, if it has one.
+// A session has its role's permissions, limited by its session policy if it has one.
 
 export interface Session {
-  /** Such as `ci-run-4711`: whoever began it chose it. The last part of the caller's ARN. */
+  /** Such as `ci-run-4711`, chosen by the caller. The last part of the session's ARN. */
   readonly name: string;
   readonly role: SessionRole;
-  /** As `aws:TokenIssueTime` tells it. */
+  /** The value of `aws:TokenIssueTime`. */
   readonly issuedAt: EpochMs;
   readonly expiresAt: EpochMs;
-  /** The text of a policy that limits what the role's policies allow. Absent: nothing does. */
+  /** The JSON of the session policy, if there is one. */
   readonly policy?: string | undefined;
   /** `aws:PrincipalTag/<key>`; each takes the place of the role's tag of the same key. */
   readonly tags?: readonly FactTag[] | undefined;
   /**
-   * Principals of the region by whom it was begun, if it was by any: a user, or the role of a
-   * session and whoever began that one. It ends when one of them is disabled or removed, too.
+   * The principals that started it, if any: a user, or the role of a session and that session's
+   * starters. Disabling or removing any of them ends it.
    */
   readonly begunBy?: readonly SessionRole[] | undefined;
 }
 
 /** A principal as it was when the session began. */
 export interface SessionRole {
-  /** What the region's records find it by, such as `role/deployer`. */
+  /** The ID of its record, such as `role/deployer`. */
   readonly id: string;
-  /** Never given to another, however often the name is. */
+  /** Never reused, even if the name is. */
   readonly uniqueId: string;
-  /** How often all sessions of the role had been ended by then. */
+  /** How often the role's sessions had been revoked by then. */
   readonly sessionsEnded: number;
 }
 
-/** Who calls in a session, as AWS names it in policies and in CloudTrail. */
+/** A session's caller, as AWS names it in policies and in CloudTrail. */
 export function sessionCaller(
   account: string,
   { name, role }: Pick<Session, "name" | "role">,

@@ -1,16 +1,15 @@
-// What each operation of Secrets Manager is asked with: whether it is about a secret, and the
-// condition keys that a policy can tell requests apart by (AWS: Service Authorization Reference,
-// "Actions, resources, and condition keys for AWS Secrets Manager").
+// The resource type and the condition keys of each Secrets Manager action (AWS: Service
+// Authorization Reference, "Actions, resources, and condition keys for AWS Secrets Manager").
 import type { AccessFacts, FactTag } from "./access-facts.ts";
 
 export interface SecretAction {
   /** `any`: a policy allows it on `*` only. */
   readonly resource: "secret" | "any";
-  /** Beside the keys that every request has. */
+  /** In addition to the global condition keys. */
   readonly keys: readonly SecretKey[];
 }
 
-/** Every operation on a secret that is there can be told apart by what the secret is. */
+/** The keys of every action on an existing secret. */
 export const keysOfSecret = [
   "aws:ResourceTag",
   "secretsmanager:ResourceTag",
@@ -83,10 +82,9 @@ export const secretActions = {
   ValidateResourcePolicy: onSecret(),
 } as const satisfies Readonly<Record<string, SecretAction>>;
 
-// The condition keys of AWS Secrets Manager, and what each is in a request (AWS: Service
-// Authorization Reference). A key whose member the caller left out is not there.
+// The value of each condition key in a request. A key is absent if its request field is.
 
-/** What a key is: one value or several, of whatever type; a condition reads it as it needs it. */
+/** One value or several, of any type; the condition's operator converts it. */
 export type KeyValue = string | number | boolean | readonly string[] | undefined;
 
 export type KeyReader = (facts: AccessFacts) => KeyValue;
@@ -113,7 +111,7 @@ export const secretKeyReaders = {
   "secretsmanager:RecoveryWindowInDays": ({ request }) => request.recoveryWindowInDays,
   "secretsmanager:RotateImmediately": ({ request }) => request.rotateImmediately,
   "secretsmanager:RotationLambdaARN": ({ request }) => request.rotationLambdaArn,
-  // Whatever the caller called it: two names of one secret must not be two answers.
+  // Independent of how the caller named it: two names must not give two decisions.
   "secretsmanager:SecretId": ({ secret }) => secret?.arn,
   "secretsmanager:SecretPrimaryRegion": ({ secret }) => secret?.primaryRegion,
   "secretsmanager:Type": ({ request }) => request.type,
@@ -133,7 +131,7 @@ export const kmsReaders: Readonly<Record<string, KeyReader>> = {
   "kms:ViaService": ({ request }) => request.keyUse?.viaService,
 };
 
-/** The condition keys of AWS STS that there are when somebody asks to act as a role. */
+/** The condition keys of AWS STS for a request to assume a role. */
 export const roleKeyReaders: Readonly<Record<string, KeyReader>> = {
   "sts:ExternalId": ({ request }) => request.externalId,
   "sts:RoleSessionName": ({ request }) => request.sessionName,

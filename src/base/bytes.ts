@@ -117,7 +117,7 @@ export function wellFormed(text: string): string {
   return text.toWellFormed();
 }
 
-/** The longest beginning of `text` whose UTF-8 has at most `limitBytes`; cuts no character. */
+/** The longest prefix of `text` whose UTF-8 has at most `limitBytes`; cuts no character. */
 export function beginningOf(text: string, limitBytes: number): string {
   // No character takes more than three bytes for each of its code units.
   if (text.length * 3 <= limitBytes) return text;
@@ -133,8 +133,8 @@ export function jsonText(text: string): string {
   return unusual.test(text) ? JSON.stringify(text) : `"${text}"`;
 }
 
-// Whole numbers as bytes, the highest first. Byte by byte, because every row's key and frame has
-// some: making a DataView for one of them takes longer than all the rest of the frame.
+// Big-endian integers, byte by byte: every row's key and frame has some, and creating a DataView
+// would take longer than the rest of the frame.
 
 /** `value` is a whole number below 2^32. */
 export function setU32(bytes: Uint8Array, at: number, value: number): void {

@@ -1,4 +1,4 @@
-// An address as sockets want it.
+// Network addresses, as sockets and TLS clients need them.
 import { isIP } from "node:net";
 
 /** Of `host:port`. An IPv6 host is written in brackets. */
@@ -8,11 +8,9 @@ export function hostAndPort(address: string): { readonly host: string; readonly 
   return { host, port: Number(address.slice(colon + 1)) };
 }
 
-// What a client of TLS tells a server that it is called.
-
 /**
- * The host, if that is a name. TLS allows no address there (RFC 6066 3), grpc-js sends whatever it
- * has, and Node.js throws at it since 25. The certificate is still to be checked against the host.
+ * The SNI name for a host. TLS allows no IP address there (RFC 6066 section 3), grpc-js sends
+ * whatever it has, and Node.js 25 throws on it. The certificate is still checked against the host.
  */
 export function serverNameOf(host: string): string {
   return isIP(host) === 0 ? host : "holdfast.invalid";

@@ -1,4 +1,4 @@
-// A record with members that it may not have had.
+// Copies of an object with fields added or removed.
 
 /**
  * `{ ...record, ...members }`, for records that are kept by the thousand. In Node.js 20 a spread
@@ -10,8 +10,6 @@ export function withMembers<Content extends object>(
 ): Content {
   return Object.assign({}, record, members);
 }
-
-// A record with one member less.
 
 export function without<Content extends object, Name extends keyof Content>(
   record: Content,

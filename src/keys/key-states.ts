@@ -1,12 +1,12 @@
-// The life of a KMS-like key: what may be done to it in which state (AWS: KMS Developer Guide, "Key
-// states of AWS KMS keys"), and what it becomes.
+// The lifecycle of a KMS key: the actions that each state allows (AWS: KMS Developer Guide, "Key
+// states of AWS KMS keys"), the transitions, and key rotation.
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
 import type { Key, KeyVersion } from "../generated/record-types.ts";
 
 export type KeyState = Key["state"];
 
-/** `use` is sealing and opening; `change`, everything that is known of a key besides its state. */
+/** `use`: encrypt or decrypt. `change`: modify anything but its state. */
 export type KeyAction =
   | "use"
   | "rotate"
@@ -36,7 +36,7 @@ export function moved(
   action: "enable" | "disable" | "cancel_deletion",
 ): Outcome<Key, undefined> {
   if (!mayDo(key, action)) return refuse("kms_key_state", { keyId: key.id, state: key.state });
-  // What was to be deleted is looked at by somebody before it seals again (AWS: CancelKeyDeletion).
+  // A cancelled deletion leaves the key disabled (AWS: CancelKeyDeletion).
   const state = action === "enable" ? "Enabled" : "Disabled";
   return accept({ ...key, state, deletion: undefined }, undefined);
 }
@@ -57,8 +57,8 @@ export function doomed(
 }
 
 /**
- * Whether a key is to be destroyed. The time of the state can leap when a leader's clock is wrong,
- * so it does not decide alone: as much time must have been counted while the region ran.
+ * Whether a key is due for destruction. State time can jump with a leader's wrong clock, so the
+ * region must also have counted as much running time.
  */
 export function isToBeDestroyed({ deletion }: Key, now: EpochMs): boolean {
   if (deletion === undefined) return false;
@@ -66,22 +66,20 @@ export function isToBeDestroyed({ deletion }: Key, now: EpochMs): boolean {
   return now >= scheduledFor && waitedMs >= scheduledFor - requestedAt;
 }
 
-/** What is left: who asks for the key is told what became of it. Its material is gone for good. */
+/** The tombstone that reports what became of the key. Its material is permanently gone. */
 export function destroyed(key: Key): Key {
   return { ...key, state: "Destroyed", deletion: undefined, versions: [], aliases: [] };
 }
 
-// When a key gets a new version, and what that makes of it.
-
 /** Versions that one key may have at a time. */
 export const keyVersionsMax = 100;
 
-/** The version that seals. A destroyed key has none. */
+/** The version that encrypts. A destroyed key has none. */
 export function newestVersion({ versions }: Key): KeyVersion | undefined {
   return versions.at(-1);
 }
 
-/** Absent when it is not rotated by itself, or has as many versions as a key may have. */
+/** Absent if automatic rotation is off, or the key has reached its limit of versions. */
 export function nextRotationAt(key: Key): EpochMs | undefined {
   const newest = newestVersion(key);
   const { rotationPeriodDays: days } = key;

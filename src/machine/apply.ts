@@ -1,5 +1,5 @@
-// One committed command in, rows to write and one outcome out. Every node that applies the same log
-// comes to the same rows: no clock, no chance, nothing but the view and the command.
+// Applies one committed command, returning the rows to write and one outcome. It is deterministic:
+// it depends only on the view and the command.
 import { assert, unreachable } from "../base/assert.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
@@ -31,15 +31,11 @@ import { nextDocument, isReplica, explicitCopies } from "../secrets/placement.ts
 import type { SecretChange, SecretRecord, SecretTarget } from "../secrets/secret.ts";
 
 /**
- * Applies one command.
- *
- * Time never goes back: a command is applied at its own stamp or at the latest one before it,
- * whichever is later, so a new leader with a slow clock cannot undo a day. Every command moves that
- * time on, a refused one too: what it was refused at is history like anything else. Besides the
- * counters a refusal and a retry write nothing.
- *
- * Total: no content of a command makes it throw. A *kind* that this build does not know does, and
- * that halts the node, which must never skip what others apply.
+ * Time never goes back: a command is applied at its own timestamp or the latest earlier one,
+ * whichever is later, so a leader with a slow clock cannot undo a day. Every command advances that
+ * time, including a rejected one. Rejections and retries write only the counters. No content of a
+ * command makes this throw. An unknown *kind* does, which halts the node: it must never skip what
+ * others apply.
  */
 export function applyCommand(view: StateView, { at, command }: Envelope): Applied {
   const before = view.counters();
@@ -127,8 +123,8 @@ function countersRow(before: Counters, counters: Counters): readonly RowChange[]
   return isSame ? [] : [{ row: "counters", counters }];
 }
 
-// Commands that concern many secrets: the same small change to each, in the order they are named.
-// They refuse nothing: what does not fit a secret leaves that one alone.
+// Commands on many secrets make the same change to each, in order. They never fail: a secret that
+// the change does not fit is skipped.
 
 export type ManyCommand = NoteAccesses | PurgeSecrets | RewrapDataKeys;
 
@@ -164,7 +160,7 @@ function applyToMany(view: StateView, command: ManyCommand, counters: Counters):
   }
 }
 
-/** Only where the value is still the one whose data key was sealed again. */
+/** Only where the value is still the one whose data key was rewrapped. */
 function rewrapEach(start: ManyStart, { secrets }: RewrapDataKeys): AppliedAndCounted {
   const { view } = start;
   const values: RowChange[] = [];
@@ -190,7 +186,7 @@ interface ChangedMany extends Pick<AppliedAndCounted, "changes" | "counters"> {
   readonly changedCount: number;
 }
 
-/** A secret that is named twice is met as the first time left it. */
+/** A secret that is named twice is seen as the first change left it. */
 function changeEach<Target extends SecretTarget>(
   { view, counters }: ManyStart,
   targets: readonly Target[],
@@ -213,18 +209,18 @@ function changeEach<Target extends SecretTarget>(
   return { changes, counters: counted, changedCount };
 }
 
-// What the place of a secret forbids, checked where every node does the same: a command that was
-// planned before another region took over must not come through after it.
+// Fencing is checked in apply, so that a command planned before another region took over cannot
+// succeed after it.
 
 /**
- * Refuses `replica_read_only` for a secret that another region decides about, and
- * `secret_has_replicas` for the deletion of one that others have copies of.
+ * Rejects with `replica_read_only` if another region is the primary, and with `secret_has_replicas`
+ * for the deletion of a secret that has replicas.
  */
 function refusalByPlace(
   secret: SecretRecord | undefined,
   command: SecretTarget & { readonly kind: CommandKind },
 ): ReturnType<typeof refuse> | undefined {
-  // CreateSecret changes no secret that is there, and says so itself.
+  // CreateSecret changes no existing secret, and reports that itself.
   if (secret === undefined) return undefined;
   if (secret.arn !== command.arn) return undefined;
   if (command.kind === "create_secret") return undefined;

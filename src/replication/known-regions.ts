@@ -1,4 +1,4 @@
-// The other regions that this one knows, and where its own nodes listen for them.
+// Peer regions, and the card with which a region introduces itself to them.
 import type { RegionIdentity as HomeIdentity } from "../base/arn.ts";
 import type { EndSignal } from "../base/call-end.ts";
 import { nodeId, type EpochMs, type ClusterId } from "../base/ids.ts";
@@ -43,8 +43,8 @@ export function requireKnown({ parts }: Pick<OperationCall, "parts">, region: st
 }
 
 /**
- * One that is forgotten may still be the home of copies here. What it said last stays written down.
- * Throws `region_unknown`.
+ * A forgotten region may still be the primary of replicas here, and its last announcement stays on
+ * record. Throws `region_unknown`.
  */
 export function requireHeardOf({ parts }: Pick<OperationCall, "parts">, region: string): void {
   const { region: regions, "region-cursor": cursors } = recordTables;
@@ -58,7 +58,7 @@ export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPub
   return { agreement: agreementKey, signing: signingKey };
 }
 
-// Who a region is, as it tells others: name, cluster, keys, authority and where it is reached.
+// A card holds a region's name, cluster ID, public keys, CA and addresses.
 
 export async function ownCard(
   { services, clusterId, authority }: Omit<RegionServiceParts, "onHeard">,
@@ -103,11 +103,11 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
 export interface RegionServiceParts {
   readonly services: ServiceParts;
   readonly clusterId: ClusterId;
-  /** The authority of this region's nodes, as PEM. */
+  /** The CA of this region's nodes, as PEM. */
   readonly authority: string;
   readonly caller: (options: WaitOptions) => Caller;
-  /** Another region was heard. */
+  /** Called on each contact from another region. */
   readonly onHeard: (region: string) => void;
-  /** Aborts when the region that asks has hung up: what only reads may stop. */
+  /** Aborts when the calling region disconnects; read-only work may then stop. */
   readonly signal?: EndSignal | undefined;
 }

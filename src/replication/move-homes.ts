@@ -1,5 +1,5 @@
-// Another region becomes the home of many secrets: with the old home's consent, which loses
-// nothing, or without. Worked through in pieces, so that a call has an end; asked again it goes on.
+// Moves the primary of many secrets to another region: with the old primary's consent, which loses
+// nothing, or without it. Each call does a bounded amount of work, and the next call continues.
 import { regionOf } from "../base/arn.ts";
 import { type EpochMs, epochMs } from "../base/ids.ts";
 import { featureLevel, returnFeatureLevel } from "../machine/feature-level.ts";
@@ -21,11 +21,11 @@ import type { OperationCall } from "../services/operation-call.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import { stateTime } from "../services/state-time.ts";
 
-/** What one command changes. */
+/** How many secrets one command changes. */
 const atOnce = 100;
-/** For how many a secret with a rotation counts: it may be written whole, with its policy. */
+/** The weight of a secret with a rotation, which may be written whole, with its policy. */
 const rotatedWeight = 5;
-/** How long one call goes on. */
+/** The duration of one call. */
 const workMs = 4_000;
 const namedMost = 100;
 
@@ -45,18 +45,18 @@ export interface MoveOptions {
 
 export interface Gift {
   readonly kind: "switchover" | "failback";
-  /** Where a secret of this region is to go; nothing: it stays. */
+  /** The region that a secret moves to; undefined if it stays. */
   readonly destination: (secret: SecretRecord) => string | undefined;
-  /** Whether what is on its way to the region already is waited for. */
+  /** Whether to wait for secrets that are already moving to the region. */
   readonly isMeant: (region: string) => boolean;
-  /** Throws for a region that does not answer. */
+  /** Throws for a region that does not respond. */
   readonly requireAnswer: (region: string) => Promise<unknown>;
 }
 
 /**
- * Gives away what has a complete copy where it is to go. From that moment this region does not
- * change it any more, and the other one does as soon as it has heard: never both. It is complete
- * when all have been heard.
+ * Hands over the secrets whose replica in the destination is complete. This region stops accepting
+ * writes immediately, and the other starts when it is notified, so they never both do. The move is
+ * complete when all are confirmed.
  */
 export async function giveHomes(
   call: OperationCall,
@@ -85,7 +85,7 @@ export async function giveHomes(
     plan: (secret) => {
       const to = destination(secret);
       if (to === undefined || isReplica(secret)) return undefined;
-      // Changed since it was looked at: the copy has to catch up again.
+      // Changed since it was checked: the replica must catch up again.
       const isReady = isInSyncAt(secret, to) || wait(secret);
       const { placement, arn } = secret;
       if (!isReady || placement === undefined || regionOf(arn) === to) return undefined;
@@ -101,14 +101,14 @@ export async function giveHomes(
   return { ...moved, waiting, isComplete: moved.isComplete && isHeard };
 }
 
-/** The region that was made its home, and has yet to hear of it. */
+/** The region that was made its primary and has not confirmed that yet. */
 function nextHomeOf({ placement }: SecretRecord): string | undefined {
   const isOnItsWay = (copy: RegionCopy): boolean =>
     copy.task === "lead" && placement !== undefined && isOwed(copy, placement);
   return placement?.copies.find(isOnItsWay)?.region;
 }
 
-/** Takes over what `from` is the home of. Whatever `from` alone has written is not here. */
+/** Takes over the secrets whose primary is `from`, without its unreplicated writes. */
 export function takeHomes(
   call: OperationCall,
   from: string,
@@ -130,13 +130,13 @@ export function takeHomes(
   });
 }
 
-/** The region decides from now on, and tells everybody: also the one that did. */
+/** This region becomes the primary and notifies every holder, including the old primary. */
 export function takenOver(
   placement: Placement,
   { from, region, at }: { readonly from: string; readonly region: string; readonly at: EpochMs },
 ): Placement {
   const copies = owedByNewHome(placement.copies, at);
-  // One that was forgotten is not among them, and may live on: it is told once it is back.
+  // A forgotten region is not among them, but may still run: it is notified when it returns.
   const isTold = copies.some((copy) => copy.region === from);
   const former = isTold ? [] : [owedCopy({ region: from, kmsKeyId: undefined }, "copy", at)];
   const told = [...copies, ...former];
@@ -186,8 +186,8 @@ export function isInScope({ prefix, name: only }: MoveOptions, name: string): bo
 }
 
 /**
- * The region has every version of the document as it is now, and nobody has yet to hear that the
- * secret is another one than theirs: a new home would not know to tell them.
+ * The region has every version of the current document, and no region awaits notice that its
+ * replica was released: a new primary would not know to send it.
  */
 function isInSyncAt({ placement }: SecretRecord, region: string): boolean {
   if (placement?.copies.some(({ task }) => task === "release") === true) return false;
@@ -196,14 +196,14 @@ function isInSyncAt({ placement }: SecretRecord, region: string): boolean {
   return !isOwed(copy, placement);
 }
 
-// A home that was taken over from may live on, and be in the middle of a rotation. Its successor
-// makes no value of its own for a while, so that the two do not tell one target different ones.
+// The old primary may still be running a rotation. The new one pauses rotations for a while, so
+// that the two do not set different values at one target.
 
 const pauseMs = 600_000;
 
 /**
- * The rotation of a secret that is taken over `now`, put off to the end of the pause. Nothing where
- * it is not due before, or has its value: that is the old home's, and the target may have it.
+ * Postpones the rotation of a secret taken over `now` to the end of the pause. Undefined if it is
+ * not due before then, or already has its value, which the target may have.
  */
 function pausedRotation(secret: SecretRecord, now: EpochMs): SecretRotation | undefined {
   const { rotation, versions } = secret;

@@ -1,4 +1,4 @@
-// How one region asks another: over the network in a node, from hand to hand in tests.
+// Calls between regions, and their encoding. A node sends them over the network, tests in process.
 import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
 import { OpenError } from "../crypto/open-error.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
@@ -13,8 +13,8 @@ import {
 
 export interface RegionWire {
   /**
-   * Asks the leader of the region, wherever that is. Throws `RegionUnreachable` when it did not
-   * answer, and a `RefusedError` when it did not want to. Either may have been carried out.
+   * Calls the region's leader. Throws `RegionUnreachable` without a response, and `RefusedError`
+   * for a rejection. In both cases the call may have taken effect.
    */
   ask<Call extends Exclude<LinkCall, "join">>(
     region: KnownRegion,
@@ -28,12 +28,12 @@ export function probe(wire: RegionWire, region: KnownRegion): Promise<LinkAnswer
   return wire.ask(region, "offer", { secrets: [], owed: 1 });
 }
 
-/** Nobody answered for the region; the message says what happened instead. */
+/** No node of the region responded; the message says why. */
 export class RegionUnreachable extends Error {
   override readonly name = "RegionUnreachable";
 }
 
-/** Throws `region_unreachable`, for who has asked for what needs the other region. */
+/** Turns `RegionUnreachable` into `region_unreachable`, for a caller's request. */
 export async function reached<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
   try {
     return await ask();
@@ -44,9 +44,9 @@ export async function reached<Answer>(ask: () => Promise<Answer>): Promise<Answe
 }
 
 /**
- * Whether an error is trouble of one link. An answer that cannot be read is, and a key that another
- * region told and that is none: every leader would meet them, and end. What this node cannot read
- * of its own disk is a `CorruptionError`.
+ * Whether an error concerns only one link. A malformed response or an invalid key from another
+ * region does, because treating it as fatal would stop every leader in turn. Unreadable local data
+ * is a `CorruptionError`.
  */
 export function isLinkTrouble(error: unknown): boolean {
   return [RefusedError, RegionUnreachable, MalformedBytesError, OpenError].some(
@@ -54,10 +54,9 @@ export function isLinkTrouble(error: unknown): boolean {
   );
 }
 
-// What regions say to each other as bytes and back. Whatever cannot be read is refused as
-// malformed; nothing of a message is trusted to have its proper length or range.
+// Undecodable input is rejected as malformed. No field is trusted to have a valid length or range.
 
-/** Each call of one region to another: what is asked, and what is answered. */
+/** The request and the response of each call. */
 const calls = {
   join: [internal.RegionJoin, internal.RegionCard],
   offer: [internal.RegionOffer, internal.RegionOfferAnswer],

@@ -1,16 +1,16 @@
-// What a command made of one secret, in the few shapes that occur.
+// The change that a command makes to one secret, and the helpers that commands share.
 import { without } from "../base/objects.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "./secret.ts";
 
 /**
- * A change that touches no version. Of the very record that was found it writes nothing at all,
- * which is the answer to a retry and to a request for what is so already.
+ * A change that touches no version. Given the unchanged record it writes nothing, which is how
+ * retries and no-op requests are handled.
  */
 export function changeTo(secret: SecretRecord): SecretChange {
   return { secret, putValues: [], dropValues: [] };
 }
 
-/** The end of a secret, of all its values and of its policy. */
+/** Removes a secret with all its values and its policy. */
 export function removed(secret: SecretRecord): SecretChange {
   return {
     secret: undefined,
@@ -20,7 +20,7 @@ export function removed(secret: SecretRecord): SecretChange {
   };
 }
 
-/** What the record says of its policy goes with that. */
+/** Also clears the record's fields that describe the policy. */
 export function withoutPolicy(secret: SecretRecord): SecretRecord {
   return without(without(secret, "hasResourcePolicy"), "policyPrincipals");
 }
@@ -38,9 +38,7 @@ export function identityOf({ name, arn }: SecretRecord): SecretTarget {
   return { name, arn };
 }
 
-// Optional texts of a secret, as callers give them.
-
-/** Not given keeps what there was; the empty string removes it (AWS: UpdateSecret). */
+/** Undefined keeps the old string; the empty string removes it (AWS: UpdateSecret). */
 export function textAfter(
   before: string | undefined,
   given: string | undefined,

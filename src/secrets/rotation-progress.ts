@@ -1,5 +1,5 @@
-// What a rotation becomes by what happens to it: pure successors, made by the leader when it plans,
-// and while commands are applied when a value is written by hand. Rules of windows are elsewhere.
+// The state transitions of a rotation, as pure functions. The leader uses them to plan, and apply
+// uses them when a value is written manually. Windows are in rotation-window.ts.
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import {
   hourMs,
@@ -13,7 +13,7 @@ import { parseRotationRules, type GivenRotationRules } from "./rotation-rules.ts
 import type { PartnerRotation, RotationRun, RotationStep, SecretRotation } from "./rotation.ts";
 import { currentLabel, type SecretRecord, type VersionId, pendingLabel } from "./secret.ts";
 
-/** What a caller asks of RotateSecret. An absent member keeps what it was. */
+/** The settings of a RotateSecret request. An absent field keeps its value. */
 export interface RotationWish {
   readonly functionArn: string;
   readonly rules: GivenRotationRules | undefined;
@@ -71,14 +71,14 @@ export function begun(
   return { ...rotation, run };
 }
 
-/** A version that is taken up again may be at the target already. */
+/** A resumed version may already be at the target. */
 function toldOf({ run }: SecretRotation, versionId: VersionId): EpochMs | undefined {
   return run?.versionId === versionId ? run.toldAt : undefined;
 }
 
 /**
- * What a rotation that waits, failed or was cancelled becomes when it is asked for again: it goes
- * on now, with the version that waits, and is turned on if it was off. Nothing, if it is under way.
+ * Resumes a waiting, failed or cancelled rotation now, with its pending version, and enables
+ * rotation. Undefined if one is in progress.
  */
 export function reattempted(
   secret: RotatedSecret,
@@ -95,7 +95,7 @@ export function reattempted(
   return begun(turnedOn, { versionId, purpose: "rotation", now });
 }
 
-/** The whole rotation begins anew with every attempt, and with the same version. */
+/** Every attempt restarts from the first step, with the same version. */
 export function attempted(
   rotation: SecretRotation,
   run: RotationRun,
@@ -113,12 +113,12 @@ export function stepped(
   return { ...rotation, run: { ...run, step } };
 }
 
-/** The target is about to hear of the version: from now on it may have the value. */
+/** The version is about to be sent, so from now on the target may have the value. */
 export function told(rotation: SecretRotation, run: RotationRun, now: EpochMs): SecretRotation {
   return { ...rotation, run: { ...run, toldAt: now } };
 }
 
-/** Another attempt follows: with the same version, or a new one when the target refused this. */
+/** Another attempt follows: with the same version, or a new one if the target rejected it. */
 export function postponed(
   rotation: SecretRotation,
   run: RotationRun,
@@ -140,7 +140,7 @@ export function succeeded(
   return scheduled({ ...ended, rotatedAt: now }, { changedAt: now, now });
 }
 
-/** The date that was promised stays, and passes; the next window is another chance. */
+/** The promised date stays and passes; the rotation is retried in the next window. */
 export function failed(
   rotation: SecretRotation,
   run: RotationRun,
@@ -162,7 +162,7 @@ export function cancelled(rotation: SecretRotation, now: EpochMs): SecretRotatio
   };
 }
 
-/** A new current value that no rotation wrote counts as one, and ends the one under way. */
+/** A manually written current value counts as a rotation, and ends the one in progress. */
 export function overtaken(rotation: SecretRotation, now: EpochMs): SecretRotation {
   return scheduled(abandoned(rotation, now), { changedAt: now, now });
 }
@@ -172,14 +172,14 @@ export function abandoned(rotation: SecretRotation, now: EpochMs): SecretRotatio
   return { ...rotation, revision: revision + 1, run: given(run, "abandoned", now) };
 }
 
-/** To the end of the window; for an hour, where a rotation is late or nobody planned it. */
+/** Until the end of the window; for an hour if the rotation is late or unscheduled. */
 function retriedUntil(window: RotationWindow | undefined, now: EpochMs): EpochMs {
   const leastUntil = epochMs(Math.min(now + hourMs, Number.MAX_SAFE_INTEGER));
   const isOpenNow = window !== undefined && window.opensAt <= now && window.closesAt > leastUntil;
   return isOpenNow ? window.closesAt : leastUntil;
 }
 
-/** A run that may still come to an end of its own. */
+/** A run that has not reached a final state. */
 export function isOpen(run: RotationRun | undefined): run is RotationRun {
   return run?.state === "running" || run?.state === "failed";
 }
@@ -202,7 +202,7 @@ function scheduled(rotation: SecretRotation, origin: WindowOrigin): SecretRotati
   return { ...rotation, window, dueBy: window?.closesAt };
 }
 
-/** They were accepted when they were given; rules that no release knows any more are none. */
+/** The rules were valid when stored. Rules that no longer parse count as none. */
 function rulesOf({ rules }: SecretRotation): Parameters<typeof nextWindow>[0] {
   const parsed = parseRotationRules(rules ?? {});
   return parsed.ok ? parsed.reply : { schedule: undefined, durationHours: undefined };
@@ -215,8 +215,7 @@ function lastValueAt({ labels, versions, createdAt, rotation }: SecretRecord): E
   return rotatedAt > valueAt ? rotatedAt : valueAt;
 }
 
-// What a rotation makes of labels that somebody else moved (AWS: "Troubleshoot rotation"): of a
-// secret that was never rotated, nothing.
+// How manual label moves affect a rotation (AWS: "Troubleshoot rotation").
 
 export interface MovedByHand {
   /** The new version, if the labels moved because a value was written. */
@@ -225,9 +224,9 @@ export interface MovedByHand {
 }
 
 /**
- * A value that became current and is not the rotation's own counts as a rotation: the one under way
- * is abandoned, and its version no longer pending. One that loses AWSPENDING, and is not current
- * for it, is abandoned too.
+ * A new current value that the rotation did not write counts as a rotation: the one in progress is
+ * abandoned, and its version loses AWSPENDING. A rotation whose version loses AWSPENDING without
+ * becoming current is abandoned too.
  */
 export function withRotation(
   secret: SecretRecord,
@@ -253,7 +252,7 @@ function hasLostPending(before: Labels, after: Labels, own: VersionId): boolean 
   return pending !== undefined || before.get(pendingLabel) === own;
 }
 
-/** AWSPENDING taken off a version that never got its value: nothing is left of it. */
+/** Removing AWSPENDING from a version that never got a value removes the version. */
 export function withoutEmptyVersion(secret: SecretRecord, at: EpochMs): SecretRecord {
   const { rotation } = secret;
   if (rotation === undefined) return secret;

@@ -1,8 +1,6 @@
-// When a secret is to be rotated next: a window in which it may happen at any moment (AWS: Secrets
-// Manager User Guide, "Rotation schedules"). Windows open on the hour, in UTC.
-//
-// This runs while commands are applied, so what it answers is part of the log's meaning: another
-// answer for the same schedule needs a feature level.
+// The next window in which a secret is rotated (AWS: Secrets Manager User Guide, "Rotation
+// schedules"). Windows open on the hour, in UTC. This runs in apply, so changing the result for any
+// schedule needs a feature level.
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import { dayMs } from "./limits.ts";
 import type { RotationRules } from "./rotation-rules.ts";
@@ -16,17 +14,15 @@ export interface RotationWindow {
 
 /** What a next window is counted from. */
 export interface WindowOrigin {
-  /** When the secret last got a new value, by a rotation or by hand. */
+  /** When the secret last got a new value, by rotation or manually. */
   readonly changedAt: EpochMs;
   /** The window opens after this. */
   readonly now: EpochMs;
 }
 
 /**
- * The next window of a schedule; none without a schedule.
- *
- * A rate counts from the day or the hour of the last value. Where that leads into the past, the
- * next day or hour will do: the secret is overdue.
+ * The next window of a schedule; undefined without one. A rate counts from the day or hour of the
+ * last value. If that is in the past, the secret is overdue and gets the next day or hour.
  */
 export function nextWindow(
   { schedule, durationHours }: RotationRules,
@@ -51,8 +47,8 @@ export function nextWindow(
 }
 
 /**
- * The window in which a rotation that failed is tried again: the next of a cron schedule, and
- * otherwise the next day, or the hour that the rate comes to.
+ * The window in which a failed rotation is retried: the next of a cron schedule, and otherwise the
+ * next day, or the hour that the rate gives.
  */
 export function windowAfterFailure(rules: RotationRules, now: EpochMs): RotationWindow | undefined {
   const { schedule } = rules;
@@ -138,8 +134,8 @@ function isDayOfWeek(wanted: DayOfWeek, { day, weekday, left }: DayInMonth): boo
   }
 }
 
-// The calendar in UTC, by arithmetic alone: what is computed while a command is applied must come
-// out the same on every node and in every release.
+// The UTC calendar by arithmetic alone, because apply must be deterministic across nodes and
+// releases.
 
 export const hourMs = 3_600_000;
 
@@ -161,7 +157,7 @@ export function dayNumber(at: EpochMs): number {
   return Math.floor(at / dayMs);
 }
 
-/** The first moment of a day, or of an hour of it; held within what a time can be. */
+/** The start of a day, or of one of its hours, clamped to the valid range of times. */
 function momentOf(day: number, hour = 0): EpochMs {
   return epochMs(Math.min(day * dayMs + hour * hourMs, Number.MAX_SAFE_INTEGER));
 }

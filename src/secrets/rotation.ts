@@ -1,5 +1,5 @@
-// How a secret is rotated, and how far its newest rotation has come. It is part of the secret's
-// record, so that a value written by hand and the rotation it ends are one change.
+// A secret's rotation settings and the progress of its latest rotation. They are part of the
+// secret's record, so a manual write and the rotation that it ends are one atomic change.
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { GivenRotationRules } from "./rotation-rules.ts";
 import type { RotationWindow } from "./rotation-window.ts";
@@ -7,21 +7,21 @@ import { currentLabel, pendingLabel, type SecretRecord, type VersionId } from ".
 
 /** AWS: RotateSecret. */
 export interface SecretRotation {
-  /** Counts its changes, from 1: whoever plans one says which it has seen. */
+  /** Counts changes, from 1. A planned change names the revision that it read. */
   readonly revision: number;
-  /** False once it was cancelled, until it is asked for again. */
+  /** False after cancellation, until rotation is requested again. */
   readonly isEnabled: boolean;
   readonly functionArn: string;
   /** Absent when none were ever given. */
   readonly rules: GivenRotationRules | undefined;
   readonly partner: PartnerRotation | undefined;
-  /** Who asked for it, written down as for another node. Other secrets are read in its name. */
+  /** The encoded principal that configured the rotation. Other secrets are read as it. */
   readonly principal: Uint8Array;
   /** AWS: LastRotatedDate. */
   readonly rotatedAt: EpochMs | undefined;
-  /** The end of the window that was promised. Stays in the past while rotations fail. */
+  /** The end of the promised window. Stays in the past while rotations fail. */
   readonly dueBy: EpochMs | undefined;
-  /** When the next one begins by itself; absent without a schedule. */
+  /** When the next automatic rotation begins; absent without a schedule. */
   readonly window: RotationWindow | undefined;
   /** The newest one; absent until the first. */
   readonly run: RotationRun | undefined;
@@ -40,7 +40,7 @@ export type RotationStep = (typeof rotationSteps)[number];
 export const runPurposes = ["rotation", "test"] as const;
 export type RunPurpose = (typeof runPurposes)[number];
 
-/** `abandoned`: somebody else gave the secret a value, or took AWSPENDING off. */
+/** `abandoned`: another caller wrote a value or removed AWSPENDING. */
 export const runStates = ["running", "succeeded", "failed", "abandoned", "cancelled"] as const;
 export type RunState = (typeof runStates)[number];
 
@@ -50,29 +50,29 @@ export interface RotationRun {
   readonly purpose: RunPurpose;
   readonly state: RunState;
   readonly startedAt: EpochMs;
-  /** When it came to its state; while it runs, when the next attempt may begin. */
+  /** When it entered its state; while it runs, when the next attempt may begin. */
   readonly at: EpochMs;
-  /** An attempt that begins after this only finds out what the target has. */
+  /** An attempt that begins after this only checks which value the target has. */
   readonly until: EpochMs;
-  /** Counts attempts, by whichever leader: whoever is at an earlier one has been overtaken. */
+  /** Counts attempts across leaders. A run with a lower number has been superseded. */
   readonly attempt: number;
   /** What comes next. */
   readonly step: RotationStep;
   readonly refusedValues: number;
   /**
-   * When the target was about to be told of the version for the first time; absent: it has not
-   * heard of it. Until it is known whether it took the value, the rotation does not end by itself.
+   * When the version was first about to be sent to the target; absent if it never was. Until it is
+   * known whether the target accepted the value, the rotation does not end automatically.
    */
   readonly toldAt: EpochMs | undefined;
-  /** AWS: RotationToken, of the attempt under way. It grants nothing: it tells attempts apart. */
+  /** AWS: RotationToken of the current attempt. It identifies the attempt and grants nothing. */
   readonly rotationToken: string | undefined;
   /** Why the last attempt failed. Never a value. */
   readonly problem: string | undefined;
 }
 
 /**
- * The version that waits for its rotation to end: that of the rotation under way, or one that has
- * AWSPENDING and is not the current one (AWS: "Troubleshoot rotation").
+ * The version of an unfinished rotation: that of the rotation in progress, or one that has
+ * AWSPENDING and is not current (AWS: "Troubleshoot rotation").
  */
 export function unfinishedVersion(
   secret: Pick<SecretRecord, "labels" | "versions" | "rotation">,
@@ -85,8 +85,8 @@ export function unfinishedVersion(
 }
 
 /**
- * The version of a rotation that has no value yet: it is shown, and no row holds it. That of a test
- * has one from the start, and is gone with the test.
+ * A rotation's version that has no value yet: it is listed, but no row holds it. A test's version
+ * has a value from the start, and is removed with the test.
  */
 export function emptyVersion(
   secret: Pick<SecretRecord, "versions" | "rotation">,
@@ -94,10 +94,7 @@ export function emptyVersion(
   return secret.rotation?.run?.purpose === "test" ? undefined : versionWithoutValue(secret);
 }
 
-/**
- * The same as commands are applied, where that of a test that failed counts too: another answer
- * needs a feature level.
- */
+/** The variant for apply, where a failed test counts too. Changing it needs a feature level. */
 export function versionWithoutValue({
   versions,
   rotation,
@@ -112,7 +109,7 @@ export function nextRotationDate({ dueBy }: SecretRotation): EpochMs | undefined
   return dueBy && epochMs(dueBy - 1_000);
 }
 
-/** When the leader has something to do for a rotation; nothing, if it is up to people. */
+/** When the leader must next act on a rotation; undefined if an operator must. */
 export function rotationDueAt({ arn, rotation }: SecretRecord): EpochMs | undefined {
   if (rotation === undefined) return undefined;
   const { run, window, isEnabled } = rotation;
@@ -120,22 +117,19 @@ export function rotationDueAt({ arn, rotation }: SecretRecord): EpochMs | undefi
   return isEnabled && window !== undefined ? momentIn(window, arn) : undefined;
 }
 
-/** How much of a window is used to begin rotations; the rest is for trying again. */
+/** Rotations begin in the first 1/`spread` of a window; the rest is for retries. */
 const spread = 4;
 
 /**
- * Secrets that share a window do not begin together. The moment follows from the secret alone, so
- * that a new leader does not draw another one.
+ * Spreads out secrets that share a window. The time depends only on the secret, so a new leader
+ * computes the same one.
  */
 function momentIn({ opensAt, closesAt }: RotationWindow, arn: string): EpochMs {
   const offset = numberHash(arn) % Math.max(1, Math.floor((closesAt - opensAt) / spread));
   return (opensAt + offset) as EpochMs;
 }
 
-// A number that a text always comes to, on every node and in every release: to spread things out,
-// and for nothing that anybody could gain by guessing.
-
-/** FNV-1a over UTF-16 units: 0 to 2^32 - 1. */
+/** FNV-1a over UTF-16 units: 0 to 2^32 - 1. Stable across releases, and not cryptographic. */
 function numberHash(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) {

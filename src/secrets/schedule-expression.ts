@@ -3,7 +3,7 @@
 // Secrets Manager User Guide, "Schedule expressions").
 import type { RefusalFacts } from "../contract/errors/errors.ts";
 
-/** What AWS says against rules that cannot be kept. */
+/** AWS's reason for rejecting rotation rules. */
 export type RotationRulesProblem = RefusalFacts["rotation_rules_invalid"]["problem"];
 
 export type Schedule =
@@ -20,7 +20,7 @@ export interface CronSchedule {
   readonly days: CronDays;
 }
 
-/** Which days of a month. One of the two fields says it, the other is `?`. */
+/** The days of a month. One of the two day fields gives them, and the other is `?`. */
 export type CronDays =
   | { readonly kind: "of_month"; readonly days: readonly DayOfMonth[] }
   | { readonly kind: "of_week"; readonly days: readonly DayOfWeek[] };
@@ -43,7 +43,7 @@ export type ScheduleReading =
 const rateForm = /^rate\(([0-9]+) (hours?|days?)\)$/;
 const cronForm = /^cron\(([^()]+)\)$/;
 
-/** Total: whatever the text, it comes to a schedule or to what AWS says against it. */
+/** Never throws: returns a schedule, or AWS's reason for rejecting the expression. */
 export function parseSchedule(expression: string): ScheduleReading {
   const [, count, unit] = rateForm.exec(expression) ?? [];
   if (count !== undefined && unit !== undefined) return parseRate(Number(count), unit);
@@ -89,7 +89,7 @@ function parseHours(field: string): readonly number[] | undefined {
   const start = Number(first);
   if (first === undefined || start > 23) return undefined;
   const hours = numbersFrom(start, 23, Number(step));
-  // The count begins anew each day: over midnight the windows may come too close.
+  // The count restarts each day, so the windows around midnight may be too close.
   const overnight = start + 24 - (hours.at(-1) ?? start);
   return overnight < leastHoursApart ? undefined : hours;
 }
@@ -144,7 +144,7 @@ function everOccurs(days: CronDays, months: readonly number[]): boolean {
 
 // One field of a cron expression: numbers, names, ranges, steps and lists of them.
 
-/** The numbers a field may have, under all their names. */
+/** The valid values of a field, and their names. */
 export interface FieldNumbers {
   readonly least: number;
   readonly most: number;
@@ -165,7 +165,7 @@ const weekdayNumbers: FieldNumbers = {
 };
 const monthDayNumbers: FieldNumbers = { least: 1, most: 31, names: [] };
 
-/** The items between commas, each as `parse` has it; nothing when one of them is wrong. */
+/** Parses each comma-separated item. Undefined if any is invalid. */
 function eachOf<Item>(
   field: string,
   parse: (item: string) => readonly Item[] | undefined,
@@ -191,7 +191,7 @@ interface Span {
   readonly last: number;
 }
 
-/** A step counts to the end of the field, unless it is told where to stop. */
+/** A step runs to the end of the field unless the item has an upper bound. */
 function spanOf([, from, to, step]: readonly string[], numbers: FieldNumbers): Span | undefined {
   const { least, most } = numbers;
   if (from === undefined) return { first: least, last: most };

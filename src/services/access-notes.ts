@@ -1,6 +1,5 @@
-// Which secrets were read through this node, until the state knows of it (AWS: LastAccessedDate,
-// which tells the day). Reads are noted here and told to the leader many at a time, so that a read
-// costs the log nothing.
+// Last-access dates (AWS: LastAccessedDate, to the day). Each node buffers its reads and reports
+// them to the leader in batches, so that a read writes nothing to the log.
 import type { Clock } from "../base/clock.ts";
 import type { RaftGroup, WaitOptions } from "../consensus/raft-group.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
@@ -8,7 +7,7 @@ import { readOn, type SecretRead } from "../secrets/commands/note-accesses.ts";
 import { dayMs } from "../secrets/limits.ts";
 import type { SecretRecord, VersionId, VersionRecord } from "../secrets/secret.ts";
 
-/** What is noted at most: beyond it the oldest notes are dropped, for a read must never wait. */
+/** The buffer's limit. The oldest notes are dropped, because a read must never wait. */
 export interface NoteLimits {
   readonly versions: number;
   readonly bytes: number;
@@ -16,7 +15,7 @@ export interface NoteLimits {
 
 const defaultNoteLimits: NoteLimits = { versions: 50_000, bytes: 16 * 1024 * 1024 };
 
-/** Notes of one day, to be told to the leader. */
+/** One day's notes, to report to the leader. */
 export interface NotedReads {
   /** In whole days since the Unix epoch. */
   readonly day: number;
@@ -29,7 +28,7 @@ interface NotedSecret {
   readonly days: Map<VersionId, number>;
 }
 
-/** What a note takes besides its texts, roughly. */
+/** The approximate size of a note without its strings. */
 const secretBytes = 300;
 const versionBytes = 150;
 
@@ -69,7 +68,7 @@ export class AccessNotes {
     this.#dropOldest();
   }
 
-  /** The secret as it will be once the state knows what is noted. */
+  /** The secret with the buffered dates applied. */
   shown(secret: SecretRecord): SecretRecord {
     const noted = this.#noted.get(secret.arn);
     if (noted === undefined) return secret;
@@ -81,7 +80,7 @@ export class AccessNotes {
     return { ...readOn(secret, Math.max(...noted.days.values())), versions };
   }
 
-  /** The oldest notes, of one day, with at most so many versions; they stay until `settle`. */
+  /** The oldest notes, all of one day. They stay buffered until `settle`. */
   batch(most: number): NotedReads | undefined {
     let day: number | undefined;
     let room = most;
@@ -96,7 +95,7 @@ export class AccessNotes {
     return day === undefined ? undefined : { day, reads };
   }
 
-  /** The state that this node sees knows of these: what was read on a later day stays noted. */
+  /** Drops notes that this node's state now reflects. Reads of a later day stay. */
   settle({ day, reads }: NotedReads): void {
     for (const { arn, versionIds } of reads) {
       const noted = this.#noted.get(arn);
@@ -138,17 +137,16 @@ function bytesOfVersion(versionId: VersionId): number {
   return versionBytes + 2 * versionId.length;
 }
 
-// Tells the leader once in a while what was read through this node, or which credentials were in
-// use. Nobody waits for it: what could not be told now is told later, and no request is the worse
-// for it.
+// Periodically reports reads, or uses of credentials, to the leader. No request waits for it, and a
+// failed report is repeated later.
 
 export interface AccessReportParts<Batch> {
   readonly notes: {
-    /** What was noted first, with at most so many; it stays until `settle`. */
+    /** The oldest notes, up to a limit. They stay buffered until `settle`. */
     batch(most: number): Batch | undefined;
     settle(told: Batch): void;
   };
-  /** Has the leader take it down, whichever node it is. Throws `RefusedError`. */
+  /** Sends a batch to the leader. Throws `RefusedError`. */
   readonly tell: (batch: Batch, options: WaitOptions) => Promise<unknown>;
   readonly group: Pick<RaftGroup, "readBarrier">;
   readonly clock: Pick<Clock, "monotonicMs">;
@@ -156,17 +154,17 @@ export interface AccessReportParts<Batch> {
   readonly below: (below: number) => number;
   /** Calls back after so many milliseconds; returns how to stop it. */
   readonly later: (ms: number, callback: () => void) => () => void;
-  /** Told what is neither a success nor a refusal. */
+  /** Called for unexpected errors. */
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Between two reports, and as much more as is drawn: nodes do not all come at once. */
+/** Between two reports, plus up to as much jitter, so that nodes do not report together. */
 const restMs = { least: 3_000, spread: 4_000 } as const;
-/** An entry is applied in one go, on every node: as many as one may hold take up to 100 ms. */
+/** An entry is applied in one step on every node, and a full one takes up to 100 ms. */
 const notesAtOnce = 100;
 /** For one batch. */
 const patienceMs = 2_000;
-/** For all that is left when the node stops, which waits for it. */
+/** For the final flush, which shutdown waits for. */
 const lastPatienceMs = 1_000;
 
 export class AccessReport<Batch> {
@@ -180,7 +178,7 @@ export class AccessReport<Batch> {
     this.#wait();
   }
 
-  /** Tells what is still noted, if there is a leader to be told. What is noted later is lost. */
+  /** Reports the remaining notes, if there is a leader. Later notes are lost. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopWaiting();
@@ -200,7 +198,7 @@ export class AccessReport<Batch> {
     });
   }
 
-  /** `options` for the next batch, or nothing when there shall be none. */
+  /** `options` for the next batch; undefined to stop. */
   async #tellAll(options: () => WaitOptions | undefined): Promise<void> {
     const { notes, tell, group, onFatal } = this.#parts;
     try {
@@ -209,12 +207,12 @@ export class AccessReport<Batch> {
         const wait = options();
         if (batch === undefined || wait === undefined) return;
         await tell(batch, wait);
-        // The leader knows; behind a barrier this node does too, and needs no note any more.
+        // Behind a barrier this node's state has the dates too, so the notes can go.
         await group.readBarrier(wait);
         notes.settle(batch);
       }
     } catch (error) {
-      // Such as no leader at the moment, or an upgrade under way: it stays noted.
+      // Such as no leader: the notes stay buffered.
       if (!(error instanceof RefusedError)) onFatal(error);
     }
   }

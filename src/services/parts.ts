@@ -1,4 +1,4 @@
-// What the services need of the rest. Assembly hands in the real ones, tests their own.
+// The dependencies of the services. A node passes the real ones, and tests their own.
 import type { AuditFields } from "../audit/audit-event.ts";
 import type { ServiceEventMembers, ServiceEventName } from "../audit/service-event.ts";
 import type { RegionIdentity } from "../base/arn.ts";
@@ -26,9 +26,9 @@ export interface ServiceParts {
   readonly identity: RegionIdentity;
   readonly limits: ServiceLimits;
   readonly authorize: Authorize;
-  /** What it decides on. */
+  /** The state that `authorize` decides on. */
   readonly access: AuthorizationParts;
-  /** Which rotation functions there may be. */
+  /** Which rotation functions are allowed. */
   readonly functionRules: FunctionRules;
 }
 
@@ -37,7 +37,7 @@ export interface ServiceLimits {
   readonly secretsPerRegion: number;
 }
 
-/** The region's keys, once this node could open them. */
+/** The region's keys, once this node is unsealed. */
 export interface KeyringHolder {
   keyring(): Keyring | undefined;
   status(): KeyStatus;
@@ -45,10 +45,8 @@ export interface KeyringHolder {
 
 export type KeyStatus =
   | { readonly kind: "open" }
-  /** The reason is for the operator of the node: nobody else is told. */
+  /** The reason is shown only to the node's operator. */
   | { readonly kind: "locked"; readonly reason: string };
-
-// The region's keys, for what cannot be done without them.
 
 /** Throws `node_locked`. */
 export function requireKeyring(keys: KeyringHolder): Keyring {
@@ -57,23 +55,17 @@ export function requireKeyring(keys: KeyringHolder): Keyring {
   throw refuseCall("node_locked", {});
 }
 
-// Where the services tell of what nobody outside has asked for: what they do by themselves, and
-// what one part of this program asks of them. What callers ask, the wires record.
+// The audit log for background work and internal calls. Requests of callers are audited by the call
+// pipeline.
 
 export interface NodeTrail {
-  /** Nobody waits for it. */
+  /** Does not wait for the record to be durable. */
   tell(name: ServiceEventName, told?: AuditFields, members?: ServiceEventMembers): void;
 
-  /**
-   * Resolves when one record of each is on the disk: before what they tell of is done. Refuses
-   * `audit_unavailable`.
-   */
+  /** Resolves when the records are durable; call it before acting. Throws `audit_unavailable`. */
   tellFirst(name: ServiceEventName, each: readonly AuditFields[]): Promise<void>;
 
-  /**
-   * Carries out an operation that a part of this program asks for, under the same rules as if it
-   * had come by a wire.
-   */
+  /** Runs an operation for an internal caller, audited as if it had come over a transport. */
   recorded<Name extends PublicOperationName>(
     operation: Name,
     caller: Caller,

@@ -42,7 +42,7 @@ export function holdOf(view: RecordView): ClusterHold | undefined {
   };
 }
 
-// ResumeCluster: reports what the hold is keeping back (recovery-hold.ts), and lifts it.
+// ResumeCluster reports the work that the hold is deferring, and lifts the hold.
 
 const pageSize = 1_000;
 /** Lists in the response are cut to this length; the counts are exact. */

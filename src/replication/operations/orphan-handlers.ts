@@ -1,5 +1,5 @@
-// What was kept aside when another region took over: seen, read, made a version, or thrown away,
-// and only ever by a person.
+// The operations on orphans, the unreplicated writes retained after a failover: list, read, adopt
+// and discard. None of them happens automatically.
 import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
 import { textOf } from "../../base/bytes.ts";
 import { epochMs, type ClusterId } from "../../base/ids.ts";
@@ -58,7 +58,7 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
   };
 };
 
-/** A value is read as by GetSecretValue: whoever may not do that may not do this. */
+/** Reading an orphan's value needs the same permission as GetSecretValue. */
 const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
   const { orphan, secret } = await requireOrphan(call, "GetOrphan", id);
   const { name, versionId, binary } = orphan;
@@ -165,7 +165,7 @@ async function adoptInPrimary(
   throw refuseCall("orphan_not_adopted", { region, reason });
 }
 
-/** The settings of a secret that is gone protect its values: whoever discards them lifts that. */
+/** A deleted secret's settings protect its orphaned values, and discarding them lifts that. */
 const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => {
   const { orphan, secret } = await requireOrphan(call, "DiscardOrphan", id);
   if (orphan.settings !== undefined) {
@@ -192,8 +192,8 @@ function discard(call: OperationCall, id: string): Promise<void> {
 }
 
 /**
- * With what decisions on it are about. Throws `access_denied`, first whatever it is, and then
- * because of its secret; and `orphan_not_found` between the two.
+ * Returns the orphan and its resource. Throws, in this order: `access_denied` for the action,
+ * `orphan_not_found`, and `access_denied` for its secret.
  */
 async function requireOrphan(
   call: OperationCall,
@@ -227,10 +227,10 @@ function openedOrphan(call: OperationCall, orphan: Orphan): Plaintext {
   return call.keyring.openValue(home, { sealedValue, sealedDataKey }, under);
 }
 
-// Who may do what to something that was kept aside: whoever may do it to its secret. Its tags and
-// its policy have their say, as they are now, or as they were last of a secret that is gone.
+// Access to an orphan follows access to its secret: the current tags and policy, or the last ones
+// if the secret is gone.
 
-/** What a decision on it is about. */
+/** The resource to authorize. */
 async function secretOfOrphan(
   view: QueryView,
   { name, arn }: Pick<Orphan, "name" | "arn">,
@@ -249,7 +249,7 @@ function wasOverwritten(kept: SecretRecord | undefined, { placement }: SecretRec
   return before?.copies.length === 0 && before.family !== placement?.family;
 }
 
-/** Of all settings that were kept of a secret, those that were kept last. */
+/** The most recently retained settings of a secret. */
 async function lastSettings(
   view: QueryView,
   { name, arn }: Pick<Orphan, "name" | "arn">,

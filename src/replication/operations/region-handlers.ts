@@ -1,4 +1,4 @@
-// The operations on the regions of a fleet: who knows whom, and who decides about which secrets.
+// The operations on regions: peering, status and comparison, and the table of all region handlers.
 import { z } from "zod";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
@@ -39,7 +39,7 @@ export interface RegionHandlerParts {
   readonly service: Omit<RegionServiceParts, "onHeard">;
   readonly links: RegionLinks;
   readonly wire: RegionWire;
-  /** Shows a ticket to the region that gave it. Throws `RegionUnreachable` and `RefusedError`. */
+  /** Presents a peering token to its issuer. Throws `RegionUnreachable` and `RefusedError`. */
   readonly join: (
     ticket: RegionTicketContent,
     request: LinkRequest<"join">,
@@ -180,7 +180,7 @@ function joinRegion({ service, join, links }: RegionHandlerParts): Handler<"Join
   };
 }
 
-/** What it owes to nobody, it need not keep: a secret that was to be deleted can be then. */
+/** Drops the region's backlog, which lets deletions that waited for it complete. */
 const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) => {
   await requireAllowedNow(call, "ForgetRegion", undefined);
   const { group } = call.parts;
@@ -223,8 +223,7 @@ function compareRegion({ wire }: RegionHandlerParts): Handler<"CompareRegion"> {
   };
 }
 
-// The ticket with which a region gets to know another: whom to call, whom to trust, and what to
-// say. One line of text, so that a person can carry it.
+// A peering token is one line that holds the addresses to call, the CA to trust and a credential.
 
 const prefix = "hfr_";
 
@@ -242,7 +241,7 @@ function ticketText(ticket: RegionTicketContent): string {
   return `${prefix}${Buffer.from(JSON.stringify(ticket)).toString("base64url")}`;
 }
 
-/** Nothing, when it is none. */
+/** Undefined for a malformed token. */
 function ticketFrom(text: string): RegionTicketContent | undefined {
   if (!text.startsWith(prefix)) return undefined;
   try {
@@ -251,7 +250,7 @@ function ticketFrom(text: string): RegionTicketContent | undefined {
     );
     return ticketSchema.parse(content);
   } catch {
-    // The parser's own message quotes the text, which lets somebody in.
+    // The parser's message would quote the token, which is a credential.
     return undefined;
   }
 }

@@ -1,4 +1,4 @@
-// One call by another region, from its bytes to those of the answer.
+// Serves one call from another region: authenticates it, decodes it and encodes the response.
 import { X509Certificate } from "node:crypto";
 import type { EndSignal } from "../../base/call-end.ts";
 import type { EpochMs } from "../../base/ids.ts";
@@ -20,11 +20,11 @@ export interface LinkCallReceived {
   /** As it was named on the wire. */
   readonly call: string;
   /**
-   * Reads the body, which is wiped when it is disposed of: not before it is known whose it is, but
-   * for one of so few bytes that anybody may send it.
+   * Reads the body, which is wiped on disposal. Call it only after authentication, or with a limit
+   * small enough for unauthenticated callers.
    */
   readonly readBody: (bytesMost?: number) => Promise<ReceivedBody>;
-  /** What the caller has proved to hold the key of; who issued it is not checked yet. */
+  /** The caller has proved that it holds the key; the issuer is not checked yet. */
   readonly certificate: X509Certificate | undefined;
   /** Aborts when the caller has hung up. */
   readonly signal?: EndSignal | undefined;
@@ -34,7 +34,7 @@ export interface ReceivedBody extends Disposable {
   readonly bytes: Uint8Array;
 }
 
-/** What a stranger may send: a ticket, and who it is. */
+/** What an unauthenticated caller may send: a peering token and its card. */
 const joinBytesMost = 65_536;
 
 /** Throws `RefusedError`. */
@@ -69,7 +69,7 @@ async function answerJoin(
     clusterId: textOr(clusterId),
     authority: textOr(authority),
   };
-  // Nobody is known by the authority of somebody else.
+  // A region must present a certificate from the CA that its own card names.
   if (!isCertificateOf(certificate, named, parts.services.clock.now())) {
     throw refuseCall("region_join_impossible", { reason: "not_authentic" });
   }
@@ -96,8 +96,8 @@ async function answerKnown(
   return encodeLinkAnswer(call, await handler(parts, decodeLinkRequest(call, body.bytes), from));
 }
 
-// Whether a certificate is that of a node of another region: issued by the authority that was
-// pinned when the two got to know each other, valid now, and naming that region and cluster alone.
+// A peer's certificate must be issued by the CA that was pinned at peering, be valid now, and name
+// only that region and cluster.
 
 export type RegionName = Pick<KnownRegion, "region" | "clusterId">;
 
@@ -132,7 +132,7 @@ function parsed(pem: string): X509Certificate | undefined {
   try {
     return new X509Certificate(pem);
   } catch {
-    // It came with a message: what is no certificate has issued none.
+    // The input is untrusted: an invalid certificate has issued nothing.
     return undefined;
   }
 }

@@ -1,5 +1,5 @@
-// Whether a region takes what another one says of a secret. Every row of this decision is about one
-// question: which of the two knows later, and is there anybody who would lose something.
+// Decides whether a region accepts another region's version of a secret. Every case asks which of
+// the two is later, and whether a write would be lost.
 import { arnSuffix } from "../../base/arn.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
 import { isSameVersion } from "../offered-secret.ts";
@@ -24,13 +24,13 @@ export interface HeardSecret {
   readonly family: string;
   readonly mark: DocumentMark;
   /**
-   * Whether it is the word that the secret here would get if it were replicated for the first time.
-   * Without a placement, this region has forgotten that it was.
+   * Whether the family is the one that the local secret would get when first replicated. Without a
+   * placement, this region has lost the record of that replication.
    */
   readonly isOwnFamily: boolean;
-  /** Whether the region that says so is known to have the secret too. */
+  /** Whether the sender is a known holder of the secret. */
   readonly isByHolder: boolean;
-  /** Whether it may take the place of another secret of the name. */
+  /** Whether it may replace another secret of the same name. */
   readonly overwrites: boolean;
   /** Whether the principal that asked to overwrite may delete `local`, and create its successor. */
   readonly mayReplace: (local: SecretRecord) => boolean;
@@ -38,13 +38,13 @@ export interface HeardSecret {
 
 export type Judgement =
   | { readonly kind: "take" }
-  /** There is nothing of it here. */
+  /** The secret does not exist here. */
   | { readonly kind: "nothing" }
   | { readonly kind: "name_exists" }
   | { readonly kind: "overwrite_denied" }
-  /** Another home has decided about it since. */
+  /** A later primary has changed it since. */
   | { readonly kind: "superseded"; readonly mark: DocumentMark }
-  /** The same home has said more before: it has forgotten some. */
+  /** The same primary sent a later document before, so it has lost writes. */
   | { readonly kind: "ahead"; readonly mark: DocumentMark };
 
 export function judgeDocument(local: SecretRecord | undefined, heard: HeardSecret): Judgement {
@@ -55,17 +55,17 @@ export function judgeDocument(local: SecretRecord | undefined, heard: HeardSecre
   return heard.mayReplace(local) ? { kind: "take" } : { kind: "overwrite_denied" };
 }
 
-/** Of a copy that is to be removed: `take` means that it is to be done. */
+/** For the removal of a replica: `take` means that it is removed. */
 export function judgeRemoval(local: SecretRecord | undefined, heard: HeardSecret): Judgement {
   const known = local && sameSecret(local, heard);
   if (known === undefined) return { kind: "nothing" };
   if (!mayDecide(heard)) return { kind: "name_exists" };
   const judged = judgeOrder(known, heard.mark);
-  // Whoever forgot some of the document still means the same secret.
+  // A primary that lost writes still means the same secret.
   return judged.kind === "ahead" ? { kind: "take" } : judged;
 }
 
-/** Who knows the word for the secret has it, although this region may not have heard of that. */
+/** A sender that knows the family holds the secret, even if this region has no record of that. */
 function mayDecide({ isByHolder, family }: HeardSecret): boolean {
   return isByHolder || !isOpenFamily(family);
 }
@@ -75,7 +75,7 @@ function judgeOrder(known: Placement, mark: DocumentMark): Judgement {
   return { kind: isSameHomeEpoch(mark, known) ? "ahead" : "superseded", mark: markOf(known) };
 }
 
-/** Its placement, if it is the secret that was heard of. */
+/** The local placement, if it is the same secret that the sender means. */
 function sameSecret(
   { arn, placement }: SecretRecord,
   { suffix, family, isOwnFamily }: HeardSecret,
@@ -88,7 +88,7 @@ function sameSecret(
   return isSame && placement?.family === family ? placement : undefined;
 }
 
-/** Nobody else has a copy, and no other region decides: AWS lets such a secret be overwritten. */
+/** It has no replicas and is not one: AWS lets such a secret be overwritten. */
 function standsAlone(secret: SecretRecord): boolean {
   return !isReplica(secret) && (secret.placement?.copies.length ?? 0) === 0;
 }

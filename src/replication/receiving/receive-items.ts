@@ -1,5 +1,5 @@
-// What one region's word on its secrets comes to in another: changes to propose, answers to give,
-// and what has to be kept aside before.
+// Turns the items that another region sends into changes to propose, responses, and orphans to
+// retain first.
 import type { Principal } from "../../access/principal.ts";
 import { arnSuffix, unmintedArn } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -55,7 +55,7 @@ export interface ReceivedItem {
 export interface Hearing extends Receiver, Pick<OverwriteDeps, "authorize" | "account"> {
   /** How many versions a secret has before old ones are pruned. */
   readonly versionsMost: number;
-  /** Of whoever speaks. */
+  /** Of the sending region. */
   readonly forgotten: readonly ForgottenTime[];
   /** When this region was last restored from a backup. */
   readonly restoredAt: number | undefined;
@@ -118,7 +118,7 @@ function acceptDocument(
   }
 }
 
-/** Whoever has the secret without being known for it brings along what only a holder knows. */
+/** A sender that is not a known holder must prove it with what only a holder knows. */
 function isFromHolder(
   hearing: Hearing,
   local: SecretRecord | undefined,
@@ -169,7 +169,7 @@ function receiveRemoval(
   };
 }
 
-/** The copy that `from` had is a secret of its own now: it is owed nothing any more. */
+/** The replica in `from` became a standalone secret, so nothing more is sent to it. */
 function receiveRelease(
   { from, now, region }: Hearing,
   local: SecretRecord | undefined,
@@ -180,7 +180,7 @@ function receiveRelease(
   const placement = isSame ? local.placement : undefined;
   if (local === undefined || placement === undefined) return { name, answer: done, orphans: [] };
   if (isReplica(local) && homeRegionOf(local) === from) {
-    // It was to be the home here, and has become a secret of its own instead: nobody else decides.
+    // It was to become the primary but became standalone, so this region stays the primary.
     const copies = placement.copies
       .filter((copy) => copy.region !== from)
       .map((copy) => owedCopy(copy, "copy", now));
@@ -240,7 +240,7 @@ function heardSecret(
   };
 }
 
-/** Throws `MalformedBytesError`: what was judged must be what is written down. */
+/** Throws `MalformedBytesError`: the document that is stored must be the one that was judged. */
 function requireAnnounced(
   { from, region }: Hearing,
   item: Fields<"ParcelItem">,
@@ -262,7 +262,7 @@ function hasAll(local: SecretRecord, heard: SecretRecord): boolean {
   const { placement } = local;
   if (placement === undefined || heard.placement === undefined) return false;
   if (compareMarks(placement, heard.placement) !== 0) return false;
-  // A home that was brought back from a backup may make the same mark twice.
+  // A primary that was restored from a backup may issue the same mark twice.
   if (local.changedAt !== heard.changedAt) return false;
   return missingVersions(local, offerOf(heard)).length === 0;
 }
@@ -281,7 +281,7 @@ function orphansLeftBehind(
   local: SecretRecord,
   successor: Pick<Successor, "placement" | "versions">,
 ): readonly RecordWrite[] {
-  // Of a secret that is deleted, nothing is to stay.
+  // A deleted secret leaves no orphans.
   const isForgotten =
     successor.versions !== undefined &&
     local.placement?.home === from &&

@@ -1,4 +1,4 @@
-// One parcel on its way to another region: sealed for it alone, and its answers written down.
+// Sends one replication batch, encrypted for its region alone, and records the responses.
 import { regionOf } from "../../base/arn.ts";
 import { without } from "../../base/objects.ts";
 import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
@@ -22,22 +22,22 @@ import { counterOf, encodeAs, internal, type Fields } from "../../storage/codecs
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom } from "../../storage/codecs/placement-row.ts";
 
-/** Such as a value whose key is not to be had: the region is told of it when it changes again. */
+/** Such as a value whose key is unavailable. The secret is sent again when it changes. */
 const unreadable: ItemAnswer = {
   outcome: outcomes.ITEM_OUTCOME_FAILED,
   reason: describeRefusal({ code: "decryption_failed", facts: {} }),
 };
 
-/** How often an adoption may lose its position to another parcel. */
+/** How often an adoption may lose its position to another batch. */
 const maxAttempts = 5;
 
-/** Behind which parcel the next one comes. */
+/** The batch that the next one follows. */
 export type ParcelPosition = Pick<ParcelPlace, "sequence" | "previous">;
 
 export interface Delivery {
   readonly position: ParcelPosition;
   readonly items: readonly PackedItem[];
-  /** Wiped as soon as they are sealed. */
+  /** Wiped as soon as they are encrypted. */
   readonly identities?: Fields<"IdentityPiece">;
 }
 
@@ -47,7 +47,7 @@ export interface Delivered {
   readonly next: ParcelPosition;
 }
 
-/** The position of the next parcel, from the answer to an offer. */
+/** The position of the next batch, from the response to an offer. */
 export function nextPosition({ sequence, previous }: LinkAnswer<"offer">): ParcelPosition {
   return {
     sequence: counterOf(sequence, "the place of a parcel") + 1,
@@ -71,8 +71,8 @@ function sealContent(
 }
 
 /**
- * Sends an orphan to the primary region of its secret, between the parcels of the link. Returns no
- * answer from a release that knows no adoption. Throws what the wire throws.
+ * Sends an orphan to its secret's primary region, between the batches of the link. Returns
+ * undefined for a release without adoption. Throws what the transport throws.
  */
 export async function deliverAdoption(
   parts: PushParts,
@@ -116,7 +116,7 @@ export async function deliver(
   return { answers: told, next };
 }
 
-/** Gives how many of them are answered for. */
+/** Returns how many items are settled. */
 export async function writeAnswers(
   { call }: Pick<PushParts, "call">,
   region: string,
@@ -137,7 +137,7 @@ export async function writeAnswers(
   return (await placeSecrets(call, [...byName.keys()], plan)).length;
 }
 
-/** Those that bring values along. Refuses `audit_unavailable`: they stay here then. */
+/** Audits the items that carry values, before they leave. Throws `audit_unavailable`. */
 function tellLeaving(
   { trail }: ServiceParts,
   region: string,
@@ -151,7 +151,7 @@ function tellLeaving(
   return trail.tellFirst("ReplicationStarted", leaving);
 }
 
-/** What the region said of them, in the same order. */
+/** Audits the region's response to each item. */
 function tellAnswered(
   { trail }: ServiceParts,
   region: string,
@@ -177,7 +177,7 @@ function versionsIn({ item }: PackedItem): readonly string[] {
   return (item?.document?.values ?? []).map(({ versionId }) => textOr(versionId));
 }
 
-// What the placement of a secret becomes by the answer of a region that was told of it.
+// How a region's response changes a secret's placement.
 
 export interface HeardAnswer {
   readonly region: string;
@@ -185,14 +185,14 @@ export interface HeardAnswer {
   readonly answer: ItemAnswer;
 }
 
-/** Nothing, when the answer changes nothing: the region is told again. */
+/** Undefined if the response changes nothing: the secret is sent again. */
 function afterAnswer(
   secret: Pick<SecretRecord, "arn" | "placement">,
   { region, sent, answer }: HeardAnswer,
 ): Placement | undefined {
   const { placement } = secret;
   const copy = placement?.copies.find((each) => each.region === region);
-  // It was asked for something else meanwhile.
+  // The replica's task has changed since.
   if (placement === undefined || copy?.task !== sent.copy.task) return undefined;
   const follow = successors[answer.outcome ?? outcomes.ITEM_OUTCOME_UNSPECIFIED];
   return follow?.({ here: regionOf(secret.arn), placement, copy, sent, answer });
@@ -204,7 +204,7 @@ interface AnsweredCopy extends Omit<HeardAnswer, "region"> {
   readonly copy: RegionCopy;
 }
 
-/** Whatever has no row changes nothing. */
+/** An outcome without a row changes nothing. */
 const successors: Readonly<
   Partial<Record<number, (answered: AnsweredCopy) => Placement | undefined>>
 > = {
@@ -216,7 +216,7 @@ const successors: Readonly<
   [outcomes.ITEM_OUTCOME_FAILED]: (answered) => {
     const { placement, copy, answer } = answered;
     const failure = answer.reason ?? "";
-    // Nobody decides about it until it is taken: it is told again.
+    // The secret has no primary until the region accepts it, so it is sent again.
     if (copy.task === "lead") {
       return copy.failure === failure ? undefined : withCopy(placement, { ...copy, failure });
     }
@@ -227,22 +227,22 @@ const successors: Readonly<
   [outcomes.ITEM_OUTCOME_SUPERSEDED]: superseded,
   [outcomes.ITEM_OUTCOME_AHEAD]: (answered) => {
     const { placement, copy } = answered;
-    // It leads already, and has gone on: only its answer was lost.
+    // It is the primary already and has moved on: only its response was lost.
     if (copy.task === "lead") return withCopy(placement, answeredCopy(answered));
-    // This region was brought back from a backup: what it says from now on is later.
+    // This region was restored from a backup, and starts a later epoch.
     return withNewHome(placement, { ...placement, grantedBy: placement.home });
   },
 };
 
 function superseded({ here, placement, copy, answer }: AnsweredCopy): Placement | undefined {
   const mark = markFrom(answer.mark);
-  // Who was to hear of a release is not the home any more: its successor is told.
+  // The release was sent to a former primary: it goes to the successor.
   if (copy.task === "release") {
     const rest = withoutCopy(placement, copy);
     return mark.home === here ? rest : withCopy(rest, { ...copy, region: mark.home });
   }
   if (compareMarks(mark, placement) <= 0) return undefined;
-  // It was to take over, and knows of somebody who has since: that is all there was to tell.
+  // It was to take over, but another region has since: nothing is left to send.
   const heard = copy.task === "lead" ? withCopy(placement, { ...copy, task: "copy" }) : placement;
   if (mark.home !== here) return { ...heard, supersededBy: mark };
   // The secret is on its way back here.
@@ -257,7 +257,7 @@ function answeredCopy({ placement, copy, sent: { mark } }: AnsweredCopy): Region
   const isInSync = compareMarks(mark, placement) === 0;
   return {
     ...without(without(copy, "overwrites"), "overwrittenBy"),
-    // Who leads now is one of those that have a copy, seen from here.
+    // Seen from here, the new primary is one of the replicas.
     task: copy.task === "lead" ? "copy" : copy.task,
     answered: mark,
     failure: undefined,

@@ -51,12 +51,12 @@ export function owedAgain(
   return { kind: "placed", placement: { ...placement, copies } };
 }
 
-// How far another region is behind this one, as its leader knows it.
+// How far another region is behind this one, as this region's leader knows it.
 
 export interface RegionLag {
-  /** Secrets that it is to hear of; nobody counts beyond ten thousand. */
+  /** Secrets pending replication; at most 10,000 are counted. */
   readonly owed: number;
-  /** What was done to them since it heard last; one for each that is new to it or not looked at. */
+  /** Their unreplicated changes; one for each secret that is new there or was not examined. */
   readonly changes: number;
   /** Secrets whose replica there has failed; at most 10,000 are counted. */
   readonly failed: number;
@@ -66,7 +66,7 @@ export interface RegionLag {
   readonly behindSince: EpochMs | undefined;
 }
 
-/** More are not looked at to tell how long the longest has waited. */
+/** How many are examined to find the oldest pending change. */
 const lookedAt = 1_000;
 const countedMost = 10_000;
 

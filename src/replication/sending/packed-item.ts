@@ -1,5 +1,5 @@
-// What another region is told of one secret, with the values it lacks in the clear: it exists only
-// until the parcel around it is sealed, and is wiped then.
+// Packs secrets into a replication batch, with the values that the other region lacks. They are
+// plaintext until the batch is encrypted, and are wiped then.
 import { arnSuffix, regionOf } from "../../base/arn.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Keyring, ValueHome } from "../../crypto/keyring.ts";
@@ -29,12 +29,12 @@ import { encodeSecret } from "../../storage/codecs/row-codec.ts";
 
 export interface PackedItem extends Disposable {
   readonly secret: SecretRecord;
-  /** What the region was to do with it, and the document it was told of. */
+  /** The replica's task, and the document that is sent. */
   readonly copy: RegionCopy;
   readonly mark: DocumentMark;
-  /** Absent: a value of it does not open, so there is nothing to send. */
+  /** Absent: a value cannot be decrypted, so there is nothing to send. */
   readonly item: Fields<"ParcelItem"> | undefined;
-  /** All is in it but values that do not open. No label is on them. */
+  /** Complete except for unlabelled values that cannot be decrypted. */
   readonly lacksUnreadable: boolean;
   readonly bytes: number;
 }
@@ -54,8 +54,8 @@ export interface OwedSecret {
 }
 
 /**
- * Versions with a label always come along; of the others as many as fit, and the rest later.
- * Nothing, when it is owed to the region no more, or has changed too much since it was offered.
+ * Labelled versions are always included, others as far as they fit. Undefined if the secret is no
+ * longer pending for the region, or has changed too much since it was offered.
  */
 export function packedItem(
   parts: PackingParts,
@@ -105,7 +105,7 @@ export function packedItem(
   };
 }
 
-/** Who else has the secret, this region included: whoever takes over later has to know. */
+/** Lists every other holder, this region included, for a region that takes over later. */
 function toldPlacement(secret: SecretRecord, placement: Placement, to: string): Placement {
   const here = regionOf(secret.arn);
   const others = placement.copies.filter(
@@ -147,7 +147,7 @@ function packedValues(
   let [bytes, lacksUnreadable] = [0, false];
   for (const versionId of [...wanted].sort((one, other) => isFirst(one) - isFirst(other))) {
     const hasLabel = labelled.has(versionId);
-    // The rest comes later: what does not open is told with the last of them.
+    // The rest follows later; unreadable values are reported with the last of them.
     if (bytes > bytesMost && !hasLabel) return { plain, valueless, bytes, lacksUnreadable: false };
     const value = packedValue(parts, secret, versionId);
     if (value === "changed" || (value === "unreadable" && hasLabel)) return value;
@@ -170,7 +170,7 @@ function packedValue(
   const { view } = parts.services.group;
   const version = versions.get(versionId);
   const now = view.secret(name)?.versions.get(versionId);
-  // Pruned or made anew since it was offered: the secret is offered again.
+  // Pruned or recreated since it was offered: the secret is offered again.
   if (version === undefined || !isSameVersion(now, version)) return "changed";
   const sealed = view.sealedValue(name, versionId, "once");
   if (sealed === undefined) return "valueless";
@@ -187,7 +187,7 @@ function sharedKeyId({ keyring }: PackingParts, { keyRef }: VersionRecord): stri
   return keyId === keyring.defaultKeyId ? "" : keyId;
 }
 
-/** A copy that the caller wipes; nothing when it does not open, or its key may not be used. */
+/** A copy that the caller wipes; undefined if it cannot be decrypted or its key is unusable. */
 export function openedValue(
   { services, keyring }: Omit<PackingParts, "to">,
   { arn, versionId }: Pick<ValueHome, "arn" | "versionId">,
@@ -204,9 +204,7 @@ export function openedValue(
   }
 }
 
-// Many secrets for one parcel, with the values that the other region lacks.
-
-/** What a parcel may weigh before the next secret waits for the next one. */
+/** The size at which a batch is full. */
 const parcelBytesMost = 1_048_576;
 const parcelSecretsMost = 256;
 
@@ -222,15 +220,15 @@ export interface OfferedSecrets {
 
 export interface PackedParcel extends Disposable {
   readonly items: readonly PackedItem[];
-  /** How many of those that were offered have had their turn. */
+  /** How many of the offered secrets have been processed. */
   readonly through: number;
   /** Whether some have changed too much since they were offered. */
   readonly hasOutdated: boolean;
 }
 
 /**
- * Those behind the first `after`, as many as fit. To open their values takes longer than a follower
- * waits for its leader. Throws `node_locked`.
+ * Packs as many secrets after the first `after` as fit. Decrypting them all takes longer than a
+ * follower's election timeout. Throws `node_locked`.
  */
 export async function packedParcel(
   { parts: services, caller }: Pick<OperationCall, "parts" | "caller">,

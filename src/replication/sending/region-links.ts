@@ -1,6 +1,5 @@
-// What a node does for the links of its region: while it leads, it tells every other region what it
-// is owed, soon after a change and once in a while when there is none. A link that fails is tried
-// again for ever, and holds up nobody else.
+// The leader's links to other regions. Each sends the backlog soon after a change, and a heartbeat
+// when idle. A failing link is retried indefinitely and does not delay the others.
 import { backoffMs } from "../../base/backoff.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
@@ -20,27 +19,27 @@ export interface RegionLinksParts {
   readonly wire: RegionWire;
   /** Calls back after so many milliseconds; returns how to stop it. */
   readonly later: (ms: number, callback: () => void) => () => void;
-  /** Told what is wrong with this node, and not with a region or the way there. */
+  /** Called for a fault of this node, not of a region or the connection to it. */
   readonly onFatal: (error: unknown) => void;
   /** Called before each round of the link to a region, whether or not it will succeed. */
   readonly onRound?: (region: string) => void;
 }
 
-/** What this node knows of a link by itself: another leader may know something else. */
+/** This node's own view of a link; another leader's may differ. */
 export interface LinkState {
-  /** On the wall clock: when the region last answered or asked. */
+  /** The last contact in either direction, on the wall clock. */
   readonly heardAt: number | undefined;
-  /** Why the last round failed, or the last comparison of copies. */
+  /** Why the last round, or the last comparison of replicas, failed. */
   readonly trouble: string | undefined;
-  /** What the region said of itself in the last round that succeeded. */
+  /** What the region reported in the last successful round. */
   readonly remote: Pick<PushRound, "hasOrphans" | "sharesIdentities"> | undefined;
 }
 
 const patienceMs = 30_000;
-/** Between two rounds while there is nothing to tell. */
+/** Between two rounds while the backlog is empty. */
 const beatMs = 1_000;
 const backoff = { firstMs: 250, mostMs: 5_000 };
-/** In a row, before the trail has it that a region is out of reach: longer than its elections. */
+/** Consecutive failures before a region is audited as unreachable: longer than an election. */
 const failuresOfCut = 6;
 /** Between two retries of failed replicas: the cause may be gone, such as a disabled key. */
 const retry = { firstMs: 10_000, maxMs: 3_600_000 };
@@ -55,7 +54,7 @@ interface Link {
   /** When failed replicas are retried next, and the delay before that; absent: none has failed. */
   retry: { readonly atMs: number; readonly delayMs: number } | undefined;
   underWay: Promise<void> | undefined;
-  /** Whether something has changed since the round under way began. */
+  /** Whether something has changed since the current round began. */
   isOutdated: boolean;
   stopWaiting: () => void;
 }
@@ -91,7 +90,7 @@ export class RegionLinks {
     this.#linkTo(region).heardAt = this.#parts.service.services.clock.now();
   }
 
-  /** Resolves when nothing is under way any more. */
+  /** Resolves when no round is in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const ends = [...this.#links.values()].map(({ stopWaiting, underWay, comparison }) => {
@@ -124,7 +123,7 @@ export class RegionLinks {
     link.stopWaiting();
     if (this.#isClosed) return;
     if (!this.#isLeading()) {
-      // Nothing waits any more: once this node leads again, the next look begins at once.
+      // No backoff remains: if this node leads again, the next round begins immediately.
       link.failures = 0;
       return;
     }
@@ -140,7 +139,7 @@ export class RegionLinks {
     });
   }
 
-  /** Gives how long to wait until the next. */
+  /** Returns the delay until the next round. */
   async #round(region: string, link: Link): Promise<number> {
     const { service, onFatal } = this.#parts;
     const { clock, entropy, trail } = service.services;
@@ -235,14 +234,14 @@ export class RegionLinks {
   }
 }
 
-// When a leader compares the copies of another region with what they are copies of. It takes the
-// longer the more secrets there are, so it goes on beside what the region is told meanwhile.
+// The leader compares another region's replicas with their primaries. That takes time in proportion
+// to the secrets, so it runs alongside replication.
 
 /** When a leader first reaches a region, and then once a day. */
 const everyMs = 86_400_000;
 /** After a comparison that found secrets without a primary region. */
 const afterFailureMs = 3_600_000;
-/** After a comparison that did not come to its end. */
+/** After a comparison that did not finish. */
 const comparisonBackoff = { firstMs: 60_000, mostMs: 3_600_000 };
 
 class CopyComparison {
@@ -261,12 +260,12 @@ class CopyComparison {
     this.#parts = parts;
   }
 
-  /** Why the last one did not come to its end, or what it found that only people can mend. */
+  /** Why the last one did not finish, or what it found that needs an operator. */
   get trouble(): string | undefined {
     return this.#trouble;
   }
 
-  /** Called when the region has been told everything. */
+  /** Called when the backlog is empty. */
   beginIfDue(known: KnownRegion): void {
     if (this.#underWay !== undefined || this.#ending.signal.aborted || !this.#isDue(known)) return;
     this.#underWay = this.#compare(known).finally(() => {
@@ -296,7 +295,7 @@ class CopyComparison {
     this.#hasFailed = false;
     const call = {
       parts: service.services,
-      // Asked for anew by each change: how long all of it takes, nobody knows.
+      // A new deadline for each change, because the total duration is unknown.
       get caller() {
         return { ...service.caller({ deadlineMs: clock.monotonicMs() + patienceMs }), signal };
       },
@@ -307,7 +306,7 @@ class CopyComparison {
       this.#comparedWith = known.clusterId;
       this.#attempts = 0;
       this.#trouble = sentenceOn(found, known.region);
-      // Somebody may say soon who decides, here or in another region.
+      // An operator may soon choose a primary, here or in another region.
       this.#hasFailed ||= found.undecided.length > 0;
     } catch (error) {
       if (signal.aborted) return;

@@ -1,4 +1,5 @@
-// DeleteSecret: mark a secret for deletion after a recovery window, or remove it at once.
+// The end of a secret's life: DeleteSecret (with or without a recovery window), RestoreSecret, and
+// the purge when the window ends.
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget, removed, withoutPolicy } from "../change.ts";
@@ -17,15 +18,15 @@ export interface DeleteSecretReply extends SecretTarget {
 }
 
 /**
- * While another region has yet to hear that it has no copy any more, the record stays without a
- * value: what is gone altogether could be brought back by a region that was away.
+ * Until every other region has confirmed that its replica is gone, the record stays as a tombstone.
+ * Otherwise a region that was unreachable could bring the secret back.
  */
 function ended(secret: SecretRecord, at: EpochMs): SecretChange {
   if ((secret.placement?.copies.length ?? 0) === 0) return removed(secret);
   return { ...removed(secret), secret: emptied(secret, at) };
 }
 
-/** What is left of a secret that is gone while others have yet to hear: nobody can restore it. */
+/** The tombstone of a deleted secret. It has no values and cannot be restored. */
 export function emptied(secret: SecretRecord, at: EpochMs): SecretRecord {
   const deletion = { requestedAt: at, scheduledFor: at };
   const rest = withoutRuleReplicas(withoutPolicy(secret), at);
@@ -49,9 +50,8 @@ export function isEmptied({ deletion }: SecretRecord): boolean {
 }
 
 /**
- * Removing at once also removes a secret that already waits for its deletion.
- *
- * Refuses `secret_not_found`, `recovery_window_out_of_range` and `secret_already_deleted`.
+ * A forced deletion also removes a secret that is already scheduled for deletion. Rejects with
+ * `secret_not_found`, `recovery_window_out_of_range` and `secret_already_deleted`.
  */
 export function deleteSecret(
   secret: SecretRecord | undefined,
@@ -67,13 +67,11 @@ export function deleteSecret(
   }
   if (secret.deletion !== undefined) return refuse("secret_already_deleted", {});
 
-  // Held within what a time can be, so that no clock of a proposer can make this throw.
+  // Clamped to the valid range, so that a proposer's clock cannot make this throw.
   const scheduledFor = epochMs(Math.min(at + days * dayMs, Number.MAX_SAFE_INTEGER));
   const marked = { ...secret, changedAt: at, deletion: { requestedAt: at, scheduledFor } };
   return accept(changeTo(marked), { ...identityOf(secret), deletionDate: scheduledFor });
 }
-
-// RestoreSecret: take back a planned deletion.
 
 export interface RestoreSecret extends SecretTarget {
   readonly kind: "restore_secret";
@@ -81,11 +79,7 @@ export interface RestoreSecret extends SecretTarget {
 
 export type RestoreSecretReply = SecretTarget;
 
-/**
- * Restoring a secret that nobody deleted succeeds and changes nothing.
- *
- * Refuses `secret_not_found`.
- */
+/** Restoring a secret that is not deleted changes nothing. Rejects with `secret_not_found`. */
 export function restoreSecret(
   secret: SecretRecord | undefined,
   command: RestoreSecret,
@@ -94,13 +88,13 @@ export function restoreSecret(
   if (!isTarget(secret, command)) return refuse("secret_not_found", {});
   const { deletion } = secret;
   if (deletion === undefined) return accept(changeTo(secret), identityOf(secret));
-  // Removed at once, and kept only until other regions have heard of it.
+  // A tombstone, kept only until other regions have confirmed the deletion.
   if (isEmptied(secret)) return refuse("secret_not_found", {});
   return accept(changeTo({ ...secret, changedAt: at, deletion: undefined }), identityOf(secret));
 }
 
-// The end of secrets whose recovery window is over. What is sealed goes with its data key: no call
-// gives it any more. Older files and the log lose both some minutes later (consensus/shredding.ts).
+// Purging removes a secret's values together with their data keys. Older files and the log lose
+// both some minutes later (consensus/shredding.ts).
 
 export interface PurgeSecrets {
   readonly kind: "purge_secrets";
@@ -113,12 +107,12 @@ export interface PurgeSecretsReply {
   readonly purged: number;
 }
 
-/** What a proposer puts into one command; apply takes any number. */
+/** How many secrets a proposer puts into one command; apply accepts any number. */
 export const purgeSecretsMax = 100;
 
 /**
- * Whether it is due is decided by the time of the state: a restored secret, and one whose window is
- * longer than the proposer's clock believes, are left alone.
+ * State time decides whether the purge is due, not the proposer's clock. A secret that was
+ * restored, or whose window is still open, is skipped.
  */
 export function purgeSecret(
   secret: SecretRecord | undefined,
@@ -127,7 +121,7 @@ export function purgeSecret(
 ): SecretChange | undefined {
   if (!isTarget(secret, target)) return undefined;
   const { deletion, placement } = secret;
-  // Another region has yet to hear of it: see delete-secret.ts.
+  // Another region has not confirmed the deletion yet: see `ended`.
   if ((placement?.copies.length ?? 0) > 0) return undefined;
   return deletion !== undefined && deletion.scheduledFor <= at ? removed(secret) : undefined;
 }

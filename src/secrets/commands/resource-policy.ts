@@ -1,4 +1,4 @@
-// PutResourcePolicy: give a secret a policy that says who may do what with it, or another one.
+// PutResourcePolicy and DeleteResourcePolicy. Deleting an absent policy changes nothing.
 import type { EpochMs } from "../../base/ids.ts";
 import { without } from "../../base/objects.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
@@ -7,9 +7,9 @@ import type { SecretChange, SecretRecord, SecretTarget } from "../secret.ts";
 
 export interface PutResourcePolicy extends SecretTarget {
   readonly kind: "put_resource_policy";
-  /** The JSON text of the policy, as it was given; whoever proposes has read and checked it. */
+  /** The policy's JSON exactly as given. The proposer has already validated it. */
   readonly policy: string;
-  /** Unique ids of those whom it names. Absent: its names mean whoever has them. */
+  /** Unique IDs of the principals that it names. Absent: a name matches its current owner. */
   readonly principals?: readonly string[] | undefined;
 }
 
@@ -33,8 +33,6 @@ export function putResourcePolicy(
   };
   return accept({ ...changeTo(successor), policy }, identityOf(secret));
 }
-
-// DeleteResourcePolicy: take a secret's policy away. One that has none is left as it is.
 
 export interface DeleteResourcePolicy extends SecretTarget {
   readonly kind: "delete_resource_policy";

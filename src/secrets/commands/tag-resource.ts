@@ -1,4 +1,5 @@
-// TagResource: add tags, or give known keys new values.
+// TagResource and UntagResource. Adding an existing key replaces its value, and removing an absent
+// key is not an error.
 import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
@@ -28,8 +29,6 @@ export function tagResource(
   if (!merged.ok) return merged;
   return accept(changeTo({ ...secret, changedAt: at, tags: merged.state }), identityOf(secret));
 }
-
-// UntagResource: remove tags by key; a key that is not there is no error.
 
 export interface UntagResource extends SecretTarget {
   readonly kind: "untag_resource";

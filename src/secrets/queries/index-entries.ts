@@ -1,5 +1,5 @@
-// Under which terms the search index holds a secret. The index only narrows a search down: what it
-// finds is held against the whole search again, so a term may be cut short.
+// The terms under which the index holds a secret, and the lookups of a filter. The index only
+// narrows a search: candidates are checked against the whole search, so terms may be truncated.
 import { keyIdOf } from "../data-keys.ts";
 import { failedRegions, isReplica, regionsToTell } from "../placement.ts";
 import { searchWords, wantedBy, type SecretFilter, type Wanted } from "./list-secrets.ts";
@@ -48,9 +48,8 @@ export const termCharactersMax = 64;
 const neverDue: string = numberTerm(Number.MAX_SAFE_INTEGER);
 
 /**
- * A text as a term: at most `termCharactersMax` UTF-16 units, no half of a surrogate pair, and
- * nothing from a zero character on. A text that begins with another is a term that begins with the
- * other's.
+ * A string as a term: at most `termCharactersMax` UTF-16 units, no unpaired surrogate, and cut at
+ * the first NUL. A prefix of a string gives a prefix of its term.
  */
 export function indexTerm(text: string): string {
   const cut = beforeZero(text).slice(0, termCharactersMax);
@@ -72,7 +71,7 @@ export function numberTerm(number: number): string {
   return String(number).padStart(16, "0");
 }
 
-/** A region whose name begins with another's is another region. */
+/** Terminated, so that one region's name is not a prefix of another's term. */
 export function owedTerm(region: string): string {
   return `${region} `;
 }
@@ -87,7 +86,7 @@ export interface IndexChange {
   readonly dropped: readonly IndexEntry[];
 }
 
-/** What a secret's entries have become, once `before` is `after`. What stays is in neither list. */
+/** The entries to add and to remove when `before` becomes `after`. */
 export function indexChange(
   before: SecretRecord | undefined,
   after: SecretRecord | undefined,
@@ -140,7 +139,7 @@ const rules: Readonly<Record<IndexName, IndexRule>> = {
       one.deletion === other.deletion &&
       one.placement === other.placement,
     texts: (secret) => {
-      // Its home rotates a secret, and its copies hear of it.
+      // Only the primary region rotates a secret.
       if (isReplica(secret)) return [];
       if (secret.rotation === undefined || secret.deletion !== undefined) return [];
       const dueAt = rotationDueAt(secret);
@@ -221,8 +220,8 @@ function wordsOf(text: string): readonly string[] {
   return searchWords(text).map((word) => word.toLowerCase());
 }
 
-// Under which terms of the index a filter finds what it finds. The index knows what a secret has,
-// not what it lacks: a filter with a negated value cannot be looked up.
+// The index records what a secret has, not what it lacks, so a filter with a negated value cannot
+// be looked up.
 
 /** Every entry of an index whose term begins with `prefix`. */
 export interface IndexLookup {
@@ -230,15 +229,15 @@ export interface IndexLookup {
   readonly prefix: string;
 }
 
-/** Whatever a value finds has an entry under each of these: any one will do. */
+/** Every match has an entry under each of these, so any one will do. */
 export type ValueLookups = readonly IndexLookup[];
 
-/** Of a value with more words only the longest are of use: they have the fewest entries, mostly. */
+/** Only a value's longest words are used: they usually have the fewest entries. */
 const lookupsMax = 3;
 
 /**
- * For each value where to look. Not all that has an entry there is found by the filter. An empty
- * list: the filter finds nothing at all. Absent: the index does not help.
+ * The lookups for each value, which may return non-matches too. Empty: the filter matches nothing.
+ * Undefined: the index does not help.
  */
 export function lookupsFor({ key, values }: SecretFilter): readonly ValueLookups[] | undefined {
   const wanted = values.map(wantedBy);

@@ -1,4 +1,4 @@
-// Which secrets a search finds (AWS: ListSecrets and BatchGetSecretValue, `Filters`).
+// The filters of a search (AWS: ListSecrets and BatchGetSecretValue, `Filters`).
 import { homeRegionOf } from "../placement.ts";
 import type { SecretRecord } from "../secret.ts";
 
@@ -13,7 +13,7 @@ type FilterKey =
 
 export interface SecretFilter {
   readonly key: FilterKey;
-  /** One of them has to match. A leading `!` turns a value's meaning around. */
+  /** One of them must match. A leading `!` negates a value. */
   readonly values: readonly string[];
 }
 
@@ -23,10 +23,7 @@ export interface SecretSearch {
   readonly includePlannedDeletion: boolean;
 }
 
-/**
- * Tells whether a search finds a secret. The words of the search are made once, those of a secret
- * at most once.
- */
+/** Compiles a search to a predicate. Splits the search, and each secret, into words only once. */
 export function secretFinder(search: SecretSearch): (secret: SecretRecord) => boolean {
   const filters = search.filters.map(({ key, values }) => {
     const wanted = values.map(wantedBy);
@@ -40,7 +37,7 @@ export function secretFinder(search: SecretSearch): (secret: SecretRecord) => bo
   };
 }
 
-/** Tells whether a search may find a secret of this name, before anybody has read its record. */
+/** A predicate on the name alone, which avoids reading records that cannot match. */
 export function nameFinder({ filters }: SecretSearch): (name: string) => boolean {
   const ofNames = filters
     .filter(({ key }) => key === "name")
@@ -49,7 +46,7 @@ export function nameFinder({ filters }: SecretSearch): (name: string) => boolean
     ofNames.every((wanted) => wanted.some((one) => name.startsWith(one.text) !== one.isUnwanted));
 }
 
-/** One value of a filter, taken apart. */
+/** One parsed value of a filter. */
 export interface Wanted {
   readonly text: string;
   readonly words: readonly string[];
@@ -62,7 +59,7 @@ export function wantedBy(value: string): Wanted {
   return { text, words: wordsOf(text), isUnwanted };
 }
 
-/** A secret, and its words as soon as somebody asks for them. */
+/** A secret, with its words computed on first use. */
 class SecretWords {
   readonly secret: SecretRecord;
   #ofDescription: readonly string[] | undefined;
@@ -95,14 +92,14 @@ const matchers: Readonly<Record<FilterKey, Matcher>> = {
   "tag-value": ({ secret }, { text }) =>
     (secret.tags ?? []).some(({ value }) => value.startsWith(text)),
   "primary-region": ({ secret }, { text }) => homeRegionOf(secret).startsWith(text),
-  // No service owns a secret here, so there is no name that a value could begin.
+  // No service owns a secret here, so this filter matches nothing.
   "owning-service": () => false,
   all: ({ ofAll }, { words }) => hasWords(ofAll, words),
 };
 
 /**
- * Whether every word that is wanted begins some word that is there, in any case and order. A value
- * without words, such as `+`, matches nothing (recorded from AWS).
+ * Whether every wanted word is a prefix of some word, in any case and order. A value without words,
+ * such as `+`, matches nothing (recorded from AWS).
  */
 function hasWords(present: readonly string[], wanted: readonly string[]): boolean {
   return wanted.length > 0 && wanted.every((word) => present.some((one) => one.startsWith(word)));
@@ -111,8 +108,6 @@ function hasWords(present: readonly string[], wanted: readonly string[]): boolea
 function wordsOf(text: string): readonly string[] {
   return searchWords(text).map((word) => word.toLowerCase());
 }
-
-// The words of a text, as the search of ListSecrets breaks it up.
 
 /**
  * Runs of capitals, of one optional capital with small letters, of digits, and of letters without

@@ -1,6 +1,6 @@
-// Changing who may do what: asked for like everything else, and never a way to more than one has.
-// Whoever has a permissions boundary gives rights only to principals under the same one; who has
-// none must be able to give itself any policy before it gives others one, or acts in their place.
+// Authorizes changes to permissions, and prevents privilege escalation. A caller with a permissions
+// boundary grants permissions only to principals under the same boundary. A caller without one must
+// be able to give itself any policy before it gives one to others or acts as them.
 import {
   describeRefusal,
   refuseCall,
@@ -22,7 +22,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 export interface AccessChange {
   readonly action: AccessOperationName;
   readonly target: EntityName;
-  /** `gives`: somebody might be able to do more by it. */
+  /** `gives`: the change may increase a principal's permissions. */
   readonly effect: "gives" | "takes";
 }
 
@@ -59,7 +59,7 @@ export async function requireAccess(
   requireAllowed(call, action, target && entityResource(call.parts, target));
 }
 
-/** What a decision is about when something is done to somebody, or to a group or policy. */
+/** The resource to authorize for a change to a principal, group or policy. */
 export function entityResource(
   { access, identity }: Pick<OperationCall["parts"], "access" | "identity">,
   target: EntityName,
@@ -69,8 +69,8 @@ export function entityResource(
 }
 
 /**
- * The boundary that the caller passes on to whom it makes; nothing for who has none. That of the
- * user of its name is not the administrator's.
+ * The boundary that principals created by the caller inherit, if any. A user with the
+ * administrator's name does not lend its boundary to the administrator.
  */
 export function boundaryOfCaller(
   { caller }: Pick<OperationCall, "caller">,
@@ -80,21 +80,21 @@ export function boundaryOfCaller(
   return records.get(recordTables.principal, callerId({ caller }))?.boundary;
 }
 
-/** The region has somebody who can look after all of it: what was for its start only is over. */
+/** Once the region has another administrator, the one-time bootstrap credentials end. */
 function noteReplacedAdministrator(records: PlannedRecords, { now: at }: ChangeSetting): void {
   if (records.get(recordTables.firstStart, administratorReplaced) !== undefined) return;
   records.put(recordTables.firstStart, administratorReplaced, { at });
 }
 
-/** Throws `limited_session`: what a session with limits gave would outlive them. */
+/** Throws `limited_session`: what such a session granted would outlive its limits. */
 function requireWholeSession(call: OperationCall, target: EntityName): void {
   if (call.caller.principal.session?.policy === undefined) return;
   throw denyCall(call, "limited_session", { target: entityId(target) });
 }
 
 /**
- * For what decides about everybody's rights at once: only who could have every right may do it.
- * Throws `limited_session`, `beyond_boundary` and `access_denied`.
+ * For changes that affect every principal, which only an unrestricted caller may make. Throws
+ * `limited_session`, `beyond_boundary` and `access_denied`.
  */
 export function requireUnlimited(call: OperationCall, records: PlannedRecords): void {
   const { principal } = call.caller;
@@ -106,7 +106,7 @@ export function requireUnlimited(call: OperationCall, records: PlannedRecords): 
   requireOwnPolicies(call);
 }
 
-/** Throws `access_denied` to who may not give itself policies. */
+/** Throws `access_denied` unless the caller may give itself policies. */
 function requireOwnPolicies(call: OperationCall): void {
   const arn = `arn:aws:iam::${call.caller.principal.account}:${callerId(call)}`;
   requireAllowed(call, "PutPolicy", { named: arn, arn });
@@ -127,7 +127,7 @@ function requireMayGive(
   }
   const isPrincipal = target.kind === "user" || target.kind === "role";
   const known = isPrincipal ? records.get(recordTables.principal, entityId(target)) : undefined;
-  // Who is new gets the boundary with its first breath.
+  // A new principal inherits the boundary when it is created.
   if (isPrincipal && (known === undefined || known.boundary === boundary)) return "limited";
   throw denyCall(call, "beyond_boundary", { target: entityId(target), boundary });
 }
@@ -138,11 +138,9 @@ function callerId({ caller }: Pick<OperationCall, "caller">): string {
   return session?.role.id ?? arn.slice(arn.lastIndexOf(":") + 1);
 }
 
-// A denial that no policy decided: it can be explained all the same.
-
 type DenialCode = "access_denied" | "beyond_boundary" | "limited_session";
 
-/** Its sentence says why; it is kept, and the refusal names it. */
+/** A denial that no policy decided. It gets a decision ID, so it can be explained too. */
 export function denyCall<Code extends DenialCode>(
   { parts, caller }: Pick<OperationCall, "parts" | "caller">,
   code: Code,

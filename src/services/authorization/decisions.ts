@@ -1,5 +1,5 @@
-// Why requests were denied, for a while and on the node that decided. It is kept in words: a
-// request may hold a secret, and must not outlive its answer.
+// The reasons for recent denials, kept on the node that decided. Only messages are kept, because a
+// request may hold a secret and must not outlive its response.
 import { shareOf } from "../../access/principal.ts";
 import { hex } from "../../base/bytes.ts";
 import type { Entropy } from "../../base/entropy.ts";
@@ -9,7 +9,7 @@ import type { KnownPrincipals } from "./known-principals.ts";
 
 export interface KeptDecision {
   readonly decidedAt: EpochMs;
-  /** First the decision, then what each statement on the action had to say to it. */
+  /** The decision, then one message for each statement on the action. */
   readonly reasons: readonly string[];
 }
 
@@ -17,7 +17,7 @@ export interface KeptDecision {
 const charactersMost = 8_000_000;
 const reasonsMost = 50;
 
-/** Who was denied something; strangers have one share together. */
+/** The denied caller; unauthenticated callers share one quota. */
 interface DeniedCaller extends Pick<Caller, "onDenied"> {
   readonly principal: Caller["principal"] | undefined;
 }
@@ -31,8 +31,8 @@ interface Share {
 }
 
 /**
- * When there is no more room, whoever has the most of it loses its oldest decision: nobody can push
- * out those of others by being denied often.
+ * When it is full, the caller that uses the most space loses its oldest decision, so frequent
+ * denials cannot evict those of other callers.
  */
 export class Decisions {
   readonly #nodeId: string;
@@ -45,7 +45,7 @@ export class Decisions {
     this.#entropy = entropy;
   }
 
-  /** Tells the caller of it. The id says which node can be asked. */
+  /** Returns the decision's ID, which names the node that can explain it. */
   keep({ principal, onDenied }: DeniedCaller, { decidedAt, reasons }: KeptDecision): string {
     const whose = principal === undefined ? strangers : shareOf(principal);
     const id = `${this.#nodeId}/${hex(this.#entropy.bytes(8))}`;
@@ -85,15 +85,15 @@ export class Decisions {
   }
 }
 
-/** At least one, so that each takes some room. */
+/** At least one, so that every decision counts against the limit. */
 function charactersOf({ reasons }: KeptDecision): number {
   return reasons.reduce((sum, reason) => sum + reason.length, 1);
 }
 
-// Why a credential lets nobody in, in words for whoever may ask. To callers one is like another: a
-// stranger must not learn from an answer which there are.
+// Why a credential is rejected, for those who may explain decisions. The caller gets one generic
+// error, so that it cannot learn which credentials exist.
 
-/** By its public id. What is not kept here, such as a session, is told as far as it can be. */
+/** By public ID. For a credential without a record, such as a session, lists likely causes. */
 export function whyRefused(id: string, known: KnownPrincipals, now: EpochMs): string {
   const kept = known.accessKey(id) ?? known.accessToken(id);
   if (kept === undefined) return whyUnknown(id, known);

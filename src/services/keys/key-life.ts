@@ -1,5 +1,5 @@
-// The operations on the state of a key: on, off, doomed, spared. Each holds on every node for
-// whatever is asked after it was answered.
+// Enabling, disabling and deleting keys. Each change holds on every node for all requests that
+// start after its response.
 import type { RegionIdentity } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -44,14 +44,14 @@ export const cancelKeyDeletion: Handler<"CancelKeyDeletion"> = async (call, { ke
   return { keyId: keyArn(call.parts.identity, id) };
 };
 
-/** How many secrets a refusal, or the answer, names. */
+/** How many secrets an error or a response names. */
 const namedMost = 20;
 /** How many are counted beyond those. */
 const countedMost = 1_000;
 
 /**
- * AWS: ScheduleKeyDeletion. Unlike AWS it keeps a key that secrets still have, unless it is told
- * that their values may be lost: throws `kms_key_in_use`.
+ * AWS: ScheduleKeyDeletion. Unlike AWS, it throws `kms_key_in_use` for a key that secrets still
+ * use, unless it is forced.
  */
 export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, request) => {
   const {
@@ -73,7 +73,7 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
 
   const { id, state, deletion } = await changeKey(
     call,
-    // The key that was looked at, whoever has its alias by now.
+    // The key that was checked, even if its alias has moved since.
     { action: "ScheduleKeyDeletion", keyId: found.id },
     ({ key, now }) => {
       requireOwn(key);
@@ -88,16 +88,12 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
   };
 };
 
-// Whose key a key is: the secrets that are lost with it.
-
 const pageSize = 200;
 
 /**
- * The names of the first `most` secrets whose key it is: it was chosen for them, or seals one of
- * their labelled versions or a value of theirs that was kept aside. Versions without a label may be
- * gone any day, and do not count.
- *
- * Throws `timed_out` where there is no index, and more to look through than there is time.
+ * The names of the first `most` secrets that would be lost with a key: it is their chosen key, or
+ * encrypts a labelled version or an orphan. Unlabelled versions may be pruned at any time and do
+ * not count. Throws `timed_out` if there is no index and the scan passes the deadline.
  */
 async function secretsUnder(
   { group, identity }: Pick<ServiceParts, "group" | "identity">,

@@ -1,6 +1,5 @@
-// The material of keys, by what was chosen and by what sealed a value. The state of a key decides,
-// and nobody's policies: whoever asks for a caller asks those first, in key-of-secret.ts. Copies
-// that regions make of each other's secrets have no caller.
+// Looks up key material for encryption and decryption. Only the key's state is checked:
+// key-of-secret.ts authorizes callers first, and replication has no caller.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
@@ -14,8 +13,8 @@ import { findKey, keyWithId, type KeySearch } from "./find-key.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 
 /**
- * What seals under the key that a `KmsKeyId` names. Throws `kms_key_not_found`,
- * `kms_key_elsewhere`, and `encryption_failed` for a key that is not enabled.
+ * The material that encrypts under a `KmsKeyId`. Throws `kms_key_not_found`, `kms_key_elsewhere`,
+ * and `encryption_failed` for a key that is not enabled.
  */
 export function materialThatSeals(
   search: KeySearch,
@@ -28,15 +27,15 @@ export function materialThatSeals(
   return newestMaterial(key);
 }
 
-/** Nothing for the default key as the region began with it. */
+/** Undefined for the initial version of the default key. */
 export function defaultMaterial(search: KeySearch, keyring: Keyring): SealedMaterial | undefined {
   const rotated = search.records.get(recordTables.key, keyring.defaultKeyId);
   return rotated && newestMaterial(rotated);
 }
 
 /**
- * What opens a data key that is sealed under `keyRef`; nothing for what the region began with.
- * Throws `decryption_failed` for a key that is not enabled or that has gone.
+ * The material that unwraps a data key under `keyRef`; undefined for the initial default key.
+ * Throws `decryption_failed` for a key that is not enabled or is gone.
  */
 export function materialThatOpens(
   search: KeySearch,
@@ -65,8 +64,7 @@ export function newestMaterial(key: Key): SealedMaterial {
   return { keyId: key.id, version: newest.version, sealedMaterial: newest.sealedMaterial };
 }
 
-// Values that were kept aside when another region took over: they stay sealed as they were, under
-// the keys that they had, until a person decides about them.
+// Orphans stay encrypted under their original keys until an operator adopts or discards them.
 
 const { orphan: table } = recordTables;
 const pageSize = 100;

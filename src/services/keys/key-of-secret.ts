@@ -1,7 +1,6 @@
-// Keys as secrets use them. Each time a value is sealed or opened, the key is looked up, the caller
-// is asked for what AWS asks (AWS: User Guide, "Secret encryption and decryption"), and the state
-// of the key decides: nothing of it is remembered. The default key is everybody's who may use the
-// secret.
+// How secrets use keys. Every encryption and decryption looks up the key, authorizes the caller as
+// AWS does (AWS: User Guide, "Secret encryption and decryption") and checks the key's state;
+// nothing is cached. Any caller who may use a secret may use the default key.
 import type { KeyUseFacts } from "../../access/access-facts.ts";
 import type { RegionIdentity, SecretArn } from "../../base/arn.ts";
 import { refuseCall, type RefusalFacts, RefusedError } from "../../contract/errors/errors.ts";
@@ -31,14 +30,13 @@ export interface KeyUse {
 
 type KmsAction = "Decrypt" | "Encrypt" | "GenerateDataKey";
 
-/** What AWS writes for a version when it only looks whether a key could be used. */
+/** AWS's placeholder for the version when it only validates access to a key. */
 export const validation = "RequestToValidateKeyAccess";
 
 /**
- * The key that a request chooses for a secret, once the caller has shown that it may be used: what
- * to write down as the choice. The empty string is the default key, under whatever name.
- *
- * Throws `kms_key_not_found`, `kms_key_elsewhere`, `kms_access_denied` and `encryption_failed`.
+ * Checks that the caller may use the key that a request chooses, and returns the choice to store:
+ * the empty string for the default key, by any name. Throws `kms_key_not_found`,
+ * `kms_key_elsewhere`, `kms_access_denied` and `encryption_failed`.
  */
 export function requireChoice(call: OperationCall, kmsKeyId: string, arn: SecretArn): string {
   if (kmsKeyId === "") return "";
@@ -52,9 +50,8 @@ export function requireChoice(call: OperationCall, kmsKeyId: string, arn: Secret
 }
 
 /**
- * What seals the next value of a secret whose key was chosen so; nothing for the default key as the
- * region began with it. Throws `kms_access_denied`, and `encryption_failed` for a key that is not
- * enabled or that has gone.
+ * The material that encrypts a secret's next value; undefined for the initial default key. Throws
+ * `kms_access_denied`, and `encryption_failed` for a key that is not enabled or is gone.
  */
 export function sealingMaterial(
   call: OperationCall,
@@ -70,8 +67,8 @@ export function sealingMaterial(
 }
 
 /**
- * What opens a value that is sealed under `keyRef`; nothing for what the region began with. Throws
- * `kms_access_denied`, and `decryption_failed` for a key that is not enabled or that has gone.
+ * The material that decrypts a value under `keyRef`; undefined for the initial default key. Throws
+ * `kms_access_denied`, and `decryption_failed` for a key that is not enabled or is gone.
  */
 export function openingMaterial(
   call: OperationCall,
@@ -87,9 +84,8 @@ export function openingMaterial(
 }
 
 /**
- * Whoever has a secret copied into another region has its values opened for that, as with AWS:
- * there they are under another key. That includes the values to come, under the secret's chosen
- * key. Throws `kms_access_denied`.
+ * Replication re-encrypts values under another key, so as in AWS the caller must be allowed to
+ * decrypt them, including future values under the secret's chosen key. Throws `kms_access_denied`.
  */
 export function requireOpening(call: OperationCall, secret: SecretRecord): void {
   const { arn, versions, kmsKeyId = "" } = secret;
@@ -157,7 +153,7 @@ function requireUse(call: OperationCall, key: Key, request: KeyRequest): void {
   }
 }
 
-/** What the policies are asked, as AWS asks those of KMS. */
+/** An authorization request, as AWS makes it to KMS. */
 export interface UseQuestion {
   readonly action: string;
   readonly resource: Resource;
@@ -184,16 +180,15 @@ function keyUseOf({ region }: RegionIdentity, { arn, versionId }: KeyRequest): K
   };
 }
 
-// A secret that gets another key: the data keys of its versions in use are sealed again under it
-// (AWS: UpdateSecret, KmsKeyId). Those with other labels or none stay under the key they have.
+// When a secret changes its key, the data keys of its versions in use are rewrapped (AWS:
+// UpdateSecret, KmsKeyId). Versions with other labels or none keep their key.
 
 const movedLabels = [currentLabel, pendingLabel, previousLabel];
 
 /**
- * `choice` is what `requireChoice` gave. Without the right to open what there is, or to seal under
- * the new key, nothing is moved, and only later values use it; so it is with AWS. What was sealed
- * under a key that is destroyed is left alone. Throws `decryption_failed` when a key that is only
- * disabled, or is to be deleted, stands in the way.
+ * `choice` comes from `requireChoice`. As in AWS, if the caller may not decrypt with the old key or
+ * encrypt with the new one, only later values use the new key. Values under a destroyed key are
+ * skipped. Throws `decryption_failed` if an old key is disabled or pending deletion.
  */
 export function movedDataKeys(
   call: OperationCall,

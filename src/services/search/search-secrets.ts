@@ -1,6 +1,6 @@
-// One page of the secrets that a search finds, in one of the orders that AWS knows. A page costs
-// what it passes and not what there is: the few secrets that the index knows to fit one of the
-// filters, or else a bounded walk through the order that was asked for.
+// One page of search results, in one of AWS's sort orders. The cost depends on the secrets that the
+// page visits, not on their total: either the few candidates that the index has for one filter, or
+// a bounded scan in the requested order.
 import { lookupsFor } from "../../secrets/queries/index-entries.ts";
 import { nameFinder, secretFinder } from "../../secrets/queries/list-secrets.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
@@ -33,9 +33,9 @@ import type { WorkSlices } from "./work-slices.ts";
 
 export interface SearchLimits {
   readonly gathered: GatherLimits;
-  /** How many secrets one page passes before it gives back what it has: filters may find few. */
+  /** How many secrets one page visits before it returns what it has found. */
   readonly passed: number;
-  /** How many more it leaves out by their names alone, in the order of creation. */
+  /** How many more it skips by name alone, in creation order. */
   readonly skimmed: number;
 }
 
@@ -47,12 +47,9 @@ export const usualSearchLimits: SearchLimits = {
 };
 
 /**
- * A page may be short, or even empty, and still have a next one.
- *
- * The state moves on while a page is made. What is there all along, and is not changed, is found
- * once; what changes its place meanwhile may be found at the old one or the new one.
- *
- * Throws `timed_out` when the deadline of the slices passes.
+ * A page may be short, or even empty, and still have a next one. The state changes while a page is
+ * built: an unchanged secret is found once, and one that moves may be found at its old or its new
+ * position. Throws `timed_out` when the deadline passes.
  */
 export async function searchSecrets(
   state: SearchedState,
@@ -63,7 +60,7 @@ export async function searchSecrets(
   const { view } = state;
   if (view.isIndexComplete()) {
     const page = await searchByIndex(state, search, range, limits);
-    // A snapshot may have taken the place of the state, and its index is made only now.
+    // A snapshot may have replaced the state, and its index is still being built.
     if (view.isIndexComplete()) return page;
   }
   if (search.sortBy === "created-date") {
@@ -95,7 +92,7 @@ async function searchByIndex(
   return pageOfAll(state, search, { names, range });
 }
 
-/** The order that was asked for, as far as filters do not leave parts of it out. */
+/** A scan in the requested order, narrowed by the filters where possible. */
 async function walkOf(
   state: SearchedState,
   { sortBy, direction, filters }: SortedSearch,
@@ -119,7 +116,7 @@ async function walkOf(
     : walkBeginnings(state, prefixes, start, limits);
 }
 
-/** Candidates whose places are known without a look at them: in order, from there on. */
+/** Candidates whose positions are known without reading them, in order from the cursor. */
 function placedAfter(
   candidates: Candidates,
   search: SortedSearch,
@@ -154,7 +151,7 @@ async function pageAlong(
 ): Promise<SecretPage> {
   const finds = secretFinder(search);
   const read = recordReader(view, search);
-  // By order of creation: what moves ahead of the walk is met again.
+  // Keyed by creation order, because a secret that moves ahead of the scan is seen again.
   const found = new Map<number, Placed>();
   let passed = 0;
   let last: SecretPosition | undefined;
@@ -174,7 +171,7 @@ async function pageAlong(
   return pageOf(found.values(), undefined);
 }
 
-/** A page of names in any order: all of them are looked at, and the first few kept. */
+/** A page from unordered names: reads them all and keeps the first few. */
 async function pageOfAll(
   { view, slices }: SearchedState,
   search: SortedSearch,
@@ -201,7 +198,7 @@ async function pageOfAll(
     const secret = read(name);
     if (secret?.order !== order) continue;
     const placed = { place: placeOf(secret, search), secret };
-    // Places are compared first: words cost more.
+    // Positions are compared first, because matching words costs more.
     if (isPassed(placed.place) || !first.wouldKeep(placed)) continue;
     if (finds(secret)) first.offer(placed);
   }
@@ -209,7 +206,7 @@ async function pageOfAll(
   return pageOf(kept, kept.length === first.items.length ? undefined : kept.at(-1)?.place);
 }
 
-/** Reads no record whose name alone rules it out, and leaves the cache to those who read values. */
+/** Skips records that the name rules out, and bypasses the cache that reads of values use. */
 function recordReader(
   view: SearchedState["view"],
   search: SortedSearch,
@@ -227,17 +224,15 @@ function pageOf(found: Iterable<Placed>, next: SecretPosition | undefined): Secr
   };
 }
 
-// The names with certain beginnings, in the order of creation. No index has them so, and there are
-// two ways to them: to skim all names in that order, which is short where they lie close, and to
-// collect them by name and sort them, which is short where they are few. Both are gone in step, so
-// that a page costs at most twice the shorter one. Neither reads a record.
+// Names with given prefixes, in creation order. No index has that order, so two methods run in
+// step: skimming all names in creation order (fast when matches are dense), and collecting by
+// prefix and sorting (fast when they are few). A page costs at most twice the faster one, and
+// neither reads a record.
 
 /**
- * For a reader that takes `passed` names at most. Once `skimmed` others were left out it leaves
- * out no more, so that the reader comes to its bound and has a place to go on from. The index has
- * to be complete.
- *
- * Throws `timed_out` when the deadline of the slices passes.
+ * For a reader that takes at most `passed` names. After skipping `skimmed` names it skips no more,
+ * so that the reader reaches its bound and has a cursor. The index must be complete. Throws
+ * `timed_out` when the deadline passes.
  */
 async function* walkBeginnings(
   { view, slices }: SearchedState,
@@ -285,7 +280,7 @@ async function firstAfter(
   }));
 }
 
-// The first few of many in an order, without keeping the many.
+// Keeps the first few items of a sort order, without storing the rest.
 
 export class FirstFew<Item> {
   readonly #most: number;
@@ -303,7 +298,7 @@ export class FirstFew<Item> {
     return this.#kept;
   }
 
-  /** Whether an offer of it would be kept as things stand. */
+  /** Whether the item would be kept if it were offered now. */
   wouldKeep(item: Item): boolean {
     const last = this.#kept.at(-1);
     return this.#kept.length < this.#most || (last !== undefined && this.#compare(item, last) < 0);

@@ -1,5 +1,5 @@
-// A walk along the terms of one filter: each term has its secrets in the order of creation, and
-// together they are merged into one walk in that order.
+// Query planning and index scans. Each index term lists its secrets in creation order, and the
+// terms of one filter are merged into one scan in that order.
 import type { IndexedName, QueryView } from "../../machine/state-view.ts";
 import {
   type IndexLookup,
@@ -14,11 +14,11 @@ import type { Direction } from "./sorted-search.ts";
 const termsMax = 12;
 /** How many entries are read at once, of all terms together. */
 const stride = 200;
-/** By how many entries of a term it is told how close they lie. */
+/** How many entries of a term are sampled to estimate its density. */
 const sample = 10;
 const lastOrder = Number.MAX_SAFE_INTEGER - 1;
 
-/** The terms that there are under these lookups, each as a lookup; nothing when they are many. */
+/** The terms under these lookups, each as a lookup; undefined if there are too many. */
 async function termsUnder(
   view: QueryView,
   lookups: readonly IndexLookup[],
@@ -38,7 +38,7 @@ async function termsUnder(
   return [...terms.values()];
 }
 
-/** How large a part of all secrets the terms have from there on, roughly: 1 is every one. */
+/** The estimated fraction of the remaining secrets that the terms cover. */
 async function densityOf(
   view: QueryView,
   terms: readonly IndexLookup[],
@@ -109,7 +109,7 @@ class TermStream {
   }
 }
 
-/** Entries of the very term; of those that only begin with it none. */
+/** Entries of exactly this term, not of longer terms with it as a prefix. */
 async function entriesOf(
   view: QueryView,
   { index, prefix: term }: IndexLookup,
@@ -121,9 +121,8 @@ async function entriesOf(
   return entries.filter((entry) => entry.term === term);
 }
 
-// Which way a search goes: by the few secrets that the index has for one of its filters, along the
-// terms of a filter that has many, or along the order that was asked for. It makes a difference in
-// what a page costs, and none in what is found.
+// The plan is one of: the few candidates of a selective filter, a scan of one filter's terms, or a
+// scan in the requested order. It affects the cost of a page, never the results.
 
 /** Names by the order of creation; each secret once, under however many terms it was found. */
 export type Candidates = ReadonlyMap<number, string>;
@@ -142,8 +141,8 @@ interface Budget {
 }
 
 /**
- * Everything the search can find, and perhaps more; nothing when that is too much, or when the
- * index does not help. The index has to be complete.
+ * A superset of the search's results; undefined if that is too large or the index does not help.
+ * The index must be complete.
  */
 export async function candidatesFor(
   view: QueryView,
@@ -195,13 +194,12 @@ async function gathered(
   return found;
 }
 
-/** Ways to walk that are compared at most. */
+/** How many scans are compared at most. */
 const comparedMax = 6;
 
 /**
- * The terms of one filter, which together have everything the search can find: those that are
- * passed the soonest from a place on. Nothing when every filter has too many terms, or none that
- * the index knows. Within a term secrets are in the order of creation, and in no other.
+ * The sparsest terms of one filter that together cover every result. Undefined if every filter has
+ * too many terms, or none that is indexed. A term's secrets are only in creation order.
  */
 export async function termsFor(
   view: QueryView,

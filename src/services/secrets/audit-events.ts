@@ -1,4 +1,4 @@
-// What becomes of versions that nobody has named: of each of them AWS tells by itself.
+// Audit events for the side effects of a write: pruned versions and abandoned rotations.
 import type { ServiceEventName } from "../../audit/service-event.ts";
 import { isOpen } from "../../secrets/rotation-progress.ts";
 import type { RotationRun } from "../../secrets/rotation.ts";
@@ -42,8 +42,8 @@ function tellVersion(
   trail.tell(name, { SecretId: arn, SecretVersionId: versionId });
 }
 
-// A rotation that somebody has given up, or written over by hand, is told of by the node that was
-// asked for that: the one that rotates may have no attempt under way, and nothing to say.
+// The node that served the request records an abandoned rotation, because the node that rotates may
+// have no attempt in progress.
 
 /** `found`: the secret before the change. */
 export function tellGivenUp(

@@ -1,4 +1,4 @@
-// ListSecrets and ListSecretVersionIds: a page at a time.
+// ListSecrets and ListSecretVersionIds, and the validation of filters.
 import { withMembers, without } from "../../base/objects.ts";
 import { AnswerRoom } from "../../contract/answer-room.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -38,7 +38,7 @@ export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
   const { group, clock, accessNotes } = call.parts;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const page = await searchSecrets({ view: group.view, slices }, search, {
-    // Sealed by this very function, for this very search.
+    // The token was encrypted by this function, for this search.
     after: after as SecretPosition | undefined,
     limit: request.maxResults ?? standardPageSize,
   });
@@ -62,7 +62,7 @@ export const listSecretVersionIds: Handler<"ListSecretVersionIds"> = async (call
   } as const;
   const { versions, next } = listVersions(secret, {
     includeDeprecated,
-    // Sealed by this very function, for this very secret.
+    // The token was encrypted by this function, for this secret.
     after: openPosition(call, listing, request.nextToken) as VersionCursor | undefined,
     limit: request.maxResults ?? standardPageSize,
   });
@@ -92,7 +92,7 @@ function shownKeyOf(
   return keyId === keyring.defaultKeyId ? defaultKeyShown : keyArn(parts.identity, keyId);
 }
 
-/** As many as the page has room for. */
+/** As many as fit into the response. */
 function fitting(entries: readonly ListedSecret[]): readonly ListedSecret[] {
   const room = new AnswerRoom("ListSecrets");
   const tooMany = entries.findIndex((entry) => !room.takes({ secretList: [entry] }));
@@ -118,11 +118,9 @@ function listed(secret: SecretRecord): ListedSecret {
   });
 }
 
-// The filters in a request, each complete.
-
 type RequestFilter = NonNullable<RequestOf<"ListSecrets">["filters"]>[number];
 
-/** The model makes both members optional; AWS refuses a filter without either. */
+/** The model makes both fields optional; AWS rejects a filter that lacks either. */
 export function completeFilters(filters: readonly RequestFilter[]): readonly SecretFilter[] {
   return filters.map(({ key, values }) => {
     if (key === undefined) throw refuseCall("invalid_filter", { reason: "Invalid filter key" });

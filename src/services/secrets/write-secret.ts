@@ -1,8 +1,7 @@
 // The operations that write a value: CreateSecret, PutSecretValue, UpdateSecret. Each reads as its
-// data flows: parse, authorize, find, check, seal, propose. What is proposed holds no plaintext.
-//
-// What is wrong with a request by itself comes after what is wrong with the secret: AWS looks for
-// the secret, and whether it is deleted, before it compares parameters or asks for a key.
+// data flows: parse, authorize, find, check, encrypt, propose. A proposal holds no plaintext.
+// Errors about the secret come before errors about the request, because AWS looks up the secret,
+// and whether it is deleted, before it checks parameters or keys.
 import { mintSecretArn, unmintedArn, type SecretArn, parseSecretId } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -32,9 +31,8 @@ import { standInPlacement } from "../stand-in.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 
 /**
- * AWS: CreateSecret. A retry plans another ARN and is answered with the one that was stored.
- *
- * Replicas are asked for when the secret is there: a retry asks for those that are missing.
+ * AWS: CreateSecret. A retry plans another ARN, but returns the stored one. Replicas are requested
+ * once the secret exists, so a retry requests those that are missing.
  */
 export const createSecret: Handler<"CreateSecret"> = (call, request) => {
   const { identity, entropy } = call.parts;
@@ -55,7 +53,7 @@ async function createSecretWithArn(
   const { group, identity, limits } = call.parts;
   await group.readBarrier(call.caller);
   const existing = group.view.secret(name);
-  // As if there were none: what exists must not show in who may create it.
+  // Authorized as if no secret had the name, so that the result does not reveal one.
   const resource = { named: name, arn: unmintedArn(identity, name), isNew: true } as const;
   requireAllowed(call, "CreateSecret", resource);
   if (tags !== undefined) requireAllowed(call, "TagResource", resource);
@@ -124,8 +122,8 @@ export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) =
 };
 
 /**
- * AWS: UpdateSecret. Without a value the token is required and means nothing. With another key, the
- * versions in use go over to it in the same command.
+ * AWS: UpdateSecret. Without a value the token is required but unused. With a new key, the versions
+ * in use are rewrapped in the same command.
  */
 export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
   const versionId: VersionId = requireToken(request.clientRequestToken);
@@ -162,8 +160,8 @@ export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
 };
 
 /**
- * A function that was given a RotationToken writes for that attempt alone: one that comes too late
- * would take AWSPENDING from the version of another. Throws `rotation_token_mismatch`.
+ * A RotationToken is valid for one attempt only: a late write would take AWSPENDING from a newer
+ * attempt's version. Throws `rotation_token_mismatch`.
  */
 function requireOwnRotation({ rotation }: SecretRecord, token: string, versionId: VersionId): void {
   const run = rotation?.run;
@@ -183,7 +181,7 @@ function requirePossibleRetry(existing: SecretRecord, token: VersionId): void {
   if (!mayBeRetry(existing, token)) throw refuseCall("secret_exists", { name: existing.name });
 }
 
-/** What was found may have changed while a plan came to nothing. If it is gone, apply says so. */
+/** The secret may have changed since a failed attempt. If it is gone, apply reports that. */
 function asItIs({ parts }: OperationCall, found: SecretRecord): SecretRecord {
   const secret = parts.group.view.secret(found.name);
   return secret?.arn === found.arn ? secret : found;

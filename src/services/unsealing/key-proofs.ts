@@ -1,5 +1,5 @@
-// The unseal key from what somebody shows of it: a passphrase, shares, the path of a key file, or
-// nothing, when the node can fetch it by itself.
+// Derives the unseal key from an operator's proof: a passphrase, shares, the path of a key file, or
+// the node's own key source.
 import type { Clock } from "../../base/clock.ts";
 import type { KeyProof } from "../../contract/local/node-order.ts";
 import type { SealSource } from "../../contract/seal-source.ts";
@@ -26,8 +26,8 @@ const wanted = {
 } as const;
 
 /**
- * The key, which is the caller's; nothing while more shares are needed. It may still be a wrong
- * one. Throws `OperatorRefusal`.
+ * Returns the key, which the caller owns and must still verify; undefined while more shares are
+ * needed. Throws `OperatorRefusal`.
  */
 export async function keyFromProof(
   { source, sealedIn }: KeyringRecord,
@@ -52,7 +52,7 @@ export async function keyFromProof(
   }
 }
 
-/** Nothing when such a proof does not go with such a seal. */
+/** Undefined if this kind of proof does not fit this kind of seal. */
 type Way<Proof> = (
   proof: Proof,
   source: SealSource | undefined,
@@ -90,7 +90,7 @@ async function addShare(
   }
 }
 
-// How often somebody may bring a wrong key: a few times a minute, whatever they bring.
+// Wrong keys of any kind are limited to a few per minute.
 
 const minuteMs = 60_000;
 const perMinute = 5;
@@ -118,9 +118,7 @@ export class WrongTries {
   }
 }
 
-// What the operator of a node is told when it does not do what they asked for.
-
-/** The message is a sentence for them, and holds nothing that they gave. */
+/** An error for the node's operator. The message contains none of their input. */
 export class OperatorRefusal extends Error {
   override readonly name = "OperatorRefusal";
 }

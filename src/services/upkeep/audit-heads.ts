@@ -1,5 +1,5 @@
-// How far the audit trails of the nodes have come, committed by the region: a trail that was cut or
-// replaced on one node is given away by what all the others know.
+// Each node commits the head of its audit log to the region, so the other nodes can reveal a log
+// that was truncated or replaced.
 import { hex } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -12,12 +12,12 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 
 const { auditHead: heads } = recordTables;
 
-/** A node begins a trail when its files are gone: there are as many as that ever happened. */
+/** A node starts a new chain whenever its files are lost, and each chain has one head. */
 const mostHeads = 400;
 
-/** No wire has this operation. A node tells of its own trail, and a head never goes back. */
+/** Internal only. A node reports its own log, and a head never moves back. */
 const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, hash }) => {
-  // A chain is named after the node whose it is.
+  // A chain is named after its node.
   const nodeId = chainId.slice(0, chainId.indexOf("/"));
   requireOwner(call, "NoteAuditHead", { owner: nodeId, resource: chainId });
   const notedAt = call.parts.clock.now();
@@ -46,10 +46,10 @@ export const auditHeadHandlers: Handlers = {
   ListAuditHeads: listAuditHeads,
 };
 
-// Tells the leader how far this node's audit trail has come: when a thousand records are new, and
-// ten seconds after the last time if there is any. What is newer could be cut off the trail unseen.
+// Reports this node's audit head to the leader: after a thousand new records, or after ten seconds
+// if there is any. Newer records could be truncated undetected.
 
-/** The last record of a trail that is on the disk. */
+/** The last durable record of an audit log. */
 export interface AuditHead {
   readonly chainId: string;
   readonly seq: number;
@@ -57,20 +57,20 @@ export interface AuditHead {
 }
 
 export interface AuditHeadReportParts {
-  /** Nothing: the node keeps no trail. */
+  /** Undefined if the node keeps no audit log. */
   readonly head: () => AuditHead | undefined;
-  /** What the region has of a chain, behind a read barrier. Throws `RefusedError`. */
+  /** The committed head of a chain, behind a read barrier. Throws `RefusedError`. */
   readonly committed: (chainId: string, options: WaitOptions) => Promise<AuditHead | undefined>;
-  /** Has that written into the trail, and on the disk. Throws `RefusedError`. */
+  /** Writes that head to the audit log, durably. Throws `RefusedError`. */
   readonly recall: (committed: AuditHead) => Promise<void>;
-  /** Has the trail signed up to there, if the node can. */
+  /** Signs the audit log up to there, if the node can. */
   readonly sign: () => Promise<void>;
-  /** Has the leader take it down, whichever node it is. Throws `RefusedError`. */
+  /** Sends it to the leader. Throws `RefusedError`. */
   readonly tell: (head: AuditHead, options: WaitOptions) => Promise<unknown>;
   readonly clock: Pick<Clock, "monotonicMs">;
   /** Calls back after so many milliseconds; returns how to stop it. */
   readonly later: (ms: number, callback: () => void) => () => void;
-  /** Told what is neither a success nor a refusal. */
+  /** Called for unexpected errors. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -78,7 +78,7 @@ const lookMs = 1_000;
 const restMs = 10_000;
 const manyRecords = 1_000;
 const patienceMs = 2_000;
-/** For the last one when the node stops, which waits for it. */
+/** For the last report, which shutdown waits for. */
 const lastPatienceMs = 500;
 
 export class AuditHeadReport {
@@ -95,7 +95,7 @@ export class AuditHeadReport {
     this.#wait();
   }
 
-  /** Tells the last there is, if there is a leader to be told. */
+  /** Sends a last report, if there is a leader. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopWaiting();
@@ -129,12 +129,12 @@ export class AuditHeadReport {
       this.#toldSeq = last.seq;
       this.#toldAtMs = clock.monotonicMs();
     } catch (error) {
-      // Such as no leader at the moment, or an upgrade under way: it is told at the next look.
+      // Such as no leader: the next poll reports it.
       if (!(error instanceof RefusedError)) onFatal(error);
     }
   }
 
-  /** Before the node vouches for the files that it found: they may have been changed. */
+  /** Before the node signs the files that it found, which may have been modified. */
   async #recallOnce(chainId: string, options: WaitOptions): Promise<void> {
     if (this.#isRecalled) return;
     const committed = await this.#parts.committed(chainId, options);

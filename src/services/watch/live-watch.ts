@@ -1,5 +1,4 @@
-// One watcher that has seen all that was there when it came: from now on it is told as things
-// happen.
+// A watcher that has caught up and now receives events as they are applied, and its bounded queue.
 import type { LogIndex } from "../../base/ids.ts";
 import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import type { WatchResponse, WatchEvent } from "../../generated/public-contract.ts";
@@ -12,7 +11,7 @@ import {
   type WatchFilter,
 } from "./watch-request.ts";
 
-/** That a quorum said at `atMs`, monotonic, that nothing had happened after `index`. */
+/** A quorum confirmed at `atMs` (monotonic) that nothing had happened after `index`. */
 export interface Confirmation {
   readonly index: LogIndex;
   readonly atMs: number;
@@ -33,7 +32,7 @@ export class LiveWatch {
   #cursor: LogIndex;
   #confirmed: Confirmation;
 
-  /** It was told everything up to what was confirmed, or more: up to `cursor`. */
+  /** The watcher has received everything up to `cursor`, which is at least what was confirmed. */
   constructor(parts: LiveWatchParts, cursor: LogIndex, confirmed: Confirmation) {
     this.queue = parts.queue;
     this.#parts = parts;
@@ -81,7 +80,7 @@ export function heartbeat({
   return { heartbeat: { ...rest, ...told } };
 }
 
-// Events of the state as watchers are shown them, each with its place; made once for all watchers.
+// Events as watchers receive them, each with its position; built once for all watchers.
 
 export interface ShownEvent {
   readonly index: LogIndex;
@@ -91,7 +90,7 @@ export interface ShownEvent {
   readonly item: WatchItem;
 }
 
-/** Besides its texts: the tags and lengths of a message, a position, a time. */
+/** The size of an event without its strings: field tags, lengths, position and time. */
 const restBytes = 150;
 
 /** Those of whole entries, in order: what is applied while a page is read may be torn. */
@@ -124,12 +123,12 @@ function sizeOf({ name, arn, labels }: SecretEvent): number {
   return bytes;
 }
 
-// What waits for one watcher: no more than so many bytes. Whoever takes it too slowly is cut, and
-// goes on at its last position when it can.
+// One watcher's queue is bounded in bytes. A slow watcher is disconnected, and resumes from its
+// last position.
 
 export interface WatchItem {
   readonly response: WatchResponse;
-  /** What it tells of; absent from a heartbeat. */
+  /** Absent for a heartbeat. */
   readonly event: SecretEvent | undefined;
   /** About as many as it takes on the wire. */
   readonly sizeBytes: number;
@@ -152,7 +151,7 @@ export class WatchQueue {
 
   push(item: WatchItem): void {
     if (this.#end !== undefined) return;
-    // A heartbeat says all that one before it said.
+    // A heartbeat supersedes the previous one.
     const last = this.#items.at(-1);
     if (item.event === undefined && last !== undefined && last.event === undefined) {
       this.#items.pop();
@@ -166,17 +165,17 @@ export class WatchQueue {
     this.#wake?.();
   }
 
-  /** Drops what waits: the watcher will ask for it again. */
+  /** Drops the queued items: the watcher will request them again. */
   fail(error: RefusedError): void {
     this.#finish(error);
   }
 
-  /** Nobody takes anything any more. */
+  /** The consumer is gone. */
   close(): void {
     this.#finish("closed");
   }
 
-  /** The next, as soon as there is one; nothing once it is closed. Throws what it failed with. */
+  /** Waits for the next item; undefined after closing. Throws the error that it failed with. */
   async next(): Promise<WatchItem | undefined> {
     for (;;) {
       if (this.#end === "closed") return undefined;

@@ -1,4 +1,4 @@
-// What a watcher asks for: checked as the contract says, and made a question that an event answers.
+// Validates a watch request, compiles its filter, and encodes and parses positions.
 import { logIndex, type ClusterId, type LogIndex } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { WatchRequest, WatchTag } from "../../generated/public-contract.ts";
@@ -19,7 +19,7 @@ export function watchFilter(request: WatchRequest): WatchFilter {
     (tags.length === 0 || tags.some((tag) => hasTag(event, tag)));
 }
 
-/** Who watches a tag also hears that a secret has it no more. */
+/** A watcher of a tag also receives the event that removes the tag. */
 function hasTag(
   { tags, formerTags = [] }: Pick<SecretEvent, "tags" | "formerTags">,
   { key, value }: WatchTag,
@@ -30,7 +30,7 @@ function hasTag(
 }
 
 function violationsOf({ namePrefixes = [], tags = [], position }: WatchRequest): string[] {
-  // Of a list that is too long only that is said.
+  // For a list that is too long, only its length is reported.
   const tooMany = [
     ...violation("namePrefixes", namePrefixes.length, { max: bounds.prefixes }),
     ...violation("tags", tags.length, { max: bounds.tags }),
@@ -80,7 +80,7 @@ export interface WatchHome {
 
 export interface WatchPosition {
   readonly index: LogIndex;
-  /** How many events of that entry are behind it. */
+  /** How many events of that entry were delivered. */
   readonly seen: number | "all";
 }
 
@@ -92,7 +92,7 @@ export function positionText({ region, clusterId }: WatchHome, at: WatchPosition
   return `${region}:${clusterId}:${at.index}${within}`;
 }
 
-/** Refuses `validation_failed`, and `position_elsewhere` what was given by another cluster. */
+/** Throws `validation_failed`, and `position_elsewhere` for another cluster's position. */
 export function parsePosition(home: WatchHome, text: string): WatchPosition {
   const { region, cluster, index, seen } = pattern.exec(text)?.groups ?? {};
   if (region === undefined || cluster === undefined) {
