@@ -53,7 +53,11 @@ export function checkHandlers(functionAt: FunctionAt): Handlers {
     try {
       const check = { secretArn: arn, signal, secrets, metadata: metadataOf(secret) };
       const findings = await findingsOf(functionAt, place, check);
-      return { passed: findings.every(({ verdict }) => verdict !== "fails"), findings };
+      return {
+        passed: findings.every(({ verdict }) => verdict !== "fails"),
+        complete: findings.every(({ verdict }) => verdict === "works"),
+        findings,
+      };
     } finally {
       underWay -= 1;
     }
@@ -80,7 +84,7 @@ async function findingsOf(
   try {
     const found = functionAt(place);
     if (found.check !== undefined) return await found.check(call);
-    const sentence = `The function ${place.name} has no check: only a rotation will tell.`;
+    const sentence = `The function ${place.name} has no check. Watch the first rotation.`;
     return [{ verdict: "untried", sentence }];
   } catch (error) {
     if (!(error instanceof RotationError)) throw error;

@@ -7,9 +7,16 @@ import {
 import type { FunctionPlace } from "../services/rotation/rotation-functions.ts";
 import { checkedAddresses } from "./external/post.ts";
 import { invokeGrpc } from "./external/grpc-function.ts";
-import { functionElsewhere, invokeLambda } from "./external/external-function.ts";
+import {
+  externalFunction,
+  invokeLambda,
+  requireListening,
+  type StepName,
+  type TokenCall,
+} from "./external/external-function.ts";
 import { alternatingUsers } from "./strategies/alternating-users.ts";
 import { enginesByName } from "./engines/engines-by-name.ts";
+import { findingsOf } from "./functions/four-steps.ts";
 import { randomValue } from "./functions/new-password.ts";
 import { oauthFunctionName, oauthRefreshToken } from "./external/oauth-refresh-token.ts";
 import { misconfigured, type RotationFunction } from "./functions/rotation-function.ts";
@@ -25,16 +32,37 @@ export function functionAt(place: FunctionPlace, rules: FunctionRules): Rotation
   if (builtin !== undefined) {
     const found = builtInFunction(builtin, rules);
     if (found !== undefined) return found;
-    throw misconfigured(`This release has no rotation function ${builtin}.`);
+    throw misconfigured(
+      `This release has no rotation function ${builtin}. Upgrade the node, or choose another function.`,
+    );
   }
   const address = functionAddress(place, rules);
   if (typeof address === "string") throw misconfigured(address);
-  return functionElsewhere(name, async (step, call) => {
+  const invoke = async (step: StepName, call: TokenCall): Promise<void> => {
     const addresses = await checkedAddresses(address.host, rules);
     await (url === undefined
       ? invokeGrpc({ ...address, addresses, authorities }, step, call)
       : invokeLambda({ url, addresses, authorities }, step, call));
-  });
+  };
+  return {
+    ...externalFunction(name, invoke),
+    check: ({ signal }) =>
+      findingsOf([
+        {
+          what: "The function's host may be called, and accepts connections.",
+          async look() {
+            await requireListening(
+              await checkedAddresses(address.host, rules),
+              address.port,
+              signal,
+            );
+            return [
+              "The function was not called, because it has no dry run. Watch the first rotation.",
+            ];
+          },
+        },
+      ]),
+  };
 }
 
 const functions: readonly RotationFunction[] = [

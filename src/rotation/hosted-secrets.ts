@@ -176,8 +176,8 @@ export class HostedSecrets implements SecretsPort {
 
 /** As after a takeover of what the administrator of another region had set up. */
 const nobodyAnswers =
-  "The rotation reads another secret, and nobody of this region has set it up: abandon it, then " +
-  "give RotateSecret its rotation function again.";
+  "The rotation reads another secret, but no principal of this region configured it. Abandon " +
+  'the rotation, then run "holdfast secret rotate NAME --function FUNCTION".';
 
 /** The same call, by them. Throws `RotationError`. */
 export function inNameOf(

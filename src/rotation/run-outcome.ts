@@ -37,7 +37,10 @@ export function stepFailure(error: unknown): StepFailure {
     const failure = isTransient(error) ? "transport" : "misconfigured";
     return { failure, problem: fittingReason(error.message) };
   }
-  return { failure: "transport", problem: "The rotation function broke off unexpectedly." };
+  return {
+    failure: "transport",
+    problem: "The rotation function failed with an internal error. See the leader's log.",
+  };
 }
 
 export interface NextAttempt {
@@ -57,7 +60,8 @@ export function nextAttempt(
   { now, rotationToken, draw }: NextAttempt,
 ): PlannedRotation {
   if (run.toldAt === undefined && (run.attempt >= attemptsMost || isLate(run))) {
-    const problem = "The last attempt has no end: the node that made it stopped, or lost the lead.";
+    const problem =
+      "The last attempt did not finish: its node stopped or lost leadership. Retry the rotation.";
     const note = { run, outcome: "failed", reason: problem } as const;
     return { rotation: failed(rotation, run, { problem, now }), note };
   }
@@ -119,8 +123,11 @@ export function beforeTelling(
   { now, isLate }: { readonly now: EpochMs; readonly isLate: boolean },
 ): PlannedRotation | undefined {
   if (isLate) {
-    const before = run.problem === undefined ? "" : ` Before that: ${run.problem}`;
-    throw new RotationError("kept", `The target has kept the value that it had.${before}`);
+    const before = run.problem === undefined ? "" : ` Last error: ${run.problem}`;
+    throw new RotationError(
+      "kept",
+      `The rotation stopped, and the target still has the old value.${before}`,
+    );
   }
   return run.toldAt === undefined ? { rotation: told(rotation, run, now) } : undefined;
 }

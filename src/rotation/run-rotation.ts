@@ -174,7 +174,9 @@ function functionOf(
   const { group, identity, functionRules } = services;
   const place = findRotationFunction({ view: group.view, identity, functionRules }, functionArn);
   if (place !== undefined) return functionAt(place);
-  throw misconfigured(`There is no rotation function ${functionArn}.`);
+  throw misconfigured(
+    `The rotation function ${functionArn} does not exist. Register it, or choose another.`,
+  );
 }
 
 function stepsOf(
@@ -215,7 +217,8 @@ async function requireFinished(
   const secret = host.services.group.view.secret(name);
   if (secret?.rotation?.run?.state !== "running") return;
   if (attempt.purpose === "rotation" && !isCurrent(secret, attempt)) {
-    const problem = "The function ended, and AWSCURRENT is not on the version it was to make.";
+    const problem =
+      "The function did not move AWSCURRENT to the new version. Check its finishSecret step.";
     throw new RotationError("transport", problem);
   }
   await secrets.finish();

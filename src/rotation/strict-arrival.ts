@@ -70,7 +70,7 @@ function sentenceOn(missing: readonly RegionCopy[]): string {
     failure === undefined ? region : `${region} (${failure})`,
   );
   return (
-    `The new value has not arrived in ${regions.join(", ")}. The secret has the tag ` +
-    `${strictTag.key}=${strictTag.value}: its target is told when every copy has it.`
+    `The new value has not been replicated to ${regions.join(", ")}. The secret has the tag ` +
+    `${strictTag.key}=${strictTag.value}, so the target is changed only when every replica has the value. Check the replication status.`
   );
 }

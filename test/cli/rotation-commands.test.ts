@@ -31,6 +31,12 @@ const answers: Readonly<Record<string, object>> = {
   RegisterRotationFunction: { arn: "arn:mine" },
 };
 
+const incomplete = {
+  passed: true,
+  complete: false,
+  findings: [{ verdict: "untried", sentence: "No." }],
+};
+
 describe("holdfast rotation", function () {
   this.timeout(15_000);
 
@@ -41,7 +47,11 @@ describe("holdfast rotation", function () {
   before(async () => {
     region = await serveRegion((operation, _caller, request) => {
       requests.push([operation, request]);
-      return Promise.resolve(answers[operation] ?? {});
+      return Promise.resolve(
+        "secretId" in request && request.secretId === "partly"
+          ? incomplete
+          : (answers[operation] ?? {}),
+      );
     });
     folder = await mkdtemp(join(tmpdir(), "holdfast-cli-"));
     await writeFile(join(folder, "ca.pem"), region.ca);
@@ -85,6 +95,15 @@ describe("holdfast rotation", function () {
 
     assert.equal(exitCode, 1);
     assert.match(stdout, /fails +│ It cannot log in\./);
+  });
+
+  it("warns of an incomplete check, and with --strict ends with 1", async () => {
+    const { exitCode, stdout, stderr } = await holdfast("rotation check partly");
+
+    assert.equal(exitCode, 0);
+    assert.match(stdout, /Complete.*false/);
+    assert.match(stderr, /^Warning: the check is incomplete/);
+    assert.equal((await holdfast("rotation check partly --strict")).exitCode, 1);
   });
 
   it("registers a function with the authorities to trust for it", async () => {

@@ -129,6 +129,6 @@ describe("the rotation of a secret that has copies", () => {
 
     const run = () => europe.group.view.secret(secretId)?.rotation?.run;
     await until(() => run()?.problem !== undefined || run()?.state === "succeeded");
-    assert.match(run()?.problem ?? "", /nobody of this region has set it up/);
+    assert.match(run()?.problem ?? "", /no principal of this region configured it/);
   });
 });

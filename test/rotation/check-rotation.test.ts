@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { describe, it } from "mocha";
+import { functionAt } from "../../src/rotation/function-at.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { assertRefused, serviceNode, token } from "../services/service-node.ts";
 import { mongodbServer } from "../support/mongodb-server.ts";
+import { RotatedSecret } from "./functions/rotated-secret.ts";
 
 describe("CheckRotation", () => {
   it("tries four secrets at a time, and refuses more until one is done", async () => {
@@ -62,12 +64,51 @@ describe("CheckRotation", () => {
 
   it("takes a function by its listed name, and says when there is none of that name", async () => {
     const node = await serviceNode();
-    await node.call("CreateSecret", { name: "db", clientRequestToken: token(1) });
+    await node.call("CreateSecret", {
+      name: "db",
+      clientRequestToken: token(1),
+      secretString: "a",
+    });
     const check = (rotationLambdaArn: string) =>
       node.call("CheckRotation", { secretId: "db", rotationLambdaArn });
 
     assert.equal((await check("random-value")).passed, true);
     await assertRefused(check("random"), "rotation_function_unknown", { name: "random" });
+  });
+
+  it("is complete only when every step was tried", async () => {
+    await using server = await mongodbServer({ app: { pwd: "first", roles: [] } });
+    const node = await serviceNode();
+    const login = { engine: "mongo", host: "127.0.0.1", port: server.port, ssl: false };
+    const rows = [
+      ["random-value", { password: "first" }, [true, true]],
+      ["random-value", { passwordLength: 3 }, [false, false]],
+      ["random-value", undefined, [false, false]],
+      ["mongodb-single-user", { ...login, username: "app", password: "first" }, [true, false]],
+    ] as const;
+
+    for (const [at, [rotationLambdaArn, value, expected]] of rows.entries()) {
+      const [name, secretString] = [`db${at}`, JSON.stringify(value)];
+      await node.call("CreateSecret", { name, clientRequestToken: token(at), secretString });
+      const result = await node.call("CheckRotation", { secretId: name, rotationLambdaArn });
+      assert.deepEqual([result.passed, result.complete], expected, name);
+    }
+  });
+
+  it("fails for an external function that accepts no connection", async () => {
+    const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    const external = functionAt(
+      { name: "mine", url },
+      { plainOnLoopback: true, hosts: undefined, builtIn: [] },
+    );
+    const call = new RotatedSecret("random-value", {}).call();
+    const verdicts = async () => (await external.check?.(call))?.map(({ verdict }) => verdict);
+
+    assert.deepEqual(await verdicts(), ["works", "untried"]);
+    await once(server.close(), "close");
+    assert.deepEqual(await verdicts(), ["fails"]);
   });
 
   it("shows policies the ARN of a function that RotateSecret is given by name", async () => {

@@ -124,21 +124,21 @@ describe("a rotation function of AWS's kind", () => {
         response.setHeader("x-amz-function-error", "Unhandled");
         response.end(JSON.stringify({ errorMessage: "hunter2", errorType: "ValueError" }));
       },
-      /createSecret: ValueError$/,
+      /createSecret: ValueError\. See the function's log\.$/,
     ],
     [
       "its time running out, which AWS's runtime emulator tells with status 200",
       async (_event, response) => {
         response.end("Task timed out after 300.00 seconds");
       },
-      /createSecret: its time ran out/,
+      /createSecret: it timed out/,
     ],
     [
       "an error without a type",
       async (_event, response) => {
         response.end(JSON.stringify({ errorMessage: "hunter2" }));
       },
-      /createSecret: Unhandled$/,
+      /createSecret: Unhandled\. See the function's log\.$/,
     ],
     [
       "a redirect, which is not followed",
@@ -166,7 +166,7 @@ describe("a rotation function of AWS's kind", () => {
       async (_event, response) => {
         response.end("null");
       },
-      /AWSCURRENT is not on the version/,
+      /did not move AWSCURRENT to the new version/,
     ],
   ];
   for (const [what, answer, problem] of failing) {
@@ -188,7 +188,7 @@ describe("a rotation function on this very machine", () => {
       const run = await rotateBy(place);
 
       assert.equal(run?.state, "failed");
-      assert.match(run.problem ?? "", /localhost is this machine or on its link/);
+      assert.match(run.problem ?? "", /localhost resolves to this machine or a link-local/);
     });
   }
 });
@@ -297,7 +297,10 @@ describe("a rotation function over gRPC", () => {
       const run = await rotateBy({ grpc: await serveGrpc(() => Promise.reject(error)) });
 
       assert.deepEqual([run?.state, run?.refusedValues], [state, refused]);
-      assert.match(run?.problem ?? "", new RegExp(`in createSecret: ${status[code]}$`));
+      assert.match(
+        run?.problem ?? "",
+        new RegExp(`in createSecret: ${status[code]}. See the function's log.$`),
+      );
     });
   }
 });

@@ -35,7 +35,7 @@ describe("the host of functions written for AWS Lambda", () => {
     await invokeLambda(place, "testSecret", call);
 
     await assert.rejects(invokeLambda(place, "setSecret", call), {
-      message: /setSecret: KeyError$/,
+      message: /setSecret: KeyError\. See the function's log\.$/,
     });
     await assert.rejects(invokeLambda({ ...place, url: host.urlOf("nobody") }, "setSecret", call), {
       message: /HTTP status 404/,

@@ -119,7 +119,7 @@ class PlayedSecret {
     const { state, problem } = this.#run();
     assert.equal(await this.#valueAt("AWSCURRENT"), this.#password, "the target takes the value");
     if (state === "failed") {
-      assert.match(problem ?? "", /does not suit|has kept the value|is silent/);
+      assert.match(problem ?? "", /does not suit|still has the old value|is silent/);
       assert.equal(this.#password, before);
       return "failed";
     }

@@ -224,7 +224,7 @@ describe("a rotation that fails", () => {
     await leader.after(hour / 6);
 
     assert.equal(leader.run()?.state, "failed");
-    assert.match(leader.run()?.problem ?? "", /kept the value that it had/);
+    assert.match(leader.run()?.problem ?? "", /still has the old value/);
     assert.deepEqual(target.passwords, ["first"]);
   });
 
@@ -289,7 +289,7 @@ describe("a rotation that fails", () => {
     const { rotation, timelines } = await leader.node.call("DescribeRotation", { secretId: "db" });
     assert.ok(rotation?.attempts !== undefined);
     assert.equal(rotation.state, "failed");
-    assert.match(rotation.problem ?? "", /the node that made it stopped/);
+    assert.match(rotation.problem ?? "", /its node stopped/);
     assert.ok(rotation.attempts >= 8 && rotation.attempts <= 10, `${rotation.attempts} attempts`);
     const last = timelines?.[0]?.moments?.at(-1);
     assert.deepEqual([last?.outcome, last?.step], ["failed", "create"]);
@@ -318,7 +318,10 @@ describe("a rotation that fails", () => {
     await leader.rotate();
     await leader.settle();
 
-    assert.equal(leader.run()?.problem, "The rotation function broke off unexpectedly.");
+    assert.equal(
+      leader.run()?.problem,
+      "The rotation function failed with an internal error. See the leader's log.",
+    );
     assert.equal(leader.internal.length, 1);
     assert.ok(!JSON.stringify(leader.events).includes("password-1"));
   });
@@ -371,6 +374,6 @@ describe("a rotation that fails", () => {
     await leader.settle();
 
     assert.equal(leader.run("empty")?.state, "failed");
-    assert.match(leader.run("empty")?.problem ?? "", /give it its first value/);
+    assert.match(leader.run("empty")?.problem ?? "", /Put its first value/);
   });
 });

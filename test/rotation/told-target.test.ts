@@ -65,10 +65,7 @@ describe("a rotation whose target was told", () => {
     await leader.after(2_000);
 
     assert.equal(leader.run()?.state, "failed");
-    assert.match(
-      leader.run()?.problem ?? "",
-      /kept the value that it had.*certificate has expired/,
-    );
+    assert.match(leader.run()?.problem ?? "", /still has the old value.*certificate has expired/);
     assert.deepEqual(target.passwords, ["first"]);
   });
 });

@@ -1,6 +1,6 @@
 // The commands that tell how secrets are rotated, and what to do about a rotation that went wrong.
 import type { Command } from "commander";
-import { oneLine } from "../../base/terminal.ts";
+import { oneLine, printErr } from "../../base/terminal.ts";
 import type {
   DescribeRotationResponse,
   RotationFinding,
@@ -132,13 +132,19 @@ function addRun(rotation: Command): void {
 /** The function itself may wait half a minute for a database. */
 const patient = { deadlineMs: 45_000 };
 
+interface CheckOptions {
+  readonly function?: string;
+  readonly strict?: true;
+}
+
 function addCheck(rotation: Command): void {
   rotation
     .command("check")
     .description("try what a rotation will need, and change nothing")
     .argument("<id>", "name or ARN")
     .option("--function <name>", "name or ARN of the function to try, if not the secret's own")
-    .action(async (secretId: string, options: { function?: string }, command: Command) => {
+    .option("--strict", "also exit with 1 if a step could not be tried")
+    .action(async (secretId: string, options: CheckOptions, command: Command) => {
       const findings: RotationFinding[] = [];
       await runCommand(
         command,
@@ -152,6 +158,12 @@ function addCheck(rotation: Command): void {
         patient,
       );
       if (findings.some(({ verdict }) => verdict === "fails")) throw new AnsweredNo();
+      if (findings.every(({ verdict }) => verdict === "works")) return;
+      printErr(
+        "Warning: the check is incomplete. Nothing failed, but the rotation is not guaranteed: " +
+          'read the "untried" findings.\n',
+      );
+      if (options.strict === true) throw new AnsweredNo();
     });
 }
 

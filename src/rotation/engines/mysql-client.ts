@@ -126,7 +126,8 @@ function unsupportedPlugin(error: unknown, { host, port }: Login): RotationError
   return new RotationError(
     "misconfigured",
     `${host}:${port} asks for the authentication plugin ${shownText(plugin, [])}. Holdfast ` +
-      "supports caching_sha2_password, sha256_password, mysql_native_password and ed25519.",
+      "supports caching_sha2_password, sha256_password, mysql_native_password and ed25519: " +
+      "switch the account to one of them.",
     "barred",
   );
 }

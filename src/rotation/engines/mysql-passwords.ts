@@ -87,7 +87,9 @@ export async function setPasswords(
 ): Promise<void> {
   const changed = accounts.filter(({ methods }) => methods.some(hasPassword));
   if (changed.length === 0) {
-    throw misconfigured(`No account of ${shown(username)} has a password.`);
+    throw misconfigured(
+      `No account of ${shown(username)} has a password. Check the username and its plugin.`,
+    );
   }
   const clauseOf = ({ methods }: DescribedAccount) => identification(client, methods, password);
   await alterUsers(client, changed, clauseOf, [password]);
@@ -160,15 +162,33 @@ export async function holdsPassword(
   return results.includes(false) ? "some" : "all";
 }
 
-/** Throws `refused` when the server's policy, as far as any user can read it, wants more. */
-export async function requireLongEnough(client: MysqlClient, password: string): Promise<void> {
-  for (const variable of ["validate_password.length", "simple_password_check_minimal_length"]) {
-    const [minimum] = (await client.run(`SELECT @@GLOBAL.${variable}`).catch(ignoreLasting)) ?? [];
-    if (Number(minimum ?? 0) <= password.length) continue;
+/** The minimums of MySQL's and MariaDB's password policies, and the characters that each counts. */
+const policyMinimums = [
+  ["validate_password.length", /./g],
+  ["validate_password.number_count", /\d/g],
+  ["validate_password.special_char_count", /[^a-z\d]/gi],
+  ["validate_password.mixed_case_count", /[a-z]/g],
+  ["validate_password.mixed_case_count", /[A-Z]/g],
+  ["simple_password_check_minimal_length", /./g],
+  ["simple_password_check_digits", /\d/g],
+  ["simple_password_check_other_characters", /[^a-z\d]/gi],
+  ["simple_password_check_letters_same_case", /[a-z]/g],
+  ["simple_password_check_letters_same_case", /[A-Z]/g],
+] as const;
+
+/** Throws `refused` when the server's policy, as far as any user can read it, demands more. */
+export async function requirePolicyMet(client: MysqlClient, password: string): Promise<void> {
+  const setting = async (variable: string): Promise<unknown> =>
+    (await client.run(`SELECT @@GLOBAL.${variable}`).catch(ignoreLasting))?.[0];
+  // The policy LOW looks at the length alone.
+  const isLow = (await setting("validate_password.policy")) === "LOW";
+  for (const [variable, counted] of isLow ? policyMinimums.slice(0, 1) : policyMinimums) {
+    const minimum = Number((await setting(variable)) ?? 0);
+    if (minimum <= (password.match(counted)?.length ?? 0)) continue;
     throw new RotationError(
       "refused",
-      `${password.length} characters do not satisfy the current policy: ${variable} is ` +
-        `${Number(minimum)}. Set passwordLength in the secret.`,
+      `Generated passwords do not satisfy the current policy: ${variable} is ${minimum}. ` +
+        "Set passwordLength or excludeCharacters in the secret.",
     );
   }
 }

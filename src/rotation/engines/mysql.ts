@@ -10,6 +10,7 @@ import type {
 import { notUndoable } from "../functions/four-steps.ts";
 import { logIn } from "../strategies/log-in.ts";
 import { shown, type Login } from "../functions/login.ts";
+import { shownText } from "../functions/target-failure.ts";
 import { ignoreLasting, misconfigured, RotationError } from "../functions/rotation-function.ts";
 import {
   tryPasswordOnThrowAway,
@@ -33,7 +34,7 @@ import {
   holdsPassword,
   identification,
   ownPlugin,
-  requireLongEnough,
+  requirePolicyMet,
   setOwnPassword,
   setPasswords,
 } from "./mysql-passwords.ts";
@@ -80,9 +81,10 @@ async function open(login: Login, signal: AbortSignal): Promise<Session> {
     async setPassword(change) {
       const { username } = change;
       await requireWritable(client, login);
-      if (username === login.username && (await hasSeveral(username)) !== true) {
-        await setOwnPassword(client, change);
-      } else await setPasswords(client, await accountsOf(client, username), change);
+      const several = username !== login.username || (await hasSeveral(username));
+      if (several === undefined) await requireNoOtherAccount(client, username);
+      if (several === true) await setPasswords(client, await accountsOf(client, username), change);
+      else await setOwnPassword(client, change);
     },
     async setTwin(change) {
       await requireWritable(client, login);
@@ -95,8 +97,9 @@ async function open(login: Login, signal: AbortSignal): Promise<Session> {
       if (several === true) {
         await alterUsers(client, await accountsOf(client, change.username), () => "");
       }
-      if (change.username !== login.username) return await tryPasswordOnThrowAway(means, change);
-      return await tryOwnPassword(client, change, several);
+      if (change.username === login.username) return await tryOwnPassword(client, change, several);
+      const untried = await tryPasswordOnThrowAway(means, change);
+      return several === undefined ? [...untried, unseenAccounts(shown(change.username))] : untried;
     },
     tryTwin: (change) => tryTwinOnThrowAway(means, change),
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
@@ -113,17 +116,57 @@ async function open(login: Login, signal: AbortSignal): Promise<Session> {
 /** Looks at all that can be known without making the change. */
 async function tryOwnPassword(
   client: MysqlClient,
-  { password }: PasswordChange,
+  { username, password }: PasswordChange,
   hasSeveral: boolean | undefined,
 ): Promise<readonly string[]> {
-  await requireLongEnough(client, password);
+  await requirePolicyMet(client, password);
   if (hasSeveral !== undefined) return [notUndoable];
   if (client.isMariadb) await ownPlugin(client);
-  return [
-    notUndoable,
-    "Accounts of the same name for other hosts cannot be seen, and would keep their password: " +
-      "if there are any, add masterarn to the secret.",
-  ];
+  const account = await requireNoOtherAccount(client, username);
+  return [notUndoable, unseenAccounts(account)];
+}
+
+function unseenAccounts(account: string): string {
+  return (
+    `Only the account that Holdfast logs in to (${account}) will change. Accounts of the same ` +
+    "name for other hosts are not visible, and would keep the old password. If there are any, " +
+    "set masterarn to a superuser with SELECT on mysql.user."
+  );
+}
+
+/**
+ * MySQL shows a user every session of its name, even without access to `mysql.user`. One from a
+ * host that its own account does not cover proves another account. Returns the own account, for
+ * messages.
+ */
+async function requireNoOtherAccount(client: MysqlClient, username: string): Promise<string> {
+  if (client.isExpired) return shown(username);
+  const account = String((await client.run("SELECT CURRENT_USER()"))[0]);
+  const sessions = await client
+    .run(
+      "SELECT DISTINCT REGEXP_REPLACE(HOST, ':[0-9]+$', ':') FROM information_schema.PROCESSLIST " +
+        `WHERE HEX(USER) = HEX(${client.text(username)})`,
+    )
+    .catch(ignoreLasting);
+  const pattern = account.slice(account.lastIndexOf("@") + 1);
+  const other = sessions?.map(String).find((host) => isOutside(pattern, host));
+  if (other === undefined) return shownText(account, []);
+  throw misconfigured(
+    `${shown(username)} is also connected from ${shownText(other.replace(/:$/, ""), [])}, so it ` +
+      `has an account besides ${shownText(account, [])}. A user can change only its own: add ` +
+      "masterarn to the secret.",
+  );
+}
+
+/**
+ * `host` ends in a colon for TCP, and is `localhost` for the Unix socket. False when in doubt: a
+ * host name cannot be compared with an address.
+ */
+function isOutside(pattern: string, host: string): boolean {
+  if (pattern === "localhost") return host.endsWith(":") && !/^(localhost|127\.|::1)/.test(host);
+  if (!/^\d[\d.%_]*$/.test(pattern)) return false;
+  const form = pattern.replaceAll(".", "\\.").replaceAll("_", ".").replaceAll(/%+/g, ".*");
+  return host === "localhost" || (/^[\d.]+:$/.test(host) && !RegExp(`^${form}:$`).test(host));
 }
 
 /** A superuser can write to a read-only replica, and would change the password there alone. */
@@ -142,7 +185,7 @@ export async function setTwin(client: MysqlClient, change: TwinChange): Promise<
   const { username, twin, rights } = change;
   const twins = await accountsOf(client, twin);
   if (twins.length === 0) {
-    throw misconfigured(`There is no account of ${shown(twin)} to copy.`);
+    throw misconfigured(`There is no account of ${shown(twin)} to copy. Check the username.`);
   }
   const there = await accountsOf(client, username);
   if (there.length === 0 || rights === "of_twin") {

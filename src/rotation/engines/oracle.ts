@@ -5,11 +5,11 @@ import type { Connection } from "oracledb";
 import { systemEntropy } from "../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../strategies/database-engine.ts";
 import type { Login } from "../functions/login.ts";
-import { notUndoable } from "../functions/four-steps.ts";
+import { cloneLoginUntried, notUndoable, revocationsNotCopied } from "../functions/four-steps.ts";
 import { misconfigured } from "../functions/rotation-function.ts";
 import { failureFrom, type Meaning } from "../functions/target-failure.ts";
 import { connectLimitMs, connectTo } from "../functions/target-stream.ts";
-import { throwAwayName } from "../strategies/throw-away-login.ts";
+import { throwAwayName, withoutThrowAway } from "../strategies/throw-away-login.ts";
 
 export const oracle: DatabaseEngine = {
   title: "Oracle",
@@ -59,7 +59,7 @@ async function trusting(
 /** Throws `misconfigured` for a `dbname` that is more than the name of a service. */
 function connectString({ host, port, dbname = "", ...login }: Login): string {
   if (!/^[\w.$#-]+$/.test(dbname)) {
-    throw misconfigured("The secret's dbname is not an Oracle service name.");
+    throw misconfigured("The secret's dbname must be an Oracle service name.");
   }
   const place = host.includes(":") ? `[${host}]` : host;
   const settings = `connect_timeout=${connectLimitMs / 1000}&ssl_server_dn_match=on`;
@@ -87,10 +87,8 @@ export function oracleSession(connection: Connection, login: Login): Session {
   ): Promise<void> => {
     await run(`${verb} USER ${quoted(who)} IDENTIFIED BY ${quoted(password)}`, [], [password]);
   };
-  const exists = async (username: string): Promise<boolean> => {
-    const found = await run("SELECT 1 FROM all_users WHERE username = :1", [username]);
-    return found.length > 0;
-  };
+  const exists = async (username: string): Promise<boolean> =>
+    (await run("SELECT 1 FROM all_users WHERE username = :1", [username])).length > 0;
   const setTwin = async ({ username, password, twin, rights }: TwinChange): Promise<void> => {
     const isThere = await exists(username);
     if (!isThere) await identify("CREATE", username, passwordOfNobody());
@@ -100,6 +98,14 @@ export function oracleSession(connection: Connection, login: Login): Session {
     }
     // Last: whoever can log in with it can do everything.
     await identify("ALTER", username, password);
+  };
+  const tryOnTemporaryUser = async (twin: string, password: string): Promise<void> => {
+    const username = throwAwayName().toUpperCase();
+    try {
+      await setTwin({ username, password, twin, rights: "own" });
+    } finally {
+      if (await exists(username)) await run(`DROP USER ${quoted(username)}`);
+    }
   };
   return {
     async prove() {
@@ -116,28 +122,31 @@ export function oracleSession(connection: Connection, login: Login): Session {
       });
     },
     setTwin,
-    tryPassword: async () => [notUndoable],
+    async tryPassword({ username, password }) {
+      if (username === login.username) return [notUndoable];
+      // A temporary user with the same profile shows whether its password rules are met.
+      return await tryOnTemporaryUser(username, password).then(
+        () => [notUndoable],
+        withoutThrowAway,
+      );
+    },
     async tryTwin({ twin, password }) {
-      const username = throwAwayName().toUpperCase();
-      try {
-        await setTwin({ username, password, twin, rights: "own" });
-      } finally {
-        if (await exists(username)) await run(`DROP USER ${quoted(username)}`);
-      }
-      return [];
+      await tryOnTemporaryUser(twin, password);
+      return [cloneLoginUntried, revocationsNotCopied];
     },
     [Symbol.asyncDispose]: () => connection.close({ drop: true }),
   };
 }
 
 function passwordOfNobody(): string {
-  return `A-${systemEntropy.uuid()}`.slice(0, 30);
+  // Two characters of each class, as the strictest of Oracle's verify functions demands.
+  return `A-Zaz09-${systemEntropy.uuid()}`.slice(0, 30);
 }
 
 /** Oracle has no way to write a quote in a name or a password. */
 function quoted(text: string): string {
   if (!text.includes('"')) return `"${text}"`;
-  throw misconfigured("Oracle takes no double quote in a name or a password.");
+  throw misconfigured("Oracle does not allow a double quote in a name or password.");
 }
 
 /** Rows are statements that make the user `:1`, which is quoted, like the user `:2`. */

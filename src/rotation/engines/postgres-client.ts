@@ -114,7 +114,7 @@ function answerTo({ asked }: Handshake, { password, tls, host, port }: Login): s
   throw new RotationError(
     "misconfigured",
     `${host}:${port} asks for the password ${asked === "md5" ? "as MD5 without TLS" : "in clear"}, ` +
-      "and does not get it: use TLS, or set it up for scram-sha-256.",
+      "which Holdfast does not send. Use TLS, or set scram-sha-256 in pg_hba.conf.",
     "barred",
   );
 }
@@ -123,8 +123,8 @@ function answerTo({ asked }: Handshake, { password, tls, host, port }: Login): s
 function requireQuestion({ asked }: Handshake, { username, host, port }: Login): void {
   if (asked !== "nothing") return;
   throw misconfigured(
-    `${host}:${port} lets ${shown(username)} in without a password, so no password can be proved: ` +
-      "set it up for scram-sha-256.",
+    `${host}:${port} accepts ${shown(username)} without a password, so none can be verified. ` +
+      "Set scram-sha-256 in pg_hba.conf.",
   );
 }
 

@@ -1,120 +1,148 @@
-// A second role of PostgreSQL that is like the first: a member of it that acts as it, with the same
-// settings, the same limits, and the same end.
+// Reads PostgreSQL roles, and plans the statements that set a password or make a clone. The server
+// is sent a verifier, so the password appears in none of its logs.
 import { systemEntropy } from "../../base/entropy.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
 import type { Credential, TwinChange } from "../strategies/database-engine.ts";
-import type { Login } from "../functions/login.ts";
-import { ignoreLasting } from "../functions/rotation-function.ts";
+import { shown, type Login } from "../functions/login.ts";
+import { ignoreLasting, misconfigured, RotationError } from "../functions/rotation-function.ts";
+import { shownText } from "../functions/target-failure.ts";
 import { md5Verifier, scramParametersOf, scramVerifier } from "./scram-verifier.ts";
 import type { PostgresClient } from "./postgres-client.ts";
 
-/** All but the password, inside a transaction whose search path is `pg_catalog`. */
-export async function makeTwin(
+interface Role {
+  readonly canLogIn: boolean;
+  readonly canReplicate: boolean;
+  readonly connectionLimit: number;
+  /** `VALID UNTIL` in ISO 8601, or `infinity`. */
+  readonly validUntil: string;
+  readonly hasExpired: boolean;
+  /** These two compare the role with the other one of its pair. */
+  readonly expiresEarlier: boolean;
+  readonly isMember: boolean;
+  readonly settings: readonly Setting[];
+}
+
+/** `pg_has_role` counts a superuser as a member of every role. */
+const roleColumns = `
+  one.rolcanlogin AS "canLogIn", one.rolreplication AS "canReplicate",
+  one.rolconnlimit AS "connectionLimit", COALESCE(one.rolvaliduntil, 'infinity') AS "validUntil",
+  COALESCE(one.rolvaliduntil < now(), false) AS "hasExpired",
+  COALESCE(one.rolvaliduntil < COALESCE(other.rolvaliduntil, 'infinity'), false) AS "expiresEarlier",
+  COALESCE(CASE WHEN one.rolsuper
+    THEN EXISTS (SELECT 1 FROM pg_auth_members WHERE member = one.oid AND roleid = other.oid)
+    ELSE pg_has_role(one.oid, other.oid, 'MEMBER') END, false) AS "isMember",
+  ARRAY(SELECT json_build_object('database', datname, 'key', split_part(setting, '=', 1),
+      'value', substr(setting, strpos(setting, '=') + 1))
+    FROM pg_db_role_setting LEFT JOIN pg_database ON pg_database.oid = setdatabase,
+      unnest(setconfig) AS setting WHERE setrole = one.oid) AS settings`;
+
+export async function roleOf(
+  client: PostgresClient,
+  username: string,
+  other = username,
+): Promise<Role | undefined> {
+  const [role] = await untimed(
+    client,
+    `SELECT to_json(found) FROM (SELECT ${roleColumns} FROM pg_roles one ` +
+      `LEFT JOIN pg_roles other ON other.rolname = ${client.text(other)} ` +
+      `WHERE one.rolname = ${client.text(username)}) found`,
+  );
+  return role as Role | undefined;
+}
+
+/** `VALID UNTIL` is how administrators end access on a date, so a rotation never moves it. */
+export function expiryOf(username: string, { validUntil }: Role): string {
+  return (
+    `${shown(username)} expired on ${shownText(validUntil, [])}, and a rotation does not extend ` +
+    "its access. If it should log in, run ALTER ROLE … VALID UNTIL."
+  );
+}
+
+/**
+ * The statements, all but the password's, that make the clone a member of the first user with the
+ * same settings and limits. They are planned first, so that they fit into one message.
+ */
+export async function twinStatements(
   client: PostgresClient,
   { username, twin, rights }: TwinChange,
-): Promise<void> {
-  const { run, name } = client;
-  const [isThere] = await run("SELECT 1 FROM pg_catalog.pg_roles WHERE rolname = $1", [username]);
-  if (isThere === undefined) await run(`CREATE ROLE ${name(username)}`);
-  // Whichever was there first, the other is a member of it; both ways it cannot be.
-  const isFirst = await isMember(client, twin, username);
-  if (!isFirst && !(await isMember(client, username, twin))) {
-    await run(`GRANT ${name(twin)} TO ${name(username)}`);
+): Promise<readonly string[]> {
+  const { name } = client;
+  const [own, other] = [await roleOf(client, username, twin), await roleOf(client, twin, username)];
+  if (other === undefined) throw misconfigured(`The role ${shown(twin)} does not exist.`);
+  const grant = `GRANT ${name(twin)} TO ${name(username)}`;
+  if (own === undefined) {
+    const likeTwin = alterations(client, username, undefined, actingAs(twin, other));
+    return [`CREATE ROLE ${name(username)}`, grant, ...likeTwin];
   }
-  if (isThere === undefined || rights === "of_twin") {
-    await copyAttributes(client, twin, username);
-    await copySettings(client, twin, username, isFirst ? [] : [actingAs(twin)]);
-    return;
-  }
-  const [mayLogIn] = await run("SELECT rolcanlogin FROM pg_catalog.pg_roles WHERE rolname = $1", [
-    username,
-  ]);
-  // The rotation will fail in its test. Until then the clone is in use, and must stay as it is.
-  if (mayLogIn !== true || !isFirst) return;
-  await copyAttributes(client, username, twin);
-  await copySettings(client, username, twin, [actingAs(username)]);
+  // Whichever role existed first, the other is a member of it. Both cannot be.
+  const membership = own.isMember || other.isMember ? [] : [grant];
+  if (rights === "own") return [...membership, ...cloneInUse(client, username, twin, [own, other])];
+  const wanted = other.isMember ? other : actingAs(twin, other);
+  return [...membership, ...alterations(client, username, own, wanted)];
 }
 
-/** `pg_has_role` takes a superuser for a member of every role. */
-const membership =
-  "SELECT CASE WHEN one.rolsuper THEN EXISTS (SELECT 1 FROM pg_catalog.pg_auth_members " +
-  "WHERE member = one.oid AND roleid = other.oid) " +
-  "ELSE pg_catalog.pg_has_role(one.oid, other.oid, 'MEMBER') END " +
-  "FROM pg_catalog.pg_roles one, pg_catalog.pg_roles other " +
-  "WHERE one.rolname = $1 AND other.rolname = $2";
-
-async function isMember({ run }: PostgresClient, one: string, other: string): Promise<boolean> {
-  const [answer] = await run(membership, [one, other]);
-  return answer === true;
+/** The clone keeps its password when the first user takes over, so it must not regain access. */
+function cloneInUse(
+  client: PostgresClient,
+  firstName: string,
+  cloneName: string,
+  [first, clone]: readonly [Role, Role],
+): readonly string[] {
+  if (first.hasExpired && !clone.hasExpired) {
+    throw new RotationError("misconfigured", expiryOf(firstName, first), "blocked");
+  }
+  // With NOLOGIN the rotation will fail in its test, and the clone must go on working.
+  if (!first.canLogIn || !clone.isMember) return [];
+  const { validUntil } = clone.expiresEarlier ? clone : first;
+  const wanted = { ...actingAs(firstName, first), validUntil, canLogIn: clone.canLogIn };
+  return alterations(client, cloneName, clone, wanted);
 }
 
-/** What counts for whoever logs in; the rest a member has from the role that it acts as. */
-const attributes =
-  "SELECT pg_catalog.unnest(ARRAY['CONNECTION LIMIT ' || rolconnlimit, " +
-  "pg_catalog.format('VALID UNTIL %L', CASE WHEN rolvaliduntil >= pg_catalog.now() " +
-  "THEN rolvaliduntil ELSE 'infinity' END), " +
-  "CASE WHEN rolcanlogin THEN 'LOGIN' ELSE 'NOLOGIN' END, " +
-  "CASE WHEN rolreplication THEN 'REPLICATION' ELSE 'NOREPLICATION' END]) " +
-  "FROM pg_catalog.pg_roles WHERE rolname = $1";
+/** The clone's sessions act as the first user, so that both own what either creates. */
+function actingAs(username: string, role: Role): Role {
+  const acting = { database: null, key: "role", value: username };
+  if (role.settings.some(isSameSetting(acting))) return role;
+  return { ...role, settings: [...role.settings, acting] };
+}
 
-/** Only what differs: not every superuser may set each of them. */
-async function copyAttributes(client: PostgresClient, from: string, to: string): Promise<void> {
-  const there = await client.run(attributes, [to]);
-  const missing = (await client.run(attributes, [from])).filter((each) => !there.includes(each));
-  if (missing.length > 0) await client.run(`ALTER ROLE ${client.name(to)} ${missing.join(" ")}`);
+/** Only what differs, because not every superuser may set each attribute. */
+function alterations(
+  client: PostgresClient,
+  username: string,
+  present: Role | undefined,
+  wanted: Role,
+): readonly string[] {
+  const { name, text } = client;
+  const attributes = (role: Partial<Role> = {}): readonly string[] => [
+    `CONNECTION LIMIT ${role.connectionLimit ?? -1}`,
+    `VALID UNTIL ${text(role.validUntil ?? "infinity")}`,
+    role.canLogIn === true ? "LOGIN" : "NOLOGIN",
+    role.canReplicate === true ? "REPLICATION" : "NOREPLICATION",
+  ];
+  const settings = present?.settings ?? [];
+  const scope = ({ database }: Setting): string =>
+    database === null ? "" : `IN DATABASE ${name(database)} `;
+  return [
+    ...attributes(wanted).filter((each) => !attributes(present).includes(each)),
+    ...settings
+      .filter((each) => !wanted.settings.some(isSameSetting(each)))
+      .map((each) => `${scope(each)}RESET ${name(each.key)}`),
+    ...wanted.settings
+      .filter((each) => settings.find(isSameSetting(each))?.value !== each.value)
+      .map((each) => `${scope(each)}SET ${name(each.key)} TO ${writtenValue(client, each)}`),
+  ].map((clause) => `ALTER ROLE ${name(username)} ${clause}`);
 }
 
 /** What `ALTER ROLE … SET` has left. */
 interface Setting {
-  /** Absent for all databases. */
-  readonly database: string | undefined;
+  /** Null for all databases. */
+  readonly database: string | null;
   readonly key: string;
   readonly value: string;
 }
 
-function actingAs(role: string): Setting {
-  return { database: undefined, key: "role", value: role };
-}
-
-/** `otherwise` holds where `from` has no setting of that name. */
-async function copySettings(
-  client: PostgresClient,
-  from: string,
-  to: string,
-  otherwise: readonly Setting[],
-): Promise<void> {
-  const own = await settingsOf(client, from);
-  const isOf = (one: Setting) => (other: Setting) =>
-    one.database === other.database && one.key === other.key;
-  const wanted = [...own, ...otherwise.filter((each) => !own.some(isOf(each)))];
-  const there = await settingsOf(client, to);
-  const change = ({ database }: Setting, words: string): Promise<unknown> => {
-    const place = database === undefined ? "" : ` IN DATABASE ${client.name(database)}`;
-    return client.run(`ALTER ROLE ${client.name(to)}${place} ${words}`);
-  };
-  for (const each of there) {
-    if (!wanted.some(isOf(each))) await change(each, `RESET ${client.name(each.key)}`);
-  }
-  for (const each of wanted) {
-    if (there.find(isOf(each))?.value === each.value) continue;
-    await change(each, `SET ${client.name(each.key)} TO ${writtenValue(client, each)}`);
-  }
-}
-
-async function settingsOf(client: PostgresClient, role: string): Promise<readonly Setting[]> {
-  const rows = await client.run(
-    "SELECT pg_catalog.json_build_array(datname, setting) FROM pg_catalog.pg_roles " +
-      "JOIN pg_catalog.pg_db_role_setting ON setrole = pg_roles.oid " +
-      "LEFT JOIN pg_catalog.pg_database ON pg_database.oid = setdatabase, " +
-      "pg_catalog.unnest(setconfig) AS setting WHERE rolname = $1",
-    [role],
-  );
-  return rows.map((row) => {
-    const [database, setting] = row as readonly [string | null, string];
-    const end = setting.indexOf("=");
-    const [key, value] = [setting.slice(0, end), setting.slice(end + 1)];
-    return { database: database ?? undefined, key, value };
-  });
+function isSameSetting(one: Setting): (other: Setting) => boolean {
+  return (other) => one.database === other.database && one.key === other.key;
 }
 
 /** Lists of names: written as one text, they would be one name. */
@@ -188,19 +216,4 @@ export function isVerifierOf(stored: string, { username, password }: Credential)
   const scram = scramParametersOf(stored);
   const expected = scram ? scramVerifier(password, scram) : md5Verifier(username, password);
   return isSameSecret(Buffer.from(stored), Buffer.from(expected));
-}
-
-/** `VALID UNTIL` is the password's expiry: one that has passed would make the new one useless. */
-export async function passwordStatement(
-  client: PostgresClient,
-  username: string,
-  verifier: string,
-): Promise<string> {
-  const { name, text } = client;
-  const [hasExpired] = await untimed(
-    client,
-    `SELECT rolvaliduntil < now() FROM pg_roles WHERE rolname = ${text(username)}`,
-  );
-  const renewal = hasExpired === true ? " VALID UNTIL 'infinity'" : "";
-  return `ALTER ROLE ${name(username)} PASSWORD ${text(verifier)}${renewal}`;
 }

@@ -14,11 +14,12 @@ import { tryTwinOnThrowAway, type ThrowAwayMeans } from "../strategies/throw-awa
 import { openPostgres, type PostgresClient } from "./postgres-client.ts";
 import {
   isVerifierOf,
-  makeTwin,
+  expiryOf,
   newVerifier,
-  passwordStatement,
+  roleOf,
   storedVerifier,
   transactionSettings,
+  twinStatements,
   untimed,
 } from "./postgres-roles.ts";
 
@@ -35,6 +36,7 @@ export const postgres: DatabaseEngine = {
   },
 };
 
+type TransactionEnd = "COMMIT" | "ROLLBACK";
 type Connect = (credential: Credential) => Promise<PostgresClient>;
 
 /** How long a pooler may take to notice a new password. */
@@ -83,7 +85,7 @@ class PostgresSession implements Session {
   }
 
   async setTwin(change: TwinChange): Promise<void> {
-    await this.#client.together("COMMIT", () => this.#changeTwin(change));
+    await this.#changeTwin("COMMIT", change);
     if (!(await this.#isPooled()) || (await this.#poolerAccepts(change))) return;
     throw new RotationError("kept", this.#stalePooler(change.username));
   }
@@ -95,7 +97,7 @@ class PostgresSession implements Session {
       username,
       await newVerifier(this.#client, this.#login, change),
     );
-    if (!(await this.#isPooled())) return [];
+    if (!(await this.#isPooled())) return await this.#expiryNote(username);
     // A pooler that has the password in plaintext invents a salt, which the server does not have.
     const isOwn = username === this.#login.username;
     await using user = await this.#connect({ username, password: former });
@@ -106,17 +108,16 @@ class PostgresSession implements Session {
       throw misconfigured(this.#stalePooler(username));
     }
     return [
-      "A connection pooler answers. If it has its own copy of this user's SCRAM secret, a " +
-        "rotation restores the old password and fails.",
+      "A connection pooler is in use. If its auth_file has this user's SCRAM secret, a rotation " +
+        "restores the old password and fails: set auth_query, and remove the user from auth_file.",
     ];
   }
 
   async tryTwin(change: TwinChange): Promise<readonly string[]> {
     const client = this.#client;
-    await client.together("ROLLBACK", () => this.#changeTwin(change));
+    await this.#changeTwin("ROLLBACK", change);
     const exists = async (username: string): Promise<boolean> =>
-      (await untimed(client, `SELECT 1 FROM pg_roles WHERE rolname = ${client.text(username)}`))
-        .length > 0;
+      (await roleOf(client, username)) !== undefined;
     // pg_hba.conf may admit users by name, so only the real name shows whether it has a rule.
     const rejection = await this.#rejectionOf(change);
     const hasRule = rejection?.obstacle !== "barred";
@@ -128,10 +129,7 @@ class PostgresSession implements Session {
       logIn: async (credential) =>
         new PostgresSession(await this.#connect(credential), this.#login, this.#connect),
       exists,
-      drop: (username) =>
-        client.together("COMMIT", async () => {
-          await client.run(`DROP ROLE ${client.name(username)}`);
-        }),
+      drop: (username) => this.#transact("COMMIT", [`DROP ROLE ${client.name(username)}`]),
     };
     return await tryTwinOnThrowAway(means, change).catch((error: unknown) => {
       throw !hasRule && isLoginRejection(error) ? rejection : error;
@@ -143,31 +141,40 @@ class PostgresSession implements Session {
   }
 
   /** An operator may have disabled the first user while its clone was in use. */
-  async #requireLogin({ username, rights }: TwinChange): Promise<readonly string[]> {
-    const query = `SELECT rolcanlogin FROM pg_roles WHERE rolname = ${this.#client.text(username)}`;
-    if (rights !== "own" || (await untimed(this.#client, query))[0] !== false) return [];
-    throw new RotationError("misconfigured", `${shown(username)} is NOLOGIN.`, "blocked");
+  async #requireLogin({ username, twin, rights }: TwinChange): Promise<readonly string[]> {
+    if (rights !== "own") return await this.#expiryNote(twin);
+    if ((await roleOf(this.#client, username))?.canLogIn === false) {
+      const message = `${shown(username)} is NOLOGIN. To rotate to it, run ALTER ROLE … LOGIN.`;
+      throw new RotationError("misconfigured", message, "blocked");
+    }
+    return await this.#expiryNote(username);
   }
 
-  async #changeTwin(change: TwinChange): Promise<void> {
-    const client = this.#client;
-    await client.run(transactionSettings);
-    await makeTwin(client, change);
-    const verifier = await newVerifier(client, this.#login, change);
-    await client.run(await passwordStatement(client, change.username, verifier));
+  async #expiryNote(username: string): Promise<readonly string[]> {
+    const role = await roleOf(this.#client, username);
+    return role?.hasExpired === true ? [expiryOf(username, role)] : [];
+  }
+
+  async #changeTwin(end: TransactionEnd, change: TwinChange): Promise<void> {
+    const statements = await twinStatements(this.#client, change);
+    const verifier = await newVerifier(this.#client, this.#login, change);
+    await this.#transact(end, [...statements, this.#passwordStatement(change.username, verifier)]);
+  }
+
+  async #setVerifier(end: TransactionEnd, username: string, verifier: string): Promise<void> {
+    // A user that acts as another role may not change its own password in that role.
+    const role = username === this.#login.username ? ["SET LOCAL ROLE NONE"] : [];
+    await this.#transact(end, [...role, this.#passwordStatement(username, verifier)]);
+  }
+
+  #passwordStatement(username: string, verifier: string): string {
+    return `ALTER ROLE ${this.#client.name(username)} PASSWORD ${this.#client.text(verifier)}`;
   }
 
   /** A whole transaction in one message, which even a pooler in statement mode lets through. */
-  async #setVerifier(
-    end: "COMMIT" | "ROLLBACK",
-    username: string,
-    verifier: string,
-  ): Promise<void> {
+  async #transact(end: TransactionEnd, statements: readonly string[]): Promise<void> {
     const { run } = this.#client;
-    // A user that acts as another role may not change its own password in that role.
-    const role = username === this.#login.username ? "SET LOCAL ROLE NONE; " : "";
-    const statement = await passwordStatement(this.#client, username, verifier);
-    await run(`BEGIN READ WRITE; ${transactionSettings}; ${role}${statement}; ${end}`).catch(
+    await run(["BEGIN READ WRITE", transactionSettings, ...statements, end].join("; ")).catch(
       async (error: unknown) => {
         await run("ROLLBACK").catch(() => undefined);
         throw error;

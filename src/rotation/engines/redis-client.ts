@@ -105,7 +105,9 @@ export async function openNodes(seed: RedisClient, signal: AbortSignal): Promise
     for (const { role, ...address } of queue) {
       if (seen.has(placeOf(address))) continue;
       if (seen.add(placeOf(address)).size > maxNodes) {
-        throw misconfigured(`Redis names more than ${maxNodes} nodes.`);
+        throw misconfigured(
+          `Redis reports more than ${maxNodes} nodes. Use an external rotation function.`,
+        );
       }
       const client = await openNode(loginAt(address, login, ownHosts), signal);
       clients.unshift(client);
@@ -149,7 +151,7 @@ function loginAt(address: Address, login: Login, ownHosts: readonly string[]): R
   }
   if (isListed || ownHosts.includes(address.host)) return { ...login, ...address };
   throw misconfigured(
-    `Redis names the replica or cluster node ${placeOf(address)}, which needs the new password ` +
+    `Redis reports the replica or cluster node ${placeOf(address)}, which needs the new password ` +
       'too. Without TLS, list it under "nodes" in the secret of the user that makes the change.',
   );
 }

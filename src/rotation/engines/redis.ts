@@ -78,7 +78,8 @@ function sessionOf(seed: RedisClient, signal: AbortSignal): Session {
   };
 }
 
-const unseenNodes = "Replicas and cluster nodes were not looked for: that needs the command INFO.";
+const unseenNodes =
+  "Replicas and cluster nodes were not discovered. Allow the user the command INFO.";
 
 async function setPassword(
   node: RedisClient,
@@ -127,7 +128,9 @@ async function rulesOfBoth(
   const own = rights === "own" ? await rulesOf(node, username) : undefined;
   const ofTwin = (await rulesOf(node, twin)) ?? [];
   if (own?.includes("off") !== true || ofTwin.includes("off")) return { own, ofTwin };
-  throw misconfigured(`${shown(username)} is off at ${placeOf(node.login)}.`);
+  throw misconfigured(
+    `${shown(username)} is off at ${placeOf(node.login)}. Enable it with ACL SETUSER.`,
+  );
 }
 
 /** A user that is `off` rejects every password, and stays so. */
@@ -190,7 +193,7 @@ async function requirePassword({ run, login: { username } }: RedisClient): Promi
 
 function withAnyPassword(username: string): RotationError {
   return misconfigured(
-    `Redis lets ${shown(username)} in with any password: take nopass from the user.`,
+    `Redis accepts any password for ${shown(username)}. Remove nopass from the user.`,
   );
 }
 
@@ -209,9 +212,11 @@ async function save({ run, login }: RedisClient): Promise<readonly string[]> {
     } catch (error) {
       if (!isLasting(error)) throw error;
       if (hasNoFile.test(error.message)) continue;
-      const problem = `${words.join(" ")} failed, so a restart would forget a new password`;
+      const problem = `${words.join(" ")} failed, so a restart would lose a new password. Make the file writable, and allow the command`;
       throw misconfigured(`${problem}: ${error.message}`);
     }
   }
-  return [`${placeOf(login)} has no file for its users: a restart forgets them.`];
+  return [
+    `${placeOf(login)} does not persist its users, so a restart loses the new password. Configure aclfile.`,
+  ];
 }

@@ -1,5 +1,6 @@
 // Redshift, which speaks PostgreSQL's protocol. It is sent the MD5 of a new password and the name:
 // that stands for the password in its logs, and is the only proof that clients of PostgreSQL have.
+import { cloneLoginUntried } from "../functions/four-steps.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../strategies/database-engine.ts";
 import { md5Verifier } from "./scram-verifier.ts";
 import { throwAwayName } from "../strategies/throw-away-login.ts";
@@ -33,7 +34,7 @@ function sessionOf(client: PostgresClient): Session {
     async tryTwin(change) {
       const username = throwAwayName();
       await client.together("ROLLBACK", () => setTwin(client, { ...change, username }));
-      return [];
+      return [cloneLoginUntried];
     },
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };

@@ -23,7 +23,7 @@ const thisMachine = ["localhost", "127.0.0.1", "::1"];
 export async function openSqlServer(login: Login, signal: AbortSignal): Promise<SqlServerClient> {
   if (login.tls === "off" && !thisMachine.includes(login.host)) {
     throw misconfigured(
-      `SQL Server at ${login.host} would be sent the password readable: take "ssl" from the secret.`,
+      `SQL Server at ${login.host} would receive the password unencrypted. Remove "ssl": false from the secret.`,
     );
   }
   const { default: tedious } = await import("tedious");

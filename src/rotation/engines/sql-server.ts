@@ -6,7 +6,7 @@ import type {
   Session,
   TwinChange,
 } from "../strategies/database-engine.ts";
-import { notUndoable } from "../functions/four-steps.ts";
+import { cloneLoginUntried, notUndoable, revocationsNotCopied } from "../functions/four-steps.ts";
 import { throwAwayName } from "../strategies/throw-away-login.ts";
 import { openSqlServer, type SqlServerClient } from "./sql-server-client.ts";
 
@@ -30,7 +30,7 @@ function sessionOf(client: SqlServerClient): Session {
     async tryTwin(change) {
       const username = throwAwayName();
       await together(client, "ROLLBACK", () => setTwin(client, { ...change, username }));
-      return [];
+      return [cloneLoginUntried, revocationsNotCopied];
     },
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };

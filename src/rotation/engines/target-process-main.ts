@@ -88,5 +88,8 @@ async function callSession(
 
 function requireInTime({ untilMs = Infinity }: TimedOrder): void {
   if (sharedMonotonicMs() <= untilMs) return;
-  throw new RotationError("transport", "The node was held up: the target was not told.");
+  throw new RotationError(
+    "transport",
+    "The node stalled, so the target was not changed. The step will be retried.",
+  );
 }

@@ -50,7 +50,10 @@ export function inOwnProcess(engineName: string, engine: DatabaseEngine): Databa
     async open(login, signal) {
       const place = `${login.host}:${login.port}`;
       if (signal.aborted) {
-        throw new RotationError("transport", `${place} was not asked: the step is over.`);
+        throw new RotationError(
+          "transport",
+          `The step timed out or was cancelled before ${place} was contacted.`,
+        );
       }
       const held = Array.from(resting).find((each) => each.place === place);
       const target = held ?? new TargetProcess(place);
@@ -119,11 +122,11 @@ class TargetProcess {
       this.#hear(answer);
     });
     this.#child.on("error", (error: NodeJS.ErrnoException) => {
-      this.#lose(`there is no process for it (${error.code ?? error.name})`);
+      this.#lose(`the driver process could not be started (${error.code ?? error.name})`);
     });
     this.#child.on("exit", (code, signal) => {
       const how = signal ?? `exit code ${code ?? "unknown"}`;
-      this.#lose(`what it sent ended the driver (${how})`);
+      this.#lose(`the driver process ended (${how})`);
     });
   }
 
@@ -188,7 +191,10 @@ class TargetProcess {
   }
 
   #lose(reason: string): void {
-    this.#problem ??= new RotationError("transport", `${this.place} cannot be asked: ${reason}.`);
+    this.#problem ??= new RotationError(
+      "transport",
+      `The session with ${this.place} failed: ${reason}. Check that the database responds there.`,
+    );
     this.#stopResting();
     this.#leaveStep();
     this.#asked?.reject(this.#problem);

@@ -8,6 +8,7 @@ import {
   type RotationCall,
   type RotationFunction,
 } from "../functions/rotation-function.ts";
+import { connectTo } from "../functions/target-stream.ts";
 import { post, type Reply } from "./post.ts";
 
 export type StepName = "createSecret" | "setSecret" | "testSecret" | "finishSecret";
@@ -19,7 +20,7 @@ export type TokenCall = RotationCall & { readonly rotationToken: string };
 const stepLimitMs = 15 * 60_000;
 
 /** The rotation function that has each step done by `invoke`, in its time. */
-export function functionElsewhere(
+export function externalFunction(
   name: string,
   invoke: (step: StepName, call: TokenCall) => Promise<void>,
 ): RotationFunction {
@@ -36,6 +37,18 @@ export function functionElsewhere(
     testSecret: inTime("testSecret"),
     finishSecret: inTime("finishSecret"),
   };
+}
+
+/** Resolves if any of the addresses accepts a connection. Sends nothing. */
+export async function requireListening(
+  addresses: readonly LookupAddress[],
+  port: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const attempts = addresses.map(async ({ address: host }) => {
+    (await connectTo({ host, port }, signal)).destroy();
+  });
+  await Promise.any(attempts).catch(() => attempts[0]);
 }
 
 export interface LambdaPlace {
@@ -70,7 +83,10 @@ export async function invokeLambda(
   });
   const problem = failureIn(reply);
   if (problem !== undefined) {
-    throw new RotationError("transport", `The function failed in ${step}: ${problem}`);
+    throw new RotationError(
+      "transport",
+      `The function failed in ${step}: ${problem}. See the function's log.`,
+    );
   }
 }
 
@@ -84,6 +100,6 @@ function failureIn({ status, headers, body }: Reply): string | undefined {
   if (typeof functionError === "string") return functionError.slice(0, 100);
   // AWS's runtime emulator tells these with status 200, and without that header.
   if (typeof errorMessage === "string") return "Unhandled";
-  if (body.startsWith("Task timed out")) return "its time ran out.";
-  return status === 200 ? undefined : `it answered with HTTP status ${status}.`;
+  if (body.startsWith("Task timed out")) return "it timed out";
+  return status === 200 ? undefined : `HTTP status ${status}`;
 }

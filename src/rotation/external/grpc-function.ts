@@ -38,7 +38,10 @@ export async function invokeGrpc(place: GrpcPlace, step: StepName, call: TokenCa
     }
   }
   const failure = failures.get(code) ?? "transport";
-  throw new RotationError(failure, `The function failed in ${step}: ${status[code]}`);
+  throw new RotationError(
+    failure,
+    `The function failed in ${step}: ${status[code]}. See the function's log.`,
+  );
 }
 
 /** One name of gRPC holds addresses of one family (gRPC: "Name Resolution"). */

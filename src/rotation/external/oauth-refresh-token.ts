@@ -164,7 +164,7 @@ export function oauthClientFrom(text: string): OAuthClient {
   const members = membersIfAny(text);
   if (members === undefined) {
     throw misconfigured(
-      "The secret is not a JSON object with token_endpoint, client_id and refresh_token.",
+      "The secret must be a JSON object with token_endpoint, client_id and refresh_token.",
     );
   }
   const usual = textAt(members, "client_secret") === undefined ? "none" : "client_secret_basic";

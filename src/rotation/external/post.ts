@@ -36,7 +36,12 @@ export function post(
   return new Promise((resolve, reject) => {
     const fail = (error: Error): void => {
       const reason = "code" in error ? String(error.code) : error.name;
-      reject(new RotationError("transport", `${peer} could not be called: ${reason}.`));
+      reject(
+        new RotationError(
+          "transport",
+          `${peer} could not be called: ${reason}. Check its URL and certificate.`,
+        ),
+      );
     };
     const lookup: LookupFunction = (_host, _options, found) => {
       found(null, [...addresses]);
@@ -48,7 +53,7 @@ export function post(
       response.on("data", (piece: Buffer) => {
         bytes += piece.length;
         if (bytes <= more.maxReplyBytes) pieces.push(piece);
-        else sent.destroy(new Error("the answer is too long"));
+        else sent.destroy(new Error("the response is too long"));
       });
       response.on("error", fail);
       response.on("end", () => {
@@ -71,6 +76,6 @@ export async function checkedAddresses(
   });
   if (addresses.every(({ address }) => mayBeAt(address, host, rules))) return addresses;
   throw misconfigured(
-    `The host ${host} is this machine or on its link, where the configuration allows no function.`,
+    `The host ${host} resolves to this machine or a link-local address. To allow that, list it in rotation.functionHosts.`,
   );
 }

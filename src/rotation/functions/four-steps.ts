@@ -54,7 +54,7 @@ async function currentValue({ secrets, secretArn }: CheckCall): Promise<string> 
   const value = await secrets.getSecretValue(secretArn, { versionStage: "AWSCURRENT" });
   if (value !== undefined) return value;
   throw misconfigured(
-    "The secret has no text under AWSCURRENT to begin from: give it its first value, then rotate.",
+    "The secret has no SecretString under AWSCURRENT. Put its first value, then rotate.",
   );
 }
 
@@ -68,8 +68,8 @@ async function unlessFinished(
     if (labels.includes("AWSCURRENT")) return;
     if (!labels.includes("AWSPENDING")) {
       throw misconfigured(
-        `Version ${step.clientRequestToken} of the secret is not labelled AWSPENDING: ` +
-          "start the rotation again.",
+        `Version ${step.clientRequestToken} of the secret is not labelled AWSPENDING. ` +
+          "Start the rotation again.",
       );
     }
     await work(step);
@@ -92,7 +92,12 @@ async function untilEnded<Answer>(
 ): Promise<Answer> {
   return await new Promise<Answer>((resolve, reject) => {
     const end = (): void => {
-      reject(new RotationError("transport", "The step took too long, or was called off."));
+      reject(
+        new RotationError(
+          "transport",
+          "The step timed out after 30 seconds or was cancelled. Check that the target responds.",
+        ),
+      );
     };
     if (signal.aborted) {
       end();
@@ -154,8 +159,16 @@ export async function withinLimit<Answer>(
   }
 }
 
-/** The answer of a look that could try nothing at all: nobody knows then whether it works. */
-export const notUndoable = "Setting the password was not tried: it could not be undone.";
+/** Returned by a look that could try nothing at all, which then does not count as `works`. */
+export const notUndoable =
+  "The password change was not tried, because it cannot be undone. Watch the first rotation.";
+
+/** For databases where a check cannot leave a temporary user in place long enough to log in. */
+export const cloneLoginUntried =
+  "A login as the clone was not tried. If it fails, the secret keeps its current value.";
+
+export const revocationsNotCopied =
+  "Revocations are not copied to the clone. Revoke privileges from both users.";
 
 export interface Look {
   /** What is so when the look goes well. */
@@ -184,6 +197,6 @@ async function found(what: string, look: Look["look"]): Promise<readonly Finding
     return untried.includes(notUndoable) ? rest : [{ verdict: "works", sentence: what }, ...rest];
   } catch (error) {
     if (!(error instanceof RotationError)) throw error;
-    return [{ verdict: "fails", sentence: `${what}: ${error.message}` }];
+    return [{ verdict: "fails", sentence: `${what.replace(/\.$/, "")}: ${error.message}` }];
   }
 }

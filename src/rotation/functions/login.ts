@@ -37,7 +37,7 @@ export type SecretMembers = Readonly<Record<string, unknown>>;
 export function parseMembers(text: string): SecretMembers {
   const members = membersIfAny(text);
   if (members !== undefined) return members;
-  throw misconfigured("The secret's text is not a JSON object with host, username and password.");
+  throw misconfigured("The secret's value must be a JSON object with host, username and password.");
 }
 
 /** Undefined unless the text is a JSON object. An editor may have put a byte order mark first. */
@@ -75,7 +75,9 @@ export type Address = Pick<Login, "host" | "port">;
 /** Reads `host:port`. An IPv6 address may be in brackets. Throws `misconfigured`. */
 export function addressFrom(text: string): Address {
   const [, host = "", port] = /^\[?(.*?)\]?:(\d+)$/.exec(text) ?? [];
-  if (port === undefined) throw misconfigured(`${shown(text.slice(0, 100))} is not a host:port.`);
+  if (port === undefined) {
+    throw misconfigured(`${shown(text.slice(0, 100))} must have the form host:port.`);
+  }
   return { host: hostFrom(host), port: portFrom(port) };
 }
 
@@ -97,7 +99,9 @@ export function trustOf({ authority }: Login): { readonly ca?: string } {
 /** Throws `misconfigured` for a name that the database would cut, and so take for another. */
 export function fittingName(name: string, { title, longestNameBytes }: LoginRules): string {
   if (Buffer.byteLength(name) <= longestNameBytes) return name;
-  throw misconfigured(`${title} takes names of at most ${longestNameBytes} bytes: ${shown(name)}`);
+  throw misconfigured(
+    `${title} allows user names of at most ${longestNameBytes} bytes. Use a shorter one than ${shown(name)}.`,
+  );
 }
 
 /** A name in a message: quoted, so that nothing in it can pass for our words. */
@@ -122,21 +126,27 @@ export function requireText(members: SecretMembers, key: string): string {
 export function textAt(members: SecretMembers, key: string): string | undefined {
   const value = members[key];
   if (value === undefined || value === null || value === "") return undefined;
-  if (typeof value !== "string") throw misconfigured(`The secret's ${key} is not a text.`);
-  if (value.includes("\0")) throw misconfigured(`The secret's ${key} has a NUL character.`);
+  if (typeof value !== "string") throw misconfigured(`The secret's ${key} must be a string.`);
+  if (value.includes("\0")) {
+    throw misconfigured(`The secret's ${key} must not contain a NUL character.`);
+  }
   return value;
 }
 
 /** Some drivers are given an address as a URL: nothing in a host may be more than a host. */
 function hostFrom(host: string): string {
+  // As the `endpoint` attribute of an RDS instance has it.
+  if (/^[\w.-]+:\d+$/.test(host)) {
+    throw misconfigured("The secret's host includes a port. Move the port to the field port.");
+  }
   if (/^[\w.:-]+$/.test(host)) return host;
-  throw misconfigured("The secret's host is neither a name nor an address.");
+  throw misconfigured("The secret's host must be a host name or an IP address.");
 }
 
 function portFrom(value: unknown): number {
   const port = typeof value === "string" ? Number(value) : value;
   if (typeof port === "number" && Number.isInteger(port) && port > 0 && port < 65_536) return port;
-  throw misconfigured("The secret's port is not a number from 1 to 65535.");
+  throw misconfigured("The secret's port must be a number from 1 to 65535.");
 }
 
 function isOff(ssl: unknown): boolean {

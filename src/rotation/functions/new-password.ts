@@ -1,13 +1,17 @@
 // Generates a password by the secret's own policy (`passwordLength` and `excludeCharacters`, from
 // its JSON fields or the rotation's metadata), and the function `random-value`, which does nothing
 // else.
-import type { DatabaseEngine } from "../strategies/database-engine.ts";
-import { inFourSteps } from "./four-steps.ts";
+import { findingsOf, inFourSteps } from "./four-steps.ts";
 import { withMembers } from "./json-members.ts";
 import { membersIfAny, textAt } from "./login.ts";
 import { misconfigured, type CheckCall } from "./rotation-function.ts";
 
-type EngineRules = Pick<DatabaseEngine, "passwordLength" | "forbiddenCharacters">;
+export interface PasswordRules {
+  /** Length of new passwords, where the default of 32 is too long. */
+  readonly passwordLength?: number;
+  /** Characters that the database cannot take in a password, whatever the secret allows. */
+  readonly forbiddenCharacters?: string;
+}
 
 /** Leaves `-`, `.` and `_`, which need no escaping in a URL, a connection string or a shell. */
 const excludedByDefault = "!\"#$%&'()*+,/:;<=>?@[\\]^`{|}~";
@@ -19,7 +23,7 @@ const printable = String.fromCharCode(...Array.from({ length: 94 }, (_, index) =
 export async function newPassword(
   { secrets, metadata = [] }: CheckCall,
   current: string,
-  { passwordLength = lengths.usual, forbiddenCharacters = "" }: EngineRules = {},
+  { passwordLength = lengths.usual, forbiddenCharacters = "" }: PasswordRules = {},
 ): Promise<string> {
   const policy = {
     ...Object.fromEntries(metadata.map(({ key, value }) => [key, value])),
@@ -37,14 +41,32 @@ export async function newPassword(
     );
   }
   // GetRandomPassword requires a character of each class that is not excluded by name.
-  return await secrets.getRandomPassword({
+  const request = {
     passwordLength: lengthFrom(policy["passwordLength"] ?? passwordLength),
     excludeCharacters: Array.from(printable).filter(isForbidden).join(""),
     excludeLowercase: !/[a-z]/.test(allowed),
     excludeUppercase: !/[A-Z]/.test(allowed),
     excludeNumbers: !/\d/.test(allowed),
     excludePunctuation: !/[^a-z\d]/i.test(allowed),
-  });
+  };
+  let password = await secrets.getRandomPassword(request);
+  for (let draw = 1; draw < maxDraws && !isWidelyAccepted(password, allowed); draw += 1) {
+    password = await secrets.getRandomPassword(request);
+  }
+  return password;
+}
+
+/** More than half of all default passwords qualify. A short one may not, and is used anyway. */
+const maxDraws = 32;
+
+/**
+ * Oracle's verify functions and common MySQL policies demand two characters of each class, and
+ * command-line clients read a leading `-` as an option.
+ */
+function isWidelyAccepted(password: string, allowed: string): boolean {
+  const hasTwo = (kind: RegExp): boolean =>
+    allowed.match(kind) === null || (password.match(kind)?.length ?? 0) >= 2;
+  return !password.startsWith("-") && [/[a-z]/g, /[A-Z]/g, /\d/g, /[^a-z\d]/gi].every(hasTwo);
 }
 
 function lengthFrom(value: unknown): number {
@@ -69,4 +91,11 @@ export const randomValue = inFourSteps("random-value", {
   async test() {
     // There is nowhere to log in.
   },
+  check: (call, current) =>
+    findingsOf([
+      {
+        what: "A new value can be generated.",
+        look: () => newPassword(call, current).then(() => []),
+      },
+    ]),
 });

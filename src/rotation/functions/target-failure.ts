@@ -47,7 +47,7 @@ export function failureFrom(
   const meaning = failureOf(code, said) ?? (isTlsFault ? "misconfigured" : "transport");
   const [failure, obstacle]: readonly [RotationFailure, LoginObstacle?] = meanings[meaning];
   const place = `${login.host}:${login.port}`;
-  return new RotationError(failure, `${place} answers: ${shownText(said, secrets)}`, obstacle);
+  return new RotationError(failure, `${place}: ${shownText(said, secrets)}`, obstacle);
 }
 
 export interface FailureContext {
@@ -60,7 +60,7 @@ export interface FailureContext {
 /** Nothing was said yet: a server that speaks no TLS may be somebody in between. */
 export function withoutTls({ host, port }: Login): RotationError {
   return misconfigured(
-    `${host}:${port} does not speak TLS: set it up there, or put "ssl": false in the secret.`,
+    `${host}:${port} does not support TLS. Enable TLS on the server, or set "ssl": false in the secret.`,
   );
 }
 

@@ -2,7 +2,7 @@
 // step it belongs to, and is cut when the target says more than any rotation needs to hear.
 import { connect, type Socket } from "node:net";
 import { addAbortSignal, Duplex } from "node:stream";
-import type { Login } from "./login.ts";
+import type { Address } from "./login.ts";
 import { RotationError } from "./rotation-function.ts";
 import { withinLimit } from "./four-steps.ts";
 
@@ -15,21 +15,26 @@ const goodbyeLimitMs = 1000;
 const heardLimitBytes = 1024 * 1024;
 
 /** Connects to where a login leads. Throws `transport`. */
-export async function connectTo(login: Login, signal: AbortSignal): Promise<TargetStream> {
+export async function connectTo(login: Address, signal: AbortSignal): Promise<TargetStream> {
   const socket = await withinLimit(signal, connectLimitMs, (limit) => connected(login, limit));
   return new TargetStream(socket, login.host, signal);
 }
 
-async function connected(login: Login, limit: AbortSignal): Promise<Socket> {
+async function connected(login: Address, limit: AbortSignal): Promise<Socket> {
   const place = `${login.host}:${login.port}`;
   const socket = connect({ host: login.host, port: login.port, noDelay: true });
   return await new Promise((resolve, reject) => {
     const fail = (reason: string): void => {
       socket.destroy();
-      reject(new RotationError("transport", `${place} cannot be reached: ${reason}.`));
+      reject(
+        new RotationError(
+          "transport",
+          `${place} cannot be reached: ${reason}. Check the host, the port and any firewall.`,
+        ),
+      );
     };
     const giveUp = (): void => {
-      fail("no connection in time");
+      fail("the connection timed out");
     };
     if (limit.aborted) {
       giveUp();
@@ -126,7 +131,12 @@ export class TargetStream extends Duplex {
   #hear(bytes: Buffer): void {
     this.#heardBytes += bytes.length;
     if (this.#heardBytes > heardLimitBytes) {
-      this.destroy(new RotationError("transport", "The target says more than it was asked for."));
+      this.destroy(
+        new RotationError(
+          "transport",
+          "The target sent more than 1 MiB. Check that the host and port are the database's.",
+        ),
+      );
       return;
     }
     if (!this.push(bytes)) this.#socket.pause();

@@ -59,7 +59,7 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
       findingsOf([
         ...lookAtLogin(call, engine, current),
         {
-          what: "The superuser may make a second user like the first, or change its password.",
+          what: "The superuser may create or update the clone, and set the next password.",
           look: async () =>
             tryTwin(
               { call, engine, members: parseMembers(current) },
@@ -140,12 +140,12 @@ async function provenTwin(target: Target, wanted: Login): Promise<string> {
   const isOther = otherUser(current.username, target.engine) === wanted.username;
   if (!isOther || !isSameServer(current, wanted)) {
     throw misconfigured(
-      `The pending value is not for the other user of ${shown(current.username)} at its server.`,
+      `The pending value is not for the alternate user of ${shown(current.username)} on the same server. Abandon the rotation, then rotate again.`,
     );
   }
   await using access = await authenticate(target, current);
   if (access.problem === undefined || access.isProven) return current.username;
   throw misconfigured(
-    `The current value does not log in, so nobody gets its rights: ${access.problem.message}`,
+    `The current value does not log in, so its privileges are not copied. Put the current password into the secret. ${access.problem.message}`,
   );
 }

@@ -1,14 +1,11 @@
 // What a kind of database has to offer so that both strategies work with it: one small adapter for
 // each, in engines/.
 import type { Login, LoginRules } from "../functions/login.ts";
+import type { PasswordRules } from "../functions/new-password.ts";
 
-export interface DatabaseEngine extends LoginRules {
+export interface DatabaseEngine extends LoginRules, PasswordRules {
   /** How a second user is named, after the first. */
   readonly cloneSuffix: string;
-  /** Length of new passwords, where the default of 32 is too long. */
-  readonly passwordLength?: number;
-  /** Characters that the database cannot take in a password, whatever the secret allows. */
-  readonly forbiddenCharacters?: string;
   /**
    * A change is several to the target, and may have ended after the first: what a retry finds
    * accepted is set once more.

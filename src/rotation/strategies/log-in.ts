@@ -96,7 +96,7 @@ export function lookAtLogin(
 ): readonly Look[] {
   return [
     {
-      what: "The secret has what a login needs.",
+      what: "The secret has all required fields.",
       look: async () => {
         loginFrom(parseMembers(current), engine);
         return [];
@@ -115,7 +115,9 @@ export function lookAtLogin(
           return [];
         }
         if (!access.isProven) throw access.problem;
-        return [`The password is correct, but no session was opened: ${access.problem.message}`];
+        return [
+          `The password is correct, but the account cannot log in from here: ${access.problem.message}`,
+        ];
       },
     },
   ];
@@ -159,7 +161,7 @@ function superuserLogin(
   { members, engine, arn }: { members: SecretMembers; engine: DatabaseEngine; arn: string },
 ): Login {
   if (textAt(own, "host") === undefined) {
-    throw misconfigured(`The secret in masterarn has no host, which its password is for: ${arn}`);
+    throw misconfigured(`The secret in masterarn has no host. Add the database's host to ${arn}`);
   }
   // The database is the user's, on the superuser's server.
   const database = { dbname: databaseOf(members), authSource: undefined };
@@ -168,7 +170,7 @@ function superuserLogin(
     return { ...login, userDatabase: databaseOf(own) ?? "admin" };
   }
   throw misconfigured(
-    `The secret in masterarn is for another host or port than the user's: ${arn}`,
+    `The secret in masterarn must have the same host and port as the user's. Correct ${arn}`,
   );
 }
 
@@ -203,10 +205,12 @@ function arnHere(arn: string, { secretArn }: CheckCall): string {
 async function readSecret({ secrets }: CheckCall, arn: string): Promise<string> {
   const value = await secrets.getSecretValue(arn).catch((error: unknown) => {
     if (!(error instanceof RefusedError) || error.refusal.code !== "access_denied") throw error;
-    throw misconfigured(`The secret in masterarn may not be read: ${error.message}`);
+    throw misconfigured(
+      `The secret in masterarn may not be read. Allow it for the principal who configures the rotation: ${error.message}`,
+    );
   });
   if (value !== undefined) return value;
-  throw misconfigured(`The secret in masterarn is not there, or has no text: ${arn}`);
+  throw misconfigured(`The secret in masterarn does not exist or has no SecretString: ${arn}`);
 }
 
 /**

@@ -92,7 +92,7 @@ async function setPassword(call: RotationCall, target: Target): Promise<void> {
     return;
   }
   throw misconfigured(
-    `No value of the secret logs in as ${shown(username)}, so none can set the next. ` +
+    `No value of the secret logs in as ${shown(username)}. Put its current password into the secret. ` +
       problems.join(" "),
   );
 }
@@ -128,7 +128,9 @@ async function testPassword(target: Target): Promise<void> {
       : "all",
   );
   if (held !== "some") return;
-  throw misconfigured(`Only some accounts or nodes of ${shown(username)} have the new password.`);
+  throw misconfigured(
+    `Only some accounts or nodes of ${shown(username)} have the new password. Check that the superuser may change all of them, then retry.`,
+  );
 }
 
 /** Returns what could not be tried. */
@@ -143,9 +145,11 @@ async function tryChange(target: Target, password: string): Promise<readonly str
     async (session) => [await session.tryPassword(change), session] as const,
   );
   if (untried.length === 0 || by !== access.session || !hasSuperuser(members)) return untried;
-  // A superuser can try more than the user, on a throw-away login for example.
+  // A superuser can try more than the user, on a temporary user for example.
   const opened = await openSuperuser(call, engine, members).catch(withoutThrowAway);
-  if (!("tryPassword" in opened)) return untried.includes(notUndoable) ? opened : untried;
+  if (!("tryPassword" in opened)) {
+    return untried.includes(notUndoable) ? [...new Set([...untried, ...opened])] : untried;
+  }
   await using superuser = opened;
   return await superuser.tryPassword(change);
 }
@@ -238,7 +242,7 @@ function loginIfAny(value: string, rules: LoginRules): Login | undefined {
 function requireSameUser(versionStage: string, login: Login, wanted: Login): void {
   if (isSameUser(login, wanted)) return;
   throw misconfigured(
-    `The pending value is for another user, host or port than the one under ${versionStage}.`,
+    `The pending value and ${versionStage} differ in user, host or port. Correct the value, or remove that staging label.`,
   );
 }
 

@@ -81,7 +81,10 @@ export async function tryTwinOnThrowAway(
  */
 export function withoutThrowAway(error: unknown): readonly string[] {
   if (!isLasting(error)) throw error;
-  return [notUndoable, `There was no throw-away login to try it on: ${error.message}`];
+  return [
+    notUndoable,
+    `The superuser could not create a temporary user to try it on: ${error.message}`,
+  ];
 }
 
 async function changeOwnPassword({ logIn }: ThrowAwayMeans, change: PasswordChange): Promise<void> {

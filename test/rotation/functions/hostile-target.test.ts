@@ -68,7 +68,7 @@ describe("a PostgreSQL target", () => {
       "that lets everybody in",
       Buffer.concat([authentication(0), readyForQuery]),
       "misconfigured",
-      /lets "app" in without a password/,
+      /accepts "app" without a password/,
     ],
   ];
   for (const [what, answer, failure, says] of rows) {
@@ -92,7 +92,7 @@ describe("a PostgreSQL target", () => {
 
     await assert.rejects(secret.run("setSecret"), {
       failure: "misconfigured",
-      message: /does not speak TLS/,
+      message: /does not support TLS/,
     });
     assert(!server.heard().includes("app"));
   });
@@ -153,7 +153,7 @@ describe("a MySQL target", () => {
 
     await assert.rejects(secret.run("setSecret"), {
       failure: "misconfigured",
-      message: /does not speak TLS/,
+      message: /does not support TLS/,
     });
     assert(!server.heard().includes("app"));
   });
@@ -185,7 +185,7 @@ describe("any target", () => {
 
     await assert.rejects(secret.setWith({ confirm }), {
       failure: "transport",
-      message: /the target was not told/,
+      message: /the target was not changed/,
     });
 
     assert(!server.heard().includes("SETUSER"));
@@ -224,7 +224,7 @@ describe("any target", () => {
 
     await assert.rejects(secret.run("setSecret"), {
       failure: "transport",
-      message: /says more than it was asked for/,
+      message: /sent more than 1 MiB/,
     });
     assert(sentBytes < 20 * 1024 * 1024);
   });
@@ -281,7 +281,7 @@ describe("a target that its driver is no match for", () => {
 
     await assert.rejects(secret.run("setSecret"), {
       failure: "transport",
-      message: /what it sent ended the driver \(exit code 1\)/,
+      message: /the driver process ended \(exit code 1\)/,
     });
   });
 
@@ -303,7 +303,7 @@ describe("a target that its driver is no match for", () => {
 
     await assert.rejects(secret.run("setSecret"), {
       failure: "transport",
-      message: /what it sent ended the driver \(SIGKILL\)/,
+      message: /the driver process ended \(SIGKILL\)/,
     });
     assert(sentBytes < 2 ** 30);
   });

@@ -160,9 +160,10 @@ describe("a MariaDB target", () => {
       const findings = await secret.check();
       assert.deepEqual(
         findings.map(({ verdict }) => verdict),
-        ["works", "works", "untried", "untried"],
+        ["works", "works", "untried", "untried", "untried"],
       );
-      assert.match(findings.at(-1)?.sentence ?? "", /no throw-away login.*denied/);
+      assert.match(JSON.stringify(findings), /temporary user[^}]*denied/);
+      assert.match(JSON.stringify(findings), /other hosts are not visible/);
     }
   });
 

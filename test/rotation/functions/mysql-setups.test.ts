@@ -138,6 +138,31 @@ for (const engine of ["mariadb", "mysql"] as const) {
       await as(first());
     });
 
+    it("warns of accounts that it cannot see, and changes nothing if a session shows one", async () => {
+      const secret = await prepared(
+        "alone",
+        "CREATE USER $user@'127.0.0.%' IDENTIFIED BY 'first'",
+        "CREATE USER $user@localhost IDENTIFIED BY 'first'",
+      );
+      assert.match(
+        JSON.stringify(await secret.check()),
+        /untried[^}]*user\d+@127.0.0.%.*masterarn/,
+      );
+      // MariaDB shows a user only the sessions of its own account.
+      if (engine === "mariadb") return;
+      const local = { socketPath: server.socketPath, user: username, password: "first" };
+      const session = await createConnection(local);
+      const message = /also connected from localhost.*masterarn/;
+
+      try {
+        assert.match((await secret.problem()) ?? "", message);
+        await assert.rejects(secret.rotateFirstTime(), { failure: "misconfigured", message });
+      } finally {
+        await session.end();
+      }
+      await as(first());
+    });
+
     const plugin =
       engine === "mysql" ? "sha256_password BY 'first'" : "ed25519 USING PASSWORD('first')";
     const withPlugin = [
@@ -348,6 +373,11 @@ for (const engine of ["mariadb", "mysql"] as const) {
       await longer.checkAndRotate();
 
       await as(longer.valueAt("AWSCURRENT"));
+      const plain = new RotatedSecret(`${engine}-single-user`, {
+        ...longer.valueAt("AWSCURRENT"),
+        excludeCharacters: "0123456789",
+      });
+      assert.match((await plain.problem()) ?? "", /(number_count|digits) is 1.*excludeCharacters/);
     });
   });
 }

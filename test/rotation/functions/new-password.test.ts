@@ -28,6 +28,17 @@ describe("a new password", () => {
     });
   }
 
+  it("has two characters of each class, and no hyphen first", async () => {
+    const drawn = ["-aaBB11_", "aaBB111_", "aaBB11__"];
+    const secret = new RotatedSecret("postgres-single-user", login);
+    secret.secrets.getRandomPassword = async () => drawn.shift() ?? "";
+    secret.begin();
+
+    await secret.run("createSecret");
+
+    assert.equal(secret.valueAt("AWSPENDING").password, "aaBB11__");
+  });
+
   it("has no character that the database cannot take, whatever the secret allows", async () => {
     const value = { engine: "oracle", passwordLength: 500, excludeCharacters: "" };
 
@@ -81,6 +92,11 @@ describe("a database secret as people write it", () => {
   it("may not have the engine of another function, and is told of a key in the wrong case", async () => {
     await assert.rejects(nextPassword({ engine: "MySQL" }), /engine must be postgres/);
     await assert.rejects(nextPassword({ host: undefined, Host: "db" }), /rename "Host"/);
+  });
+
+  it("is told of a port in its host", async () => {
+    await assert.rejects(nextPassword({ host: "db.example.com:5432" }), /host includes a port/);
+    assert.equal((await nextPassword({ host: "fd00::5432" })).length, 32);
   });
 
   it("may begin with a byte order mark, which it keeps", async () => {

@@ -202,7 +202,12 @@ describe("an OAuth refresh token", function () {
       "https",
       /functionHosts/,
     ],
-    ["the node's own machine", { ...onLoopback, hosts: undefined }, "https", /is this machine/],
+    [
+      "the node's own machine",
+      { ...onLoopback, hosts: undefined },
+      "https",
+      /resolves to this machine/,
+    ],
     ["an endpoint without TLS", onLoopback, "http", /must be an https URL/],
   ];
   for (const [what, rules, scheme, problem] of forbidden) {

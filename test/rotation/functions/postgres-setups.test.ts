@@ -84,15 +84,44 @@ for (const release of ["Debian's", "the newest"] as const) {
     }
 
     for (const strategy of ["single-user", "alternating-users"] as const) {
-      it(`replaces an expired password with ${strategy}, for a secret that has it`, async () => {
+      it(`rotates an expired user with ${strategy}, and does not extend its access`, async () => {
         const { username } = await prepared(strategy, "ALTER ROLE $user VALID UNTIL '2020-01-01'");
         const forged = secretAt(server.place, strategy, username, { password: "guessed" });
         const secret = secretAt(server.place, strategy, username);
 
         await assert.rejects(forged.rotateFirstTime(), { failure: "misconfigured" });
+        assert.match(JSON.stringify(await secret.check()), /untried[^}]*expired on 2020-01-01/);
+        await secret.checkAndRotate();
+
+        const current = secret.valueAt("AWSCURRENT");
+        await assert.rejects(as(current), { code: "28P01" });
+        await as(server.superuser, `ALTER ROLE ${current.username} VALID UNTIL 'infinity'`);
+        await as(current);
+      });
+    }
+
+    it("does not switch from a working clone to an expired first user", async () => {
+      const { secret, username } = await prepared("alternating-users");
+      await secret.rotate();
+      await as(server.superuser, `ALTER ROLE ${username} VALID UNTIL '2020-01-01'`);
+      const message = /expired on 2020-01-01/;
+
+      assert.match((await secret.problem()) ?? "", message);
+      await assert.rejects(secret.rotateFirstTime(), { failure: "misconfigured", message });
+
+      await as(secret.valueAt("AWSCURRENT"));
+    });
+
+    for (const end of ["VALID UNTIL '2020-01-01'", "NOLOGIN"]) {
+      it(`does not revive the password of a clone with ${end}`, async () => {
+        const { secret, username } = await prepared("alternating-users");
+        await secret.rotate();
+        await as(server.superuser, `ALTER ROLE ${username}_clone ${end}`);
+
         await secret.checkAndRotate();
 
         await as(secret.valueAt("AWSCURRENT"));
+        await assert.rejects(as(secret.valueAt("AWSPREVIOUS")), { code: /^28/ });
       });
     }
 
@@ -194,6 +223,7 @@ for (const release of ["Debian's", "the newest"] as const) {
       ["session", "single-user"],
       ["transaction", "alternating-users"],
       ["statement", "single-user"],
+      ["statement", "alternating-users"],
     ] as const;
     for (const [mode, strategy] of pools) {
       it(`rotates with ${strategy} through PgBouncer in ${mode} mode`, async function () {

@@ -217,9 +217,9 @@ describe("PostgreSQL users that take turns", () => {
 
 describe("a superuser's secret", () => {
   const rows: readonly (readonly [what: string, value: object | undefined, says: RegExp])[] = [
-    ["that is not there", undefined, /is not there, or has no text: superuser/],
-    ["of another host", { host: "db" }, /for another host or port than the user's/],
-    ["of another port", { port: 1 }, /for another host or port than the user's/],
+    ["that is not there", undefined, /does not exist or has no SecretString: superuser/],
+    ["of another host", { host: "db" }, /must have the same host and port as the user's/],
+    ["of another port", { port: 1 }, /must have the same host and port as the user's/],
     ["without a host", { host: undefined }, /has no host/],
     ["with a wrong password", { password: "?" }, /in masterarn cannot log in/],
     ["without a password", { password: undefined }, /password key is missing from secret JSON/],
@@ -276,7 +276,7 @@ describe("a superuser's secret", () => {
 
     await assert.rejects(forged.run("setSecret"), {
       failure: "misconfigured",
-      message: /current value does not log in, so nobody gets its rights/,
+      message: /current value does not log in, so its privileges are not copied/,
     });
   });
 });
@@ -299,7 +299,7 @@ describe("a PostgreSQL target is left as it was", () => {
 
     await assert.rejects(secret.run("setSecret"), {
       failure: "misconfigured",
-      message: /for another user, host or port/,
+      message: /differ in user, host or port/,
     });
   });
 

@@ -55,7 +55,7 @@ describe("a random value", () => {
 
     await assert.rejects(randomValue.createSecret(callWith(empty)), {
       failure: "misconfigured",
-      message: /has no text under AWSCURRENT/,
+      message: /has no SecretString under AWSCURRENT/,
     });
     await assert.rejects(randomValue.createSecret(callWith(new MemorySecrets("old"), "v9")), {
       failure: "misconfigured",

@@ -101,7 +101,7 @@ describe("a Redis user whose password changes", () => {
 
     await assert.rejects(secret.rotate(), {
       failure: "misconfigured",
-      message: /lets "open" in with any password/,
+      message: /accepts any password for "open"/,
     });
   });
 });
@@ -145,6 +145,6 @@ describe("a Redis target", () => {
     const findings = await secret.check();
 
     assert.equal(findings.at(-1)?.verdict, "fails");
-    assert.match(findings.at(-1)?.sentence ?? "", /masterarn is not there/);
+    assert.match(findings.at(-1)?.sentence ?? "", /masterarn does not exist/);
   });
 });

@@ -119,7 +119,7 @@ describe("a SQL Server login", () => {
 
     await assert.rejects(secretFor("single-user", server.port).rotate(), {
       failure: "misconfigured",
-      message: /answers: Cannot open database "shop"/,
+      message: /\d: Cannot open database "shop"/,
     });
   });
 
@@ -130,7 +130,7 @@ describe("a SQL Server login", () => {
       [right, right, undefined],
       [misnamed, misnamed, /certificate was rejected: .*127.0.0.1/],
       [right, misnamed, /certificate was rejected: .*SELF_SIGNED/],
-      [undefined, right, /does not speak TLS/],
+      [undefined, right, /does not support TLS/],
     ] as const;
     for (const [certificate, trusted, problem] of rows) {
       const heard: string[] = [];
@@ -160,7 +160,7 @@ describe("a SQL Server login", () => {
   it("is not used over the network without TLS", async () => {
     await assert.rejects(secretFor("single-user", 1433, "db.example").rotate(), {
       failure: "misconfigured",
-      message: /would be sent the password readable/,
+      message: /would receive the password unencrypted/,
     });
   });
 });

@@ -17,11 +17,7 @@ describe("TLS on the connection to a target", () => {
       const server = createServer(certificate).listen(0, "127.0.0.1");
       await once(server, "listening");
       const { port } = server.address() as AddressInfo;
-      const login = { host: "127.0.0.1", port, username: "", password: "", dbname: undefined };
-      const stream = await connectTo(
-        { ...login, tls: "verified", authority: undefined },
-        new AbortController().signal,
-      );
+      const stream = await connectTo({ host: "127.0.0.1", port }, new AbortController().signal);
 
       // As drivers do it that name no host.
       const secure = connect({ socket: stream, ca: certificate.cert });
@@ -44,8 +40,7 @@ describe("the connection to a target", () => {
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
     const step = new AbortController();
-    const login = { host: "127.0.0.1", port, username: "", password: "", dbname: undefined };
-    const stream = await connectTo({ ...login, tls: "off", authority: undefined }, step.signal);
+    const stream = await connectTo({ host: "127.0.0.1", port }, step.signal);
     const closed = new Promise((resolve) => stream.on("close", resolve));
 
     step.abort();
