@@ -1,7 +1,7 @@
 // A node that has to catch up, while the leader serves reads: a follower that lacks so much that it
 // is sent a snapshot, and another region whose link was away.
 import type { HoldfastClient } from "../../src/client/client.ts";
-import type { GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import type { GrpcServer } from "../../src/transport/grpc/server.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
 import { EtcdRegion } from "./etcd-region.ts";
 import { fillStores } from "./fill-stores.ts";

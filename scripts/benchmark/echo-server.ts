@@ -8,8 +8,8 @@ import {
 import { fromJSON } from "@grpc/proto-loader";
 import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
-import { openFrontEnd, type GrpcServer } from "../../src/transport/grpc/front-end.ts";
-import { listenTls } from "../../src/transport/grpc/tls-listener.ts";
+import { openFrontEnd, type GrpcServer } from "../../src/transport/grpc/server.ts";
+import { listenTls } from "../../src/transport/grpc/listen.ts";
 import { defaultConnectionLimits } from "../../src/transport/tls-connections.ts";
 
 const [keyFile = "", certificateFile = "", frontEnd] = process.argv.slice(2);

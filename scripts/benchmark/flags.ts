@@ -5,7 +5,7 @@ import {
   defaultGrpcServer,
   grpcServers,
   type GrpcServer,
-} from "../../src/transport/grpc/front-end.ts";
+} from "../../src/transport/grpc/server.ts";
 import type { BenchmarkResult } from "./report.ts";
 
 /** What is measured instead of the runs, and with how many of what. */

@@ -1,6 +1,6 @@
 // The whole benchmark, or a minute of it: all runs, what failures of leaders come to, and in a full
 // one also what takes regions of its own.
-import { grpcServers, type GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
 import { BenchRegion } from "./bench-region.ts";
 import { measureCatchUps } from "./catch-up.ts";
 import { conditionsOf } from "./conditions.ts";

@@ -1,5 +1,5 @@
 // What a full run says to the goals.
-import type { GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import type { GrpcServer } from "../../src/transport/grpc/server.ts";
 import type { RunResult } from "./contest.ts";
 import { certifiedEtcd } from "./etcd-region.ts";
 import type { Reached } from "./goals.ts";

@@ -1,6 +1,6 @@
 // What the benchmark prints, and what it writes for programs.
 import Table from "cli-table3";
-import type { GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import type { GrpcServer } from "../../src/transport/grpc/server.ts";
 import type { CatchUps } from "./catch-up.ts";
 import type { Conditions } from "./conditions.ts";
 import type { RunResult } from "./contest.ts";

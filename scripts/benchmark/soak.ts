@@ -1,6 +1,6 @@
 // Whether the memory of nodes grows under load: reads and writes without a break, and what each
 // node holds after each part of the time.
-import type { GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import type { GrpcServer } from "../../src/transport/grpc/server.ts";
 import { BenchRegion } from "./bench-region.ts";
 import { Contest } from "./contest.ts";
 import type { Workers } from "./load.ts";

@@ -4,7 +4,7 @@ import type { RateGroup } from "../contract/errors/requests.ts";
 import type { Refusal, RefusalCode, RefusalFacts } from "../contract/errors/errors.ts";
 import type { LimitName } from "../observability/limit-names.ts";
 import { nestedTooDeeply, tooManyValues } from "../contract/guarded-json.ts";
-import { tooManyFields } from "./auth/wire-headers.ts";
+import { tooManyFields } from "./auth/sigv4.ts";
 
 type LimitOf = {
   readonly [Code in RefusalCode]?:

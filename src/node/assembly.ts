@@ -15,7 +15,6 @@ import { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { startUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-proposal.ts";
 import type { ServiceParts } from "../services/parts.ts";
-import { RateLimits } from "../services/rate-limits.ts";
 import { openNodeAudit } from "./audit/node-audit.ts";
 import { backupFigures } from "./backups/backup-status.ts";
 import { backupsOf } from "./backups/node-backups.ts";
@@ -24,9 +23,8 @@ import { foundOrJoin } from "./found-or-join.ts";
 import { enrollNode, isEnrollment } from "./certificates/enrollment.ts";
 import { ManagedCertificates } from "./certificates/managed-certificates.ts";
 import { nodeCertificates, requirePeerIdentity } from "./certificates/node-certificates.ts";
-import { administratorCredentials } from "../api/auth/credential-store.ts";
+import { administratorCredentials } from "../api/auth/credentials.ts";
 import { markOfLimits } from "./config/limits-section.ts";
-import { regionCredentials } from "../api/auth/region-credentials.ts";
 import { addNodeFigures } from "./metrics/node-figures.ts";
 import { handlersOf, servicesOn } from "./node-services.ts";
 import { raftNotices, recoveryWindowsOf } from "./raft-notices.ts";
@@ -34,7 +32,7 @@ import { nodeRegions } from "./open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
 import { startRotations } from "./rotation-section.ts";
 import type { Parts, Surroundings } from "./node-parts.ts";
-import { openWires } from "./open-wires.ts";
+import { openListeners } from "./listeners.ts";
 
 const backgroundGraceMs = 1_500;
 
@@ -71,19 +69,9 @@ export async function startNode(
   const metrics = new NodeMetrics();
   const around: Surroundings = { configuration, log, clock, certificates, metrics, onFatal };
   const parts = await startParts(around);
-  const credentials = regionCredentials({
-    administrator,
-    account,
-    clock: around.clock,
-    known: parts.services.access.known,
-    keys: parts.keys,
-  });
   addNodeFigures(metrics, { ...parts, certificates, clock });
   for (const figure of backupFigures({ ...around, ...parts })) metrics.add(figure);
-  const wires = await openWires(around, parts, credentials);
-  parts.onServing((serving) => {
-    wires.grpc.setHealth(serving ? "SERVING" : "NOT_SERVING");
-  });
+  const listeners = await openListeners({ ...around, ...parts }, administrator);
   const managedCertificates = new ManagedCertificates({ ...around, services: parts.services });
   return {
     services: parts.services,
@@ -95,7 +83,7 @@ export async function startNode(
       certificates.close();
       await managedCertificates.close();
       await parts.node.resign();
-      await Promise.all([wires.grpc.close(graceMs), wires.https.close(graceMs)]);
+      await listeners.close(graceMs);
       // Without a quorum, as on the last node to stop, jobs would wait out deadlines of up to 30 s.
       const cutOff = setTimeout(parts.node.stopWaiting.bind(parts.node), backgroundGraceMs);
       const jobs = [parts.regions, parts.upkeep, parts.rotations, parts.schedule];
@@ -109,7 +97,7 @@ export async function startNode(
 }
 
 async function startParts(around: Surroundings): Promise<Parts> {
-  const { configuration, log, clock, onFatal } = around;
+  const { configuration, log, onFatal } = around;
   const { nodeId, firstStartFile } = configuration;
   // eslint-disable-next-line prefer-const -- the callbacks below may come before it is there
   let running: Parts | undefined;
@@ -142,15 +130,13 @@ async function startParts(around: Surroundings): Promise<Parts> {
   });
   const services = servicesOn({ configuration, clock: node.regionClock, node, keys, trail: audit });
   const regions = nodeRegions({ ...around, certificates: around.certificates.peer, services });
-  const rates = new RateLimits({ clock, perSecond: configuration.limits.requestsPerSecond });
   const handlers = { ...handlersOf(services), ...regions.handlers };
-  const dispatcher = new Dispatcher(services, handlers, rates);
+  const dispatcher = new Dispatcher(services, handlers);
   running = {
     node,
     keys,
     closeKeys,
     services,
-    rates,
     dispatcher,
     ...backupsOf(around, { node, services }),
     regions,

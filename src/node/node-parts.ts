@@ -9,7 +9,6 @@ import type { KeyringService } from "../services/unsealing/keyring-service.ts";
 import type { NodeUpkeep } from "../services/upkeep/node-upkeep.ts";
 import type { ServiceParts } from "../services/parts.ts";
 import type { RotationUpkeep } from "../rotation/rotation-upkeep.ts";
-import { RateLimits } from "../services/rate-limits.ts";
 import type { NodeAudit } from "./audit/node-audit.ts";
 import type { ScheduledBackups } from "./backups/scheduled-backups.ts";
 import type { Configuration } from "./config/config.ts";
@@ -32,7 +31,6 @@ export interface Parts {
   readonly keys: KeyringService;
   readonly closeKeys: () => Promise<void>;
   readonly services: ServiceParts;
-  readonly rates: RateLimits;
   readonly dispatcher: Dispatcher;
   readonly backups: BackupService;
   readonly schedule: ScheduledBackups | undefined;

@@ -12,7 +12,7 @@ import { digestBytes } from "../storage/state/state-digest.ts";
 import { backupStatusOf, type BackupStatusDeps } from "./backups/backup-status.ts";
 import type { NodeCertificates } from "./certificates/node-certificates.ts";
 import type { Configuration } from "./config/config.ts";
-import type { NodeHealth } from "../transport/https/health-routes.ts";
+import type { NodeHealth } from "../transport/https/monitoring.ts";
 
 export interface StandingParts {
   readonly configuration: Pick<Configuration, "nodeId" | "region">;

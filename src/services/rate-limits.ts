@@ -3,9 +3,8 @@
 // another was counted where it came in.
 import { TokenBuckets } from "../base/token-buckets.ts";
 import type { Clock } from "../base/clock.ts";
-import { RefusedError, type Refusal } from "../contract/errors/errors.ts";
+import { type Refusal } from "../contract/errors/errors.ts";
 import type { RateGroup } from "../contract/errors/requests.ts";
-import type { Caller } from "./authorization/caller.ts";
 import { operations, type CallName, type OperationName } from "../contract/operations.ts";
 
 /** What is counted: the operations, and what is answered besides them. */
@@ -67,17 +66,5 @@ export class RateLimits {
     const of = operations[call].rate;
     const isWithin = this.#buckets.get(of)?.take(principalArn, this.#clock.monotonicMs()) ?? true;
     return isWithin ? undefined : { code: "rate_exceeded", facts: { of } };
-  }
-
-  /** The same answers for whoever does not ask too often. They throw `rate_exceeded` as well. */
-  limited<Rest extends readonly unknown[], Answer>(
-    call: RatedCall,
-    answer: (caller: Caller, ...rest: Rest) => Answer,
-  ): (caller: Caller, ...rest: Rest) => Answer {
-    return (caller, ...rest) => {
-      const tooOften = this.admit(caller.principal.arn, call);
-      if (tooOften !== undefined) throw new RefusedError(tooOften);
-      return answer(caller, ...rest);
-    };
   }
 }

@@ -1,14 +1,15 @@
 // The unix socket on which a node's operator speaks to it. Whoever can open it is the operator: it
 // lies in a folder that only the user of the process can enter, and has a mode of its own besides.
-import { ConfigurationError } from "../base/configuration-error.ts";
 import { once } from "node:events";
 import { chmodSync, lstatSync, mkdirSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { dirname } from "node:path";
+import { z } from "zod";
+import { ConfigurationError } from "../base/configuration-error.ts";
 import { longestOrder, type NodeAnswer, type NodeOrder } from "../contract/local/node-order.ts";
-import { parseOrder } from "./operator-order.ts";
+import { shareLimits } from "../crypto/key-shares.ts";
 
-export interface OperatorSocketParts {
+export interface OperatorSocketDeps {
   readonly path: string;
   readonly answer: (order: NodeOrder) => Promise<NodeAnswer>;
   /** Told what is no refusal: the operator learns that it went wrong. */
@@ -25,7 +26,7 @@ const usualPatienceMs = 10_000;
 const connectionsMax = 16;
 
 /** Throws `ConfigurationError` when the socket cannot lie there safely. */
-export async function listenForOperator(parts: OperatorSocketParts): Promise<OperatorSocket> {
+export async function listenForOperator(parts: OperatorSocketDeps): Promise<OperatorSocket> {
   const { path } = parts;
   preparePlace(path);
   const open = new Set<Socket>();
@@ -76,7 +77,7 @@ function preparePlace(path: string): void {
   rmSync(path, { force: true });
 }
 
-function serve(socket: Socket, parts: OperatorSocketParts): void {
+function serve(socket: Socket, parts: OperatorSocketDeps): void {
   let line = "";
   const patience = setTimeout(() => {
     socket.destroy();
@@ -97,7 +98,7 @@ function serve(socket: Socket, parts: OperatorSocketParts): void {
   });
 }
 
-async function answerLine(line: string, parts: OperatorSocketParts): Promise<NodeAnswer> {
+async function answerLine(line: string, parts: OperatorSocketDeps): Promise<NodeAnswer> {
   const order = parseOrder(line);
   if (order === undefined) {
     return { kind: "refused", sentence: "The node does not understand that order" };
@@ -112,4 +113,56 @@ async function answerLine(line: string, parts: OperatorSocketParts): Promise<Nod
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : "unknown error";
+}
+
+// A line from a node's operator as an order, checked field by field: the socket is the operator's
+// own, and a slip of the hand is answered with a sentence like anybody else's.
+
+const secretText = z.string().min(1).max(4_096);
+const absolutePath = z.string().startsWith("/").max(4_096);
+const kind = <Kind extends string>(name: Kind): z.ZodLiteral<Kind> => z.literal(name);
+
+const keyProof = z.discriminatedUnion("kind", [
+  z.strictObject({ kind: kind("own_source") }),
+  z.strictObject({ kind: kind("passphrase"), passphrase: secretText }),
+  z.strictObject({ kind: kind("share"), share: secretText }),
+  z.strictObject({ kind: kind("key_file"), file: absolutePath }),
+]);
+
+const shares = z
+  .strictObject({
+    kind: kind("shares"),
+    count: z.int().min(shareLimits.threshold).max(shareLimits.count),
+    threshold: z.int().min(shareLimits.threshold),
+  })
+  .refine(({ count, threshold }) => threshold <= count);
+
+const nextSeal = z.discriminatedUnion("kind", [
+  z.strictObject({ kind: kind("passphrase"), passphrase: secretText.min(12) }),
+  shares,
+  z.strictObject({ kind: kind("key_file"), file: absolutePath }),
+  z.strictObject({ kind: kind("command") }),
+]);
+
+const nodeOrder = z.discriminatedUnion("kind", [
+  z.strictObject({ kind: kind("status") }),
+  z.strictObject({ kind: kind("lock") }),
+  z.strictObject({ kind: kind("unlock"), proof: keyProof }),
+  z.strictObject({
+    kind: kind("prepare_seal"),
+    proofs: z.array(keyProof).max(shareLimits.count),
+    next: nextSeal,
+  }),
+  z.strictObject({ kind: kind("confirm_seal"), sealId: z.string().max(64) }),
+]);
+
+/** Nothing when it is no order. What is wrong with it is not told: it may hold a passphrase. */
+export function parseOrder(line: string): NodeOrder | undefined {
+  let value: unknown;
+  try {
+    value = JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+  return nodeOrder.safeParse(value).data;
 }

@@ -2,8 +2,7 @@
 import type { Server, Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
 import type { OnLimit } from "../observability/limit-names.ts";
-import { callerNetwork } from "../api/auth/caller-network.ts";
-import type { TrustedProxies } from "../api/auth/trusted-proxies.ts";
+import { callerNetwork, type TrustedProxies } from "../api/auth/client-address.ts";
 
 /** The certificate chain and its key, in PEM: of now, never to be copied. */
 export interface ServerIdentity {

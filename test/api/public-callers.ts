@@ -54,7 +54,10 @@ export class GrpcWire implements Disposable {
   readonly #client: grpc.Client;
   readonly #metadata = new grpc.Metadata();
 
-  constructor({ grpc: address, tls, folder }: WholeNode, { authorization, isPeer }: GrpcCaller) {
+  constructor(
+    { grpc: address, tls, folder }: Pick<WholeNode, "grpc" | "tls" | "folder">,
+    { authorization, isPeer }: GrpcCaller,
+  ) {
     const own = isPeer === true ? ["peer.key", "peer.crt"] : [];
     const [key, cert] = own.map((name) => readFileSync(join(folder, name)));
     const credentials = grpc.credentials.createSsl(Buffer.from(tls.cert), key, cert);
@@ -107,9 +110,11 @@ export interface HttpsCaller extends SigningChoices {
 
 export type AwsOperationName = SecretOperationName | "AssumeRole" | "GetCallerIdentity";
 
+type HttpsNode = Pick<WholeNode, "httpsPort" | "tls" | "folder">;
+
 /** Gives `allowed`, or the exception of AWS that says who somebody is not. */
 export async function askOverHttps(
-  node: WholeNode,
+  node: HttpsNode,
   operation: AwsOperationName,
   { authorization, isPeer, ...signing }: HttpsCaller,
 ): Promise<Verdict> {
@@ -165,7 +170,7 @@ interface Received {
 }
 
 function sent(
-  { httpsPort: port, tls, folder }: WholeNode,
+  { httpsPort: port, tls, folder }: HttpsNode,
   { headers, body }: RawRequest,
   isPeer: true | undefined,
 ): Promise<Received> {

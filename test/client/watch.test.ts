@@ -12,9 +12,8 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { WatchOptions } from "../../src/client/watch.ts";
 import type { WatchRequest, WatchResponse } from "../../src/generated/public-contract.ts";
-import type { WatchSecrets } from "../../src/transport/grpc/watch-handlers.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
-import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
+import { serveRegion, token, type GrpcRegion, type WatchSecrets } from "../support/grpc-region.ts";
 
 /** Clients begin with the first node, and do not wait. */
 const eager: World = {

@@ -10,21 +10,14 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { createServer } from "node:https";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { systemClock } from "../../src/base/clock.ts";
-import { systemEntropy } from "../../src/base/entropy.ts";
 import {
   loadAdministrator,
   loadConfiguration,
   parseAddress,
 } from "../../src/node/config/config.ts";
-import { administratorCredentials } from "../../src/api/auth/credential-store.ts";
-import { clusterHandlers } from "../../src/transport/grpc/cluster-handlers.ts";
+import { administratorCredentials } from "../../src/api/auth/credentials.ts";
 import { listenGrpc } from "../../src/transport/grpc/listen.ts";
-import {
-  operationHandlers,
-  type CallOperation,
-} from "../../src/transport/grpc/operation-handlers.ts";
-import { regionOperationNames } from "../../src/contract/operations.ts";
+import { grpcDefaults, testPipeline } from "../support/test-pipeline.ts";
 
 const { values } = parseArgs({ options: { config: { type: "string" } } });
 const configuration = loadConfiguration(values.config ?? "");
@@ -63,33 +56,22 @@ server.listen(parseAddress(listen.https));
 process.on("SIGTERM", () => process.exit(0));
 
 const credentials = administratorCredentials({ ...administrator, account });
-const parts = {
-  authenticate: (token: string) => credentials.bearerToken(token),
-  clock: systemClock,
-  entropy: systemEntropy,
-  onInternalError: (error: unknown) => {
-    console.error(error);
-  },
-};
 const answers: Readonly<Record<string, () => object>> = {
   InviteMember: () => ({ token: `ticket of ${nodeId}`, through: [listen.peer] }),
   ListMembers: () => ({ leader, members: members().map((id) => ({ nodeId: id })) }),
 };
-const answer = ((operation: string) =>
-  Promise.resolve(answers[operation]?.() ?? {})) as CallOperation;
 await listenGrpc({
+  ...grpcDefaults,
+  pipeline: testPipeline({
+    credentials,
+    call: (operation) => Promise.resolve(answers[operation]?.() ?? {}),
+    status: () => Promise.resolve({ members: [] }),
+    onInternalError: console.error,
+  }),
   address: listen.grpc,
   tls: { cert: identity.cert.toString(), key: identity.key.toString() },
-  secrets: {},
-  keys: {},
-  backup: {},
-  rotation: {},
-  regions: operationHandlers(regionOperationNames, answer, parts),
-  watch: {},
-  access: {},
-  cluster: clusterHandlers(() => Promise.resolve({ members: [] }), answer, parts),
   reflection: "off",
-  calls: parts,
+  server: "lean",
 });
 
 function members(): readonly string[] {

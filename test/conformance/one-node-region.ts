@@ -37,7 +37,7 @@ export interface WholeNode extends AsyncDisposable {
   restart(meanwhile: () => void): Promise<void>;
 }
 
-export async function startWholeNode(): Promise<WholeNode> {
+export async function startWholeNode(tickMs = 10): Promise<WholeNode> {
   const folder = await folderInMemory();
   const [grpc, https, peer] = await findFreePorts(3);
   const credentials = mintCredentials("administrator");
@@ -52,6 +52,7 @@ export async function startWholeNode(): Promise<WholeNode> {
       },
       tls,
       administrator: administratorOf(credentials),
+      tickMs,
     }),
   );
   const start = (): Promise<RunningNode> =>
@@ -110,13 +111,14 @@ interface ConfigurationParts {
   readonly listen: { readonly grpc: string; readonly https: string; readonly peer: string };
   readonly tls: { readonly cert: string; readonly key: string };
   readonly administrator: object;
+  readonly tickMs?: number;
   /** Where the node gets its unseal key; from a file unless said otherwise. */
   readonly unseal?: ConfigurationFile["unseal"];
 }
 
 export async function writeConfiguration(
   folder: string,
-  { listen, tls, administrator, unseal }: ConfigurationParts,
+  { listen, tls, administrator, unseal, tickMs = 10 }: ConfigurationParts,
 ): Promise<string> {
   const self = { clusterId: clusterId("c0ffee"), region: home.region, nodeId: nodeId("n1") };
   const authority = await peerAuthority();
@@ -147,7 +149,7 @@ export async function writeConfiguration(
       firstStartFile: write("first-start.json", JSON.stringify(firstStartOf())),
       hostNames: ["localhost", "127.0.0.1"],
       limits: ampleLimits,
-      raft: { tickMs: 10, electionTicks: 5 },
+      raft: { tickMs, electionTicks: 5 },
       logLevel: "silent",
     }),
   );

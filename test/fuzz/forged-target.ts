@@ -1,6 +1,6 @@
 // Requests that somebody signed, changed by somebody who knows how they are signed and has no key:
 // each is well-formed, says something else than what was signed, and is refused.
-import type { CredentialStore, Signer } from "../../src/api/auth/credential-store.ts";
+import type { CredentialStore, Signer } from "../../src/api/auth/credentials.ts";
 import {
   headerOf,
   withExtraHeader,

@@ -1,12 +1,8 @@
 // Signed requests, changed: each is refused, or says to the letter what somebody signed.
 import { createHash } from "node:crypto";
 import { epochMs } from "../../src/base/ids.ts";
-import {
-  administratorCredentials,
-  type CredentialStore,
-} from "../../src/api/auth/credential-store.ts";
-import { readSignatureClaim, verifySignature } from "../../src/api/auth/sigv4.ts";
-import { readHeaders } from "../../src/api/auth/wire-headers.ts";
+import { administratorCredentials, type CredentialStore } from "../../src/api/auth/credentials.ts";
+import { readSignatureClaim, verifySignature, readHeaders } from "../../src/api/auth/sigv4.ts";
 import {
   accessKeyId,
   administrator,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { grpcServers } from "../../src/transport/grpc/front-end.ts";
+import { grpcServers } from "../../src/transport/grpc/server.ts";
 import { fuzzedFleet } from "./fuzzed-fleet.ts";
 import { fuzzWires } from "./wire-fuzz.ts";
 

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { beforeEach, describe, it } from "mocha";
 import { administrator, assertRefused, callerOf, serviceNode, token } from "./service-node.ts";
-import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
-import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
 import { operations as rows, type OperationName } from "../../src/contract/operations.ts";
 import {
   defaultRequestRates,
@@ -10,6 +9,7 @@ import {
   type RequestRates,
 } from "../../src/services/rate-limits.ts";
 import { SetClock } from "../support/set-clock.ts";
+import { authenticatedAs, pipelineCalls } from "../support/test-pipeline.ts";
 
 const me = administrator.arn;
 
@@ -86,26 +86,34 @@ describe("RateLimits", () => {
     assert.equal(strict.admit(`${me}2`, "CreateSecret"), undefined);
   });
 
-  it("counts what is answered besides the operations, before it is begun", () => {
-    const strict = new RateLimits({ clock, perSecond: onePerSecond() });
+  it("counts what is answered besides the operations, before it is begun", async () => {
+    const rates = new RateLimits({ clock, perSecond: onePerSecond() });
     let begun = 0;
-    for (const call of ["Watch", "CreateBackup", "Status"] as const) {
-      const answer = strict.limited(call, (_caller, more: number) => (begun += more));
+    const status = () => Promise.resolve({ begun: (begun += 1) });
+    const stream = () => Readable.from([status()]);
+    const choices = { rates, status, streams: { Watch: stream, CreateBackup: stream } };
+    for (const name of ["Watch", "CreateBackup", "Status"] as const) {
+      const answer = async () => {
+        const { request, time } = await authenticatedAs(callerOf(clock), choices);
+        if (name === "Status") return request.call(name, {}, time);
+        for await (const message of request.stream(name, {}, time)) return message;
+        return undefined;
+      };
 
-      assert.equal(answer(callerOf(clock), 1), begun);
-      assert.throws(() => answer(callerOf(clock), 1), /Rate exceeded/);
+      assert.deepEqual(await answer(), { begun });
+      await assert.rejects(answer(), /Rate exceeded/);
     }
     assert.equal(begun, 3);
   });
 });
 
-describe("Dispatcher.call, too often", () => {
+describe("Calls through the pipeline, too often", () => {
   it("refuses before it looks at the request, and wipes the value", async () => {
     const node = await serviceNode();
     const rates = new RateLimits({ clock: node.clock, perSecond: onePerSecond() });
-    const dispatcher = new Dispatcher(node.parts, secretHandlers, rates);
+    const limited = pipelineCalls({ rates, call: node.dispatcher.call.bind(node.dispatcher) });
     const call = (secretBinary: Uint8Array, name?: string) =>
-      dispatcher.call("CreateSecret", callerOf(node.clock), {
+      limited("CreateSecret", callerOf(node.clock), {
         name,
         secretBinary,
         clientRequestToken: token(1),
@@ -124,18 +132,17 @@ describe("Dispatcher.call, too often", () => {
     const leader = await serviceNode();
     const follower = await serviceNode({ peer: leader, seed: "follower" });
     const perSecond = onePerSecond();
-    const atLeader = new Dispatcher(
-      leader.parts,
-      secretHandlers,
-      new RateLimits({ clock: leader.clock, perSecond }),
-    );
-    follower.group.follow((request) => atLeader.serveForwarded(request));
+    const atLeader = pipelineCalls({
+      rates: new RateLimits({ clock: leader.clock, perSecond }),
+      call: leader.dispatcher.call.bind(leader.dispatcher),
+    });
+    follower.group.follow((request) => leader.dispatcher.serveForwarded(request));
     const draft = (name: string) => ({ name, clientRequestToken: token(1) });
-    await atLeader.call("CreateSecret", callerOf(leader.clock), draft("one"));
+    await atLeader("CreateSecret", callerOf(leader.clock), draft("one"));
 
     await follower.call("CreateSecret", draft("two"));
 
-    const again = atLeader.call("CreateSecret", callerOf(leader.clock), draft("three"));
+    const again = atLeader("CreateSecret", callerOf(leader.clock), draft("three"));
     await assertRefused(again, "rate_exceeded");
   });
 });

@@ -1,30 +1,21 @@
 // A real gRPC listener over TLS on loopback, whose operations are whatever the test says.
 import { after, before, describe, type Suite } from "mocha";
 import type { Principal } from "../../src/access/principal.ts";
-import { systemClock } from "../../src/base/clock.ts";
-import { systemEntropy } from "../../src/base/entropy.ts";
-import type { StatusResponse } from "../../src/generated/public-contract.ts";
-import { backupHandlers, type CreateBackup } from "../../src/transport/grpc/backup-handlers.ts";
-import { clusterHandlers, type ReadStatus } from "../../src/transport/grpc/cluster-handlers.ts";
-import { grpcServers, type GrpcServer } from "../../src/transport/grpc/front-end.ts";
+import type {
+  CreateBackupResponse,
+  StatusResponse,
+  WatchRequest,
+  WatchResponse,
+} from "../../src/generated/public-contract.ts";
+import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
 import { listenGrpc, type GrpcListener } from "../../src/transport/grpc/listen.ts";
-import {
-  operationHandlers,
-  type CallOperation,
-} from "../../src/transport/grpc/operation-handlers.ts";
-import type { FailedCall, UnaryParts } from "../../src/transport/grpc/unary.ts";
-import { watchHandlers, type WatchSecrets } from "../../src/transport/grpc/watch-handlers.ts";
 import type { ConnectionLimits } from "../../src/transport/tls-connections.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
-import {
-  accessOperationNames,
-  keyOperationNames,
-  backupOperationNames,
-  regionOperationNames,
-  rotationOperationNames,
-  secretOperationNames,
-} from "../../src/contract/operations.ts";
 import { loopbackCertificate, type TestCertificate } from "./test-certificates.ts";
+import { ClientCertificates } from "../../src/api/auth/client-certificates.ts";
+import type { FailedRequest, PipelineDeps } from "../../src/api/pipeline.ts";
+import type { OnLimit } from "../../src/observability/limit-names.ts";
+import { definedOf, grpcDefaults, testPipeline, type PipelineChoices } from "./test-pipeline.ts";
 
 export const token = "hft_for-tests-only";
 
@@ -37,11 +28,13 @@ export const administrator: Principal = {
 /** The operations as a test writes them: any request, any answer. */
 export type FakeCall = (operation: string, caller: Caller, request: object) => Promise<object>;
 
+export type WatchSecrets = (caller: Caller, request: WatchRequest) => AsyncIterable<WatchResponse>;
+
 export interface GrpcRegion extends AsyncDisposable {
   readonly endpoint: string;
   readonly port: number;
   readonly ca: string;
-  readonly internalErrors: readonly (readonly [error: unknown, failed: FailedCall])[];
+  readonly internalErrors: readonly (readonly [error: unknown, failed: FailedRequest])[];
   readonly listener: GrpcListener;
 }
 
@@ -50,17 +43,17 @@ export interface RegionOptions {
   readonly reflection?: "on" | "off";
   readonly status?: StatusResponse;
   /** In place of `status`. */
-  readonly readStatus?: ReadStatus;
-  readonly backup?: CreateBackup;
+  readonly readStatus?: (caller: Caller) => Promise<StatusResponse>;
+  readonly backup?: (caller: Caller) => AsyncIterable<CreateBackupResponse>;
   readonly watch?: WatchSecrets;
-  readonly authenticate?: UnaryParts["authenticate"];
+  readonly authenticate?: PipelineChoices["authenticate"];
   readonly server?: GrpcServer;
-  readonly failedSignIns?: UnaryParts["failedSignIns"];
+  readonly failedSignIns?: PipelineDeps["throttle"];
   readonly isLocked?: () => boolean;
   readonly connections?: Partial<ConnectionLimits>;
   readonly oldest?: "TLSv1.2";
-  /** What is told of calls and of limits. */
-  readonly told?: Pick<UnaryParts, "onTurnedAway" | "onLimit">;
+  readonly onLimit?: OnLimit;
+  readonly audit?: PipelineDeps["audit"];
 }
 
 /** A region that has nothing to back up, and in which nothing happens. */
@@ -76,10 +69,6 @@ export async function* failingWith(error: Error): AsyncGenerator<never> {
 
 /** What regions are served with that the tests begin now. */
 let current: GrpcServer = "grpc-js";
-
-function chosen(server: GrpcServer | undefined): GrpcServer {
-  return server ?? current;
-}
 
 /** The same tests over each server of gRPC: whoever calls must not be able to tell them apart. */
 export function describeOverServers(
@@ -107,63 +96,45 @@ function testCertificate(): Promise<TestCertificate> {
   return certificate;
 }
 
-function signInsOf({
-  authenticate = (shown) => (shown === token ? administrator : undefined),
-  failedSignIns,
-}: {
-  readonly authenticate: UnaryParts["authenticate"] | undefined;
-  readonly failedSignIns: UnaryParts["failedSignIns"] | undefined;
-}): Pick<UnaryParts, "authenticate" | "failedSignIns"> {
-  return { authenticate, ...(failedSignIns === undefined ? {} : { failedSignIns }) };
+function ignoreLimit(): void {
+  // Most tests count none.
+}
+
+function pipelineOf(
+  call: FakeCall,
+  options: RegionOptions,
+  onInternalError: PipelineDeps["onInternalError"],
+): ReturnType<typeof testPipeline> {
+  const { status = { members: [] }, backup = nothing, watch = nothing, onLimit } = options;
+  const { failedSignIns, isLocked, audit } = options;
+  return testPipeline({
+    call,
+    status: options.readStatus ?? (() => Promise.resolve(status)),
+    streams: { Watch: watch, CreateBackup: backup },
+    authenticate:
+      options.authenticate ?? ((shown) => (shown === token ? administrator : undefined)),
+    metrics: { countRequest: () => undefined, countLimit: onLimit ?? ignoreLimit },
+    onInternalError,
+    ...definedOf({ throttle: failedSignIns, isSealed: isLocked, audit }),
+  });
 }
 
 export async function serveRegion(
   call: FakeCall,
-  {
-    port = 0,
-    reflection = "off",
-    status = { members: [] },
-    readStatus = () => Promise.resolve(status),
-    backup = nothing,
-    watch = nothing,
-    authenticate,
-    failedSignIns,
-    isLocked = () => false,
-    connections = {},
-    oldest,
-    told,
-    server,
-  }: RegionOptions = {},
+  options: RegionOptions = {},
 ): Promise<GrpcRegion> {
+  const { port = 0, reflection = "off", connections = {}, oldest, server = current } = options;
   const tls = await testCertificate();
-  const internalErrors: (readonly [unknown, FailedCall])[] = [];
-  const parts: UnaryParts = {
-    ...signInsOf({ authenticate, failedSignIns }),
-    ...told,
-    isLocked,
-    clock: systemClock,
-    entropy: systemEntropy,
-    onInternalError: (error, failed) => {
-      internalErrors.push([error, failed]);
-    },
-  };
+  const internalErrors: (readonly [unknown, FailedRequest])[] = [];
   const listener = await listenGrpc({
+    ...grpcDefaults,
+    pipeline: pipelineOf(call, options, (...failure) => internalErrors.push(failure)),
+    certificates: new ClientCertificates(),
+    onLimit: options.onLimit ?? ignoreLimit,
     address: `127.0.0.1:${port}`,
     tls: { ...tls, oldest },
-    secrets: operationHandlers(secretOperationNames, call as CallOperation, parts),
-    rotation: operationHandlers(rotationOperationNames, call as CallOperation, parts),
-    access: operationHandlers(accessOperationNames, call as CallOperation, parts),
-    keys: operationHandlers(keyOperationNames, call as CallOperation, parts),
-    cluster: clusterHandlers(readStatus, call as CallOperation, parts),
-    regions: operationHandlers(regionOperationNames, call as CallOperation, parts),
-    backup: {
-      ...backupHandlers(backup, parts),
-      ...operationHandlers(backupOperationNames, call as CallOperation, parts),
-    },
-    watch: watchHandlers(watch, parts),
     reflection,
-    calls: parts,
-    server: chosen(server),
+    server,
     connections,
   });
   return {

@@ -9,7 +9,7 @@ import {
   tlsOptions,
   type ConnectionLimits,
 } from "../../src/transport/tls-connections.ts";
-import { TrustedProxies } from "../../src/api/auth/trusted-proxies.ts";
+import { TrustedProxies } from "../../src/api/auth/client-address.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
 
 let certificate: Promise<TestCertificate> | undefined;

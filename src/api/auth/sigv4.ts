@@ -11,11 +11,18 @@ import type { EpochMs } from "../../base/ids.ts";
 import { isSameSecret } from "../../crypto/same-secret.ts";
 import { decodeRequest } from "../../contract/codec.ts";
 import { operationKind, operations, secretOperationNames } from "../../contract/operations.ts";
-import type { CredentialStore } from "./credential-store.ts";
-import { parseAuthorization, type Authorization } from "./authorization-header.ts";
-import { canonicalRequest, sha256Hex, sign, stringToSign, type Scope } from "./signature.ts";
-import { parseSignedTime, skewReason, validUntil } from "./signed-time.ts";
-import type { WireHeaders } from "./wire-headers.ts";
+import type { CredentialStore } from "./credentials.ts";
+import {
+  canonicalRequest,
+  sha256Hex,
+  sign,
+  stringToSign,
+  parseSignedTime,
+  skewReason,
+  validUntil,
+  type Scope,
+} from "./signature.ts";
+import { remembering } from "../../base/lru-cache.ts";
 
 /** What the headers claim, in a form that can be checked. Nobody is anybody yet. */
 export interface SignatureClaim {
@@ -37,7 +44,7 @@ export interface Verification {
  * Refuses with missing_authentication, incomplete_signature or invalid_signature.
  */
 export function readSignatureClaim(
-  { values, repeated }: WireHeaders,
+  { values, repeated }: RequestHeaders,
   ownRegion: string,
   service = "secretsmanager",
   standsInFor: readonly string[] = [],
@@ -212,4 +219,146 @@ function mismatch(cause: string): RefusedError {
     "The request signature we calculated does not match the signature you provided. Check your " +
     "AWS Secret Access Key and signing method. Consult the service documentation for details.";
   return new RefusedError({ code: "invalid_signature", facts: { reason } }, { cause });
+}
+
+// The Authorization header of Signature Version 4, by a strict grammar: one way to write it.
+
+export interface Authorization {
+  readonly accessKeyId: string;
+  /** `yyyymmdd`. */
+  readonly date: string;
+  readonly region: string;
+  readonly service: string;
+  /** Lower-case, in ascending order, each once. */
+  readonly signedHeaders: readonly string[];
+  /** 64 lower-case hexadecimal digits. */
+  readonly signature: string;
+}
+
+const lengthLimit = 2048;
+const signedHeaderLimit = 32;
+
+const whole =
+  /^AWS4-HMAC-SHA256 Credential=([^ ,]+), ?SignedHeaders=([^ ,]+), ?Signature=([^ ,]+)$/;
+const credential = /^(\w{3,128})\/(\d{8})\/([a-z0-9-]+)\/([a-z0-9-]+)\/aws4_request$/;
+const headerName = /^[a-z0-9!#$%&'*+.^_`|~-]+$/;
+const signatureDigits = /^[0-9a-f]{64}$/;
+
+/** Refuses with incomplete_signature, in the words of AWS where it has some. */
+export function parseAuthorization(text: string): Authorization {
+  if (text.length > lengthLimit) throw incomplete("The Authorization header is too long.");
+  if (!text.startsWith("AWS4-HMAC-SHA256 ")) {
+    throw incomplete("The Authorization header does not begin with AWS4-HMAC-SHA256.");
+  }
+  const [, scopeText, headersText, signature] = whole.exec(text) ?? [];
+  if (scopeText === undefined || headersText === undefined || signature === undefined) {
+    throw incomplete(missingParameters(text));
+  }
+  if (!signatureDigits.test(signature)) {
+    throw incomplete("The Signature of the Authorization header is not 64 hexadecimal digits.");
+  }
+  const { accessKeyId, date, region, service } = parseCredential(scopeText);
+  const signedHeaders = parseSignedHeaders(headersText);
+  return { accessKeyId, date, region, service, signedHeaders, signature };
+}
+
+type Credential = Pick<Authorization, "accessKeyId" | "date" | "region" | "service">;
+
+const parseCredential = remembering((text): Credential => {
+  const match = credential.exec(text);
+  if (match === null) {
+    throw incomplete("The Credential of the Authorization header is not a credential scope.");
+  }
+  const [, accessKeyId = "", date = "", region = "", service = ""] = match;
+  return { accessKeyId, date, region, service };
+});
+
+const parseSignedHeaders = remembering((text): readonly string[] => {
+  const names = text.split(";");
+  const isCanonical =
+    names.length <= signedHeaderLimit &&
+    names.every((name, at) => headerName.test(name) && (at === 0 || (names[at - 1] ?? "") < name));
+  if (!isCanonical) {
+    throw incomplete("The SignedHeaders of the Authorization header are not a sorted list.");
+  }
+  return names;
+});
+
+function missingParameters(text: string): string {
+  const missing = ["Credential", "Signature", "SignedHeaders"].filter(
+    (name) => !text.includes(`${name}=`),
+  );
+  if (missing.length === 0) return "The Authorization header is not well formed.";
+  return missing.map((name) => `Authorization header requires '${name}' parameter.`).join(" ");
+}
+
+function incomplete(reason: string): RefusedError {
+  return refuseCall("incomplete_signature", { reason });
+}
+
+// Header fields as they came over the wire. Node joins repeated fields, drops a second
+// Authorization and lets the first of two Hosts win, so nothing here looks at `request.headers`.
+
+export interface RequestHeaders {
+  /** By lower-case name; of a repeated field, the first. */
+  readonly values: ReadonlyMap<string, string>;
+  /** Lower-case names that came more than once. */
+  readonly repeated: ReadonlySet<string>;
+}
+
+const fieldLimit = 64;
+export const tooManyFields = "There are too many header fields.";
+
+/** Fields whose meaning must not depend on who counts them. */
+const never = { repeated: /^(?:host|authorization|content-|transfer-encoding$|x-amz-)/ };
+
+/** What no AWS client sends here, and what would let two readers see two requests. */
+const unwelcome = ["upgrade", "trailer", "content-encoding"];
+
+/**
+ * Reads `IncomingMessage.rawHeaders`: name and value in turn.
+ *
+ * Refuses with malformed_request more than 64 fields, control characters, a field that frames or
+ * signs the request and is repeated or not ASCII, and fields that change how the body is read.
+ */
+export function readHeaders(rawHeaders: readonly string[]): RequestHeaders {
+  if (rawHeaders.length > 2 * fieldLimit) throw malformedHead(tooManyFields);
+  const values = new Map<string, string>();
+  const repeated = new Set<string>();
+  for (let at = 0; at + 1 < rawHeaders.length; at += 2) {
+    const name = (rawHeaders[at] ?? "").toLowerCase();
+    const value = rawHeaders[at + 1] ?? "";
+    if (!isAcceptable(name, value)) throw malformedHead("A header value is not plain ASCII.");
+    if (values.has(name)) repeated.add(name);
+    else values.set(name, value);
+  }
+  checkFraming(values, repeated);
+  return { values, repeated };
+}
+
+/**
+ * Not every reader takes folded lines, tabs and NUL the same way. Bytes beyond ASCII are harmless
+ * in other fields: a user agent may name its system in the local language.
+ */
+function isAcceptable(name: string, value: string): boolean {
+  if (/^[\x20-\x7e]*$/.test(value)) return true;
+  return !never.repeated.test(name) && /^[\x20-\x7e\x80-\xff]*$/.test(value);
+}
+
+function checkFraming(values: ReadonlyMap<string, string>, repeated: ReadonlySet<string>): void {
+  for (const name of repeated) {
+    if (never.repeated.test(name)) throw malformedHead("A header field is there more than once.");
+  }
+  if (unwelcome.some((name) => values.has(name))) {
+    throw malformedHead("Upgrade, Trailer and Content-Encoding are not accepted.");
+  }
+  const transferEncoding = values.get("transfer-encoding");
+  if (transferEncoding === undefined) return;
+  if (transferEncoding !== "chunked" || values.has("content-length")) {
+    throw malformedHead("The length of the body is not clear.");
+  }
+}
+
+export function malformedHead(reason: string): RefusedError {
+  return refuseCall("malformed_request", { reason });
 }

@@ -19,12 +19,12 @@ import type { Log } from "../../observability/log.ts";
 import type { NodeTrail, KeyringHolder } from "../../services/parts.ts";
 import type { NodeCertificates } from "../certificates/node-certificates.ts";
 import type { Configuration } from "../config/config.ts";
-import { AuditedCalls } from "../../api/audited-calls.ts";
+import { AuditGate } from "../../api/audit-gate.ts";
 import { warnOfDrops } from "./drop-warnings.ts";
 import { NodeEvents } from "./node-events.ts";
 
 export interface NodeAudit extends NodeTrail {
-  readonly calls: AuditedCalls;
+  readonly gate: AuditGate;
   /** Called when something has moved on: tells what the node did by itself. Cheap. */
   poll(node: AuditedNode, keys: Pick<KeyringHolder, "status">): void;
   /** Told of what the node's operator asked for, and whether it was done. */
@@ -66,9 +66,9 @@ export async function openNodeAudit(parts: NodeAuditParts): Promise<NodeAudit> {
   const events = new NodeEvents(tell);
   tell("StartNode");
   tellOfCertificates(parts, tell);
-  const calls = new AuditedCalls({ region, account, clock, entropy, trail: trail ?? nowhere });
+  const gate = new AuditGate({ region, account, clock, entropy, trail: trail ?? nowhere });
   return {
-    calls,
+    gate,
     poll: (node, keys) => {
       const { role, term } = node.status();
       events.poll({ role, term, isOpen: keys.status().kind === "open", view: node.view });
@@ -78,7 +78,7 @@ export async function openNodeAudit(parts: NodeAuditParts): Promise<NodeAudit> {
       if (trail === undefined) return;
       await Promise.all(each.map((told) => trail.recordFirst(serviceEvent(home, name, told))));
     },
-    recorded: calls.recorded.bind(calls),
+    recorded: gate.recorded.bind(gate),
     tellOrder: (order, outcome) => {
       tell("OperateNode", { order, outcome });
     },

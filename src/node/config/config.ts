@@ -14,10 +14,10 @@ import { firstStartSchema } from "./first-start-schema.ts";
 import { auditSection, withSeenPaths } from "./audit-section.ts";
 import { backupSection, withBackupPaths } from "./backup-section.ts";
 import { rotationSection } from "./function-section.ts";
-import { defaultGrpcServer, grpcServers } from "../../transport/grpc/front-end.ts";
+import { defaultGrpcServer, grpcServers } from "../../transport/grpc/server.ts";
 import { limitsSection, wholeNumber } from "./limits-section.ts";
 import { tlsSection } from "./tls-section.ts";
-import { trustedProxiesSection } from "../../api/auth/trusted-proxies.ts";
+import { trustedProxiesSection } from "../../api/auth/client-address.ts";
 import { unsealSection, type UnsealSection } from "./unseal-section.ts";
 import { watchSection } from "./watch-section.ts";
 

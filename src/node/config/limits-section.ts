@@ -6,7 +6,7 @@ import type { RateGroup } from "../../contract/errors/requests.ts";
 import { defaultRegionSecretLimit, defaultSecretLimits } from "../../secrets/limits.ts";
 import type { ServiceLimits } from "../../services/parts.ts";
 import { defaultRequestRates } from "../../services/rate-limits.ts";
-import { defaultFailedSignIns } from "../../api/auth/failed-sign-ins.ts";
+import { defaultThrottle } from "../../api/auth/login-throttle.ts";
 import { defaultConnectionLimits } from "../../transport/tls-connections.ts";
 
 /** A whole number; its sentence names both ends. */
@@ -73,15 +73,15 @@ const quotas = z.strictObject({
 /** Of one network, and with one access key. */
 const failedSignIns = z.strictObject({
   perMinute: wholeNumber({ from: 1, to: 1_000_000 })
-    .default(defaultFailedSignIns.perMinute)
+    .default(defaultThrottle.perMinute)
     .describe(
       "Failures per minute, of one address or one access key, that are rejected without delay.",
     ),
   delayMs: wholeNumber({ from: 0, to: 5_000 })
-    .default(defaultFailedSignIns.delayMs)
+    .default(defaultThrottle.delayMs)
     .describe("The delay for each further failure. Valid requests are never delayed."),
   waiting: wholeNumber({ from: 8, to: 4_000 })
-    .default(defaultFailedSignIns.waiting)
+    .default(defaultThrottle.waiting)
     .describe(
       "Maximum delayed responses at a time, an eighth of them for one address. Further failures are rejected immediately.",
     ),

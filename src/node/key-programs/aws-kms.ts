@@ -8,9 +8,9 @@ import {
   sign,
   signingKey,
   stringToSign,
+  formatSignedTime,
   type Scope,
 } from "../../api/auth/signature.ts";
-import { formatSignedTime } from "../../api/auth/signed-time.ts";
 import { awsCredentials, awsEndpoint, type AwsCredentials } from "./aws-credentials.ts";
 import {
   jsonField,

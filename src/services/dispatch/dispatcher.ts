@@ -1,7 +1,6 @@
-// Every operation of every wire comes through here: checked against the model, run on the node that
-// may run it, or forwarded to the leader once.
+// Validates an operation, then runs it on this node or forwards it to the leader once. Callers
+// reach it through api/pipeline.ts; the node's own jobs call it directly.
 import type { RequestFacts } from "../../access/access-facts.ts";
-import { shareOf } from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
@@ -27,20 +26,16 @@ import {
 import { validateRequest } from "../../contract/validate-request.ts";
 import { requireKeyring, type ServiceParts } from "../parts.ts";
 import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-codec.ts";
-import type { RateLimits } from "../rate-limits.ts";
 import { addressedCaller } from "../stand-in.ts";
 import { requireOwnName } from "../node-caller.ts";
 
 export class Dispatcher {
   readonly #parts: ServiceParts;
   readonly #handlers: Handlers;
-  readonly #rates: Pick<RateLimits, "admit"> | undefined;
 
-  /** Without `rates` everybody may ask as often as they like. */
-  constructor(parts: ServiceParts, handlers: Handlers, rates?: Pick<RateLimits, "admit">) {
+  constructor(parts: ServiceParts, handlers: Handlers) {
     this.#parts = parts;
     this.#handlers = handlers;
-    this.#rates = rates;
   }
 
   /**
@@ -54,8 +49,6 @@ export class Dispatcher {
     draft: DraftOf<Name>,
   ): Promise<ResponseOf<Name>> {
     try {
-      const tooOften = this.#rates?.admit(shareOf(caller.principal), operation);
-      if (tooOften !== undefined) throw new RefusedError(tooOften);
       const runsHere = !isForLeader(operation) || this.#parts.group.leadership().kind === "leader";
       if (!runsHere) return await this.#forward(operation, caller, draft);
       const noted: NotedIndex = { index: undefined };
@@ -205,7 +198,7 @@ function isForLeader(operation: OperationName): boolean {
   return kind === "write" || kind === "lead";
 }
 
-function wipeBinary(draft: object): void {
+export function wipeBinary(draft: object): void {
   if ("secretBinary" in draft && draft.secretBinary instanceof Uint8Array) {
     draft.secretBinary.fill(0);
   }

@@ -59,7 +59,7 @@ export class HealthService {
 
   #watch(call: HealthStream): void {
     if (this.#watchers.size >= watchersMost) {
-      const details = "Too many health streams are open. Ask with Check.";
+      const details = "Too many health streams are open. Use Check instead.";
       call.emit("error", { code: status.RESOURCE_EXHAUSTED, details });
       return;
     }

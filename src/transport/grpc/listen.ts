@@ -1,44 +1,28 @@
 // The gRPC listener for clients: TLS, limits, the public services, health, and reflection if asked.
-import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
-import type { TLSSocket } from "node:tls";
-import { publicService, type PublicService } from "../../base/public-services.ts";
-import type { ShownCertificates } from "../../api/auth/shown-certificates.ts";
+import { createServer, type TLSSocket } from "node:tls";
+import type { AddressInfo, Server, Socket } from "node:net";
 import {
   defaultConnectionLimits,
+  limitConnections,
+  tlsOptions,
   type ConnectionLimits,
   type ServerIdentity,
 } from "../tls-connections.ts";
-import { defaultGrpcServer, openFrontEnd, type FrontEnd, type GrpcServer } from "./front-end.ts";
-import { CallGuard } from "./guarded-calls.ts";
+import { openFrontEnd, type FrontEnd, type GrpcServer } from "./server.ts";
 import { HealthService, healthService, type Health } from "./health.ts";
 import { reflectionService } from "./reflection.ts";
-import { encodingDirectly } from "./reply-encoding.ts";
-import { strict } from "./strict-decoding.ts";
-import { listenTls, type TlsListener } from "./tls-listener.ts";
-import type { UnaryParts } from "./unary.ts";
-import { serializedOnce } from "./watch-handlers.ts";
+import { hostAndPort } from "../../base/host-and-port.ts";
+import { GrpcCalls, type GrpcCallsDeps } from "./calls.ts";
+import { apiMethods } from "./methods.ts";
 
-export interface GrpcListenOptions {
-  /** `host:port`; port 0 takes any that is free. */
+export interface GrpcListenOptions extends GrpcCallsDeps {
+  /** `host:port`; port 0 picks a free one. */
   readonly address: string;
   readonly tls: ServerIdentity;
-  readonly secrets: UntypedServiceImplementation;
-  readonly keys: UntypedServiceImplementation;
-  readonly cluster: UntypedServiceImplementation;
-  readonly rotation: UntypedServiceImplementation;
-  readonly access: UntypedServiceImplementation;
-  readonly regions: UntypedServiceImplementation;
-  readonly backup: UntypedServiceImplementation;
-  readonly watch: UntypedServiceImplementation;
-  /** Tells strangers what the services look like: for development. */
+  /** Describes the services to unauthenticated callers: for development. */
   readonly reflection: "on" | "off";
-  /** Whom every call is checked against before its body is decoded. */
-  readonly calls: UnaryParts;
-  /** `defaultGrpcServer` unless said otherwise. */
-  readonly server?: GrpcServer;
+  readonly server: GrpcServer;
   readonly connections?: Partial<ConnectionLimits>;
-  /** Keeps the certificates that callers show; without it they are asked for none. */
-  readonly certificates?: Pick<ShownCertificates, "note">;
 }
 
 export interface GrpcListener extends AsyncDisposable {
@@ -49,42 +33,24 @@ export interface GrpcListener extends AsyncDisposable {
   close(graceMs: number): Promise<void>;
 }
 
-/** Serves until closed. Rejects when the address cannot be had. */
+/** Rejects if the address cannot be bound. */
 export async function listenGrpc(options: GrpcListenOptions): Promise<GrpcListener> {
-  const { onLimit, proxies } = options.calls;
+  const { address, tls, onLimit, proxies, certificates } = options;
   const connections = { ...defaultConnectionLimits, onLimit, proxies, ...options.connections };
-  const guard = new CallGuard(options.calls);
-  const server = openFrontEnd(options.server ?? defaultGrpcServer, {
-    guard,
-    interceptor: guard.interceptor,
-    ageMs: connections.ageMs,
-    onLimit: connections.onLimit,
-  });
-  const services = {
-    SecretsManager: options.secrets,
-    Keys: options.keys,
-    Cluster: options.cluster,
-    Regions: options.regions,
-    Rotation: options.rotation,
-    Access: options.access,
-    Backup: options.backup,
-    Watch: options.watch,
-  };
-  for (const [name, implementation] of Object.entries(services)) {
-    server.addService(definitionOf(name as PublicService), implementation);
+  const methods = apiMethods();
+  const calls = new GrpcCalls(options, methods);
+  const { interceptor, serveUnary: shortPath } = calls;
+  const { ageMs } = connections;
+  const server = openFrontEnd(options.server, { interceptor, shortPath, ageMs, onLimit });
+  for (const method of methods) {
+    server.addService({ method: method.definition }, { method: calls.handlerOf(method) });
   }
-  const health = new HealthService(Object.keys(services).map((name) => `holdfast.v1.${name}`));
+  const health = new HealthService(methods.map(({ service }) => `holdfast.v1.${service}`));
   server.addService(healthService, health.handlers());
   if (options.reflection === "on") reflectionService().addToServer(server);
 
-  const { address, tls } = options;
-  const { certificates } = options;
-  const onShaken =
-    certificates &&
-    ((socket: TLSSocket) => {
-      certificates.note(socket);
-    });
-  const listener = await listenTls({ address, tls, limits: connections, onShaken }, server);
+  const onHandshake = certificates.note.bind(certificates);
+  const listener = await listenTls({ address, tls, limits: connections, onHandshake }, server);
   return {
     port: listener.port,
     setHealth: (serving) => {
@@ -99,12 +65,6 @@ export async function listenGrpc(options: GrpcListenOptions): Promise<GrpcListen
   };
 }
 
-function definitionOf(name: PublicService): ServiceDefinition {
-  const definition = strict(publicService(name));
-  if (name === "SecretsManager") return encodingDirectly(definition);
-  return name === "Watch" ? serializedOnce(definition) : definition;
-}
-
 async function close(server: FrontEnd, listener: TlsListener, graceMs: number): Promise<void> {
   const cut = setTimeout(() => {
     server.cut();
@@ -115,4 +75,90 @@ async function close(server: FrontEnd, listener: TlsListener, graceMs: number): 
   } finally {
     clearTimeout(cut);
   }
+}
+
+// The port of the gRPC server. grpc-js would listen by itself, but with no limit on connections and
+// two minutes for a handshake: it is given connections that have been counted and speak TLS.
+
+export interface TlsListener {
+  readonly port: number;
+  /** Takes no connection any more, and resolves once all there were have ended. */
+  close(): Promise<void>;
+  /** Ends those that have not, in the middle of a word. */
+  cut(): void;
+}
+
+export interface TlsListenOptions {
+  /** `host:port`; port 0 takes any that is free. */
+  readonly address: string;
+  readonly tls: ServerIdentity;
+  readonly limits: ConnectionLimits;
+  /** Told of each connection once it has shaken hands; callers are asked for certificates then. */
+  readonly onHandshake?: ((socket: TLSSocket) => void) | undefined;
+}
+
+/** grpc-js ends a connection up to a tenth before its age, so that not all end at once. */
+const agedShare = 0.9;
+
+/** Resolves when the port is open; rejects when it cannot be had. */
+export async function listenTls(
+  { address, tls, limits, onHandshake }: TlsListenOptions,
+  injector: Pick<FrontEnd, "injectConnection">,
+): Promise<TlsListener> {
+  const server = createServer({
+    ...tlsOptions(tls, "h2", limits),
+    noDelay: true,
+    requestCert: onHandshake !== undefined,
+    // Nobody needs one, and whose counts is in the region's records.
+    rejectUnauthorized: false,
+  });
+  tls.onReplaced?.(() => {
+    server.setSecureContext(tlsOptions(tls, "h2", limits));
+  });
+  limitConnections(server, limits);
+  const sockets = new Set<Socket>();
+  const agedMs = agedShare * limits.ageMs;
+  let closed: Promise<void> | undefined;
+  server.on("connection", (socket: Socket) => {
+    sockets.add(socket);
+    const beganMs = performance.now();
+    socket.once("close", () => {
+      sockets.delete(socket);
+      if (performance.now() - beganMs >= agedMs) limits.onLimit?.("connection_age");
+    });
+  });
+  server.on("secureConnection", (socket: TLSSocket) => {
+    // A connection that breaks is its caller's to make again.
+    socket.on("error", () => undefined);
+    onHandshake?.(socket);
+    if (closed === undefined && !socket.destroyed) injector.injectConnection(socket);
+    else socket.destroy();
+  });
+  server.on("tlsClientError", (_error, socket) => {
+    socket.destroy();
+  });
+
+  await new Promise<void>((resolve, reject) => {
+    server.once("error", reject);
+    server.listen(hostAndPort(address), () => {
+      server.off("error", reject);
+      resolve();
+    });
+  });
+  return {
+    port: (server.address() as AddressInfo).port,
+    close: () => (closed ??= closeServer(server)),
+    cut: () => {
+      for (const socket of sockets) socket.destroy();
+    },
+  };
+}
+
+function closeServer(server: Server): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.close((error) => {
+      if (error === undefined) resolve();
+      else reject(error);
+    });
+  });
 }

@@ -11,7 +11,8 @@ import {
   type ConnectionLimits,
   type ServerIdentity,
 } from "../tls-connections.ts";
-import { isSpoken } from "./unrouted.ts";
+import type { Entropy } from "../../base/entropy.ts";
+import { errorResponse, sendResponse, unroutedResponse, type AwsResponse } from "./aws-json.ts";
 
 /** A promise that rejects stops the process: a route answers its own failures. */
 export type RouteHandler = (
@@ -149,7 +150,7 @@ async function runRoute(
 ): Promise<void> {
   // The path as it came, neither decoded nor normalised, and with any query: it has one spelling.
   const route = routes.get(`${request.method ?? ""} ${request.url ?? ""}`);
-  await (isSpoken(request) ? (route ?? otherwise) : otherwise)(request, response);
+  await (isSupportedVersion(request) ? (route ?? otherwise) : otherwise)(request, response);
 }
 
 function closeServer(server: Server, graceMs: number): Promise<void> {
@@ -164,4 +165,47 @@ function closeServer(server: Server, graceMs: number): Promise<void> {
     });
     server.closeIdleConnections();
   });
+}
+
+// What no route takes: other methods and paths, a signature in the query, an unknown expectation.
+// The answers look as those of the AWS endpoint, so that a client of AWS can tell what they say.
+
+export function unrouted(entropy: Pick<Entropy, "uuid">): RouteHandler {
+  return (request, response) => {
+    sendResponse(request, response, responseTo(request), { requestId: entropy.uuid() });
+  };
+}
+
+function responseTo(request: IncomingMessage): AwsResponse {
+  if (!isSupportedVersion(request)) {
+    const reason = "Only HTTP/1.1 and HTTP/1.0 are supported.";
+    return errorResponse({ code: "malformed_request", facts: { reason } });
+  }
+  if (request.headers.expect !== undefined && !expectsContinue(request)) {
+    return unroutedResponse(417, "The only expectation that is supported is 100-continue.");
+  }
+  const { pathname, query } = splitUrl(request.url ?? "");
+  // Presigned, as for S3: whoever has the address would be its signer. It is no way to sign here.
+  if (pathname === "/" && /(?:^|&)x-amz-(?:signature|credential|algorithm)=/i.test(query)) {
+    const reason = "A signature in the query is not accepted. Sign the Authorization header.";
+    return errorResponse({ code: "incomplete_signature", facts: { reason } });
+  }
+  return unroutedResponse(404, "There is nothing at this path.");
+}
+
+/** A client of HTTP/1.0 must not be sent a 100 response (RFC 9110, 10.1.1). */
+export function expectsContinue({ headers, httpVersion }: IncomingMessage): boolean {
+  return httpVersion === "1.1" && /\b100-continue\b/i.test(headers.expect ?? "");
+}
+
+/** Without decoding anything. */
+function splitUrl(url: string): { readonly pathname: string; readonly query: string } {
+  const mark = url.indexOf("?");
+  if (mark === -1) return { pathname: url, query: "" };
+  return { pathname: url.slice(0, mark), query: url.slice(mark + 1) };
+}
+
+/** Node's parser lets a request say that it is HTTP/0.9, or 2.0 in the words of 1.1. */
+function isSupportedVersion({ httpVersion }: Pick<IncomingMessage, "httpVersion">): boolean {
+  return httpVersion === "1.1" || httpVersion === "1.0";
 }

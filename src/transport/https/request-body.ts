@@ -1,14 +1,24 @@
 // The body of a request, in memory and never more of it than allowed.
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { concat } from "../../base/bytes.ts";
 import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
-import { callerNetwork } from "../../api/auth/caller-network.ts";
-import type { BodyBudget } from "./body-budget.ts";
-import { malformedHead } from "../../api/auth/wire-headers.ts";
+import { callerNetwork } from "../../api/auth/client-address.ts";
+import { malformedHead } from "../../api/auth/sigv4.ts";
+import type { FullPart } from "../../contract/errors/requests.ts";
+import { CallEnd, type EndSignal } from "../../base/call-end.ts";
 
 /** The caller went away before the request was whole: there is nobody to answer. */
 export class CallerGone extends Error {
   override readonly name = "CallerGone";
+}
+
+/** Aborts when the caller has gone, or has its response. */
+export function hangUp(response: ServerResponse): EndSignal {
+  const end = new CallEnd();
+  response.once("close", () => {
+    end.abort();
+  });
+  return end;
 }
 
 /** A body as it came. It may spell a secret: disposing of it wipes it. */
@@ -126,5 +136,47 @@ async function readChunks(
     await read;
   } finally {
     clearTimeout(timer);
+  }
+}
+
+// The memory of a node that the bodies of strangers may take together: nobody can be told from
+// anybody before the whole of a body is there to be checked against its signature.
+
+export interface BodyRoom {
+  readonly bytes: number;
+  /** Of which the callers of one network have no more than this: others still find room. */
+  readonly networkBytes: number;
+}
+
+/** Bytes that are there to be taken, and are given back. */
+export class BodyBudget {
+  readonly #networkBytes: number;
+  #left: number;
+  /** By network, as `callerNetwork` has it. */
+  readonly #taken = new Map<string, number>();
+
+  constructor({ bytes, networkBytes }: BodyRoom) {
+    this.#left = bytes;
+    this.#networkBytes = networkBytes;
+  }
+
+  /** Takes so many, if they are left. Otherwise gives back what is full. */
+  take(network: string, bytes: number): FullPart | undefined {
+    const taken = (this.#taken.get(network) ?? 0) + bytes;
+    if (taken > this.#networkBytes) return "bodies_bytes_per_address";
+    if (bytes > this.#left) return "bodies_bytes";
+    this.#note(network, taken);
+    this.#left -= bytes;
+    return undefined;
+  }
+
+  giveBack(network: string, bytes: number): void {
+    this.#note(network, (this.#taken.get(network) ?? 0) - bytes);
+    this.#left += bytes;
+  }
+
+  #note(network: string, taken: number): void {
+    if (taken === 0) this.#taken.delete(network);
+    else this.#taken.set(network, taken);
   }
 }

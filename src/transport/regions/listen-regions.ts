@@ -8,16 +8,15 @@ import { RefusedError, type Refusal } from "../../contract/errors/errors.ts";
 import type { LinkCallReceived } from "../../replication/receiving/answer-link.ts";
 import type { PeerCertificates } from "../../consensus/peers/peer-identity.ts";
 import type { LimitName, OnLimit } from "../../observability/limit-names.ts";
-import { BodyBudget } from "../https/body-budget.ts";
-import { hangUp } from "../https/hang-up.ts";
-import { CallerGone, checkBodyLength, readBody } from "../https/request-body.ts";
+import { BodyBudget, CallerGone, checkBodyLength, readBody } from "../https/request-body.ts";
+import { hangUp } from "../https/request-body.ts";
 import {
   defaultConnectionLimits,
   limitConnections,
   type ConnectionLimits,
 } from "../tls-connections.ts";
 
-export interface RegionListenerParts {
+export interface RegionListenerDeps {
   readonly host: string;
   readonly port: number;
   readonly certificates: PeerCertificates;
@@ -41,7 +40,7 @@ const room = { bytes: 32 * 1_048_576, networkBytes: 8 * 1_048_576 };
 
 /** Listens until `close`. Rejects when the address cannot be had. */
 export async function listenForRegions(
-  parts: RegionListenerParts,
+  parts: RegionListenerDeps,
 ): Promise<{ readonly port: number; readonly close: () => Promise<void> }> {
   const { certificates, limits } = parts;
   const { handshakeMs } = { ...defaultConnectionLimits, ...limits };
@@ -99,7 +98,7 @@ interface Exchange {
 }
 
 async function answerRequest(
-  { answer, onInternalError }: RegionListenerParts,
+  { answer, onInternalError }: RegionListenerDeps,
   budget: BodyBudget,
   { request, response }: Exchange,
 ): Promise<void> {

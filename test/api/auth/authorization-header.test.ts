@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { parseAuthorization } from "../../../src/api/auth/authorization-header.ts";
+import assert from "node:assert/strict";
+import { parseAuthorization } from "../../../src/api/auth/sigv4.ts";
 
 const credential = "Credential=AKIDEXAMPLE/20261122/us-east-1/secretsmanager/aws4_request";
 const signedHeaders = "SignedHeaders=content-type;host;x-amz-date";

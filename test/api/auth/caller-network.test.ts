@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { callerNetwork } from "../../../src/api/auth/caller-network.ts";
+import assert from "node:assert/strict";
+import { callerNetwork } from "../../../src/api/auth/client-address.ts";
 
 const rows: readonly (readonly [address: string | undefined, network: string])[] = [
   ["192.0.2.7", "192.0.2.7"],

@@ -7,7 +7,7 @@ import { signingKey } from "../../../src/api/auth/signature.ts";
 import {
   administratorCredentials,
   type AdministratorCredentials,
-} from "../../../src/api/auth/credential-store.ts";
+} from "../../../src/api/auth/credentials.ts";
 
 const settings: AdministratorCredentials = {
   principalArn: "arn:aws:iam::000000000000:user/administrator",

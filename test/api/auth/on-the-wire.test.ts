@@ -139,11 +139,19 @@ describe("callers whom others vouch for", function () {
   it("explains to who may ask why a token or a certificate is nobody's", async () => {
     const named = (value: string) => issueNamedLeaf(authority, [{ type: "url", value }]);
     const rows = [
-      [await token({ sub: "repo:acme/other", ref: "x" }), undefined, "sub=repo:acme/other, and no"],
+      [
+        await token({ sub: "repo:acme/other", ref: "x" }),
+        undefined,
+        "sub=repo:acme/other, but that identity is not bound",
+      ],
       [`${await token()}x`, undefined, "signature verification failed"],
       [await token({ aud: "other" }), undefined, 'unexpected "aud" claim value'],
       [await token({ iss: "https://else" }), undefined, 'has the issuer "https://else"'],
-      [undefined, await named("spiffe://acme/other"), "uri=spiffe://acme/other, and no"],
+      [
+        undefined,
+        await named("spiffe://acme/other"),
+        "uri=spiffe://acme/other, but that identity is not bound",
+      ],
     ] as const;
     for (const [shown, own, why] of rows) {
       const headers: Record<string, string> =

@@ -78,8 +78,14 @@ describe("a sign-in that is refused", function () {
     const first = whole.credentials.accessKeyId;
     const refusals = [
       [await refusedTo(unknown), `no access key or token ${unknown.accessKeyId}`],
-      [await refusedTo({ ...unknown, accessKeyId: "wJalrXUtnFEMIsecret" }), "not the form of one"],
-      [await refusedTo({ ...unknown, accessKeyId: first }), `${first} is of the administrator in`],
+      [
+        await refusedTo({ ...unknown, accessKeyId: "wJalrXUtnFEMIsecret" }),
+        "access key ID is malformed",
+      ],
+      [
+        await refusedTo({ ...unknown, accessKeyId: first }),
+        `${first} belongs to the administrator in`,
+      ],
       [
         await refusedTo({ accessKeyId, secretAccessKey: unknown.secretAccessKey }),
         `${accessKeyId} of user/alice is valid, but the secret is wrong`,

@@ -1,16 +1,16 @@
-import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { mintAccessKey, mintToken } from "../../../src/crypto/credential-text.ts";
 import { OpenError } from "../../../src/crypto/open-error.ts";
 import {
   administratorCredentials,
+  regionCredentials,
   type CredentialStore,
-} from "../../../src/api/auth/credential-store.ts";
+} from "../../../src/api/auth/credentials.ts";
 import { signingKey } from "../../../src/api/auth/signature.ts";
-import { regionCredentials } from "../../../src/api/auth/region-credentials.ts";
 import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
 import { takeUp } from "../../../src/services/access/first-start.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";

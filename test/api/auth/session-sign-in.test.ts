@@ -4,10 +4,8 @@ import assert from "node:assert/strict";
 import type { Principal, Session } from "../../../src/access/principal.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { epochMs } from "../../../src/base/ids.ts";
-import type { CredentialStore } from "../../../src/api/auth/credential-store.ts";
-import { readSignatureClaim, verifySignature } from "../../../src/api/auth/sigv4.ts";
-import { readHeaders } from "../../../src/api/auth/wire-headers.ts";
-import { regionCredentials } from "../../../src/api/auth/region-credentials.ts";
+import { regionCredentials, type CredentialStore } from "../../../src/api/auth/credentials.ts";
+import { readSignatureClaim, verifySignature, readHeaders } from "../../../src/api/auth/sigv4.ts";
 import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
 import {
   sessionCredentials,

@@ -1,8 +1,8 @@
-import assert from "node:assert/strict";
 import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
-import fc from "fast-check";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
+import fc from "fast-check";
 import { hex, utf8 } from "../../../src/base/bytes.ts";
 import {
   canonicalRequest,
@@ -10,9 +10,9 @@ import {
   sign,
   signingKey,
   stringToSign,
+  formatSignedTime,
   type Scope,
 } from "../../../src/api/auth/signature.ts";
-import { formatSignedTime } from "../../../src/api/auth/signed-time.ts";
 import { accessKeyId, now, region, secretAccessKey } from "../../transport/https/signed-request.ts";
 
 const key = (scope: Scope): Uint8Array => signingKey(utf8(secretAccessKey), scope);

@@ -1,11 +1,7 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { epochMs } from "../../../src/base/ids.ts";
-import {
-  formatSignedTime,
-  parseSignedTime,
-  skewReason,
-} from "../../../src/api/auth/signed-time.ts";
+import { formatSignedTime, parseSignedTime, skewReason } from "../../../src/api/auth/signature.ts";
 
 const noon = Date.UTC(2026, 10, 22, 12, 0, 0);
 const minute = 60_000;

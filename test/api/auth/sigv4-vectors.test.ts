@@ -1,11 +1,11 @@
 // The cases of AWS's published suite for Signature Version 4 (aws-sig-v4-test-suite, Apache-2.0)
 // that our endpoint can meet, and requests without number from AWS's own signer.
-import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { hex, utf8 } from "../../../src/base/bytes.ts";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
-import { administratorCredentials } from "../../../src/api/auth/credential-store.ts";
+import { administratorCredentials } from "../../../src/api/auth/credentials.ts";
 import {
   canonicalRequest,
   sha256Hex,
@@ -13,8 +13,7 @@ import {
   signingKey,
   stringToSign,
 } from "../../../src/api/auth/signature.ts";
-import { readSignatureClaim, verifySignature } from "../../../src/api/auth/sigv4.ts";
-import { readHeaders } from "../../../src/api/auth/wire-headers.ts";
+import { readSignatureClaim, verifySignature, readHeaders } from "../../../src/api/auth/sigv4.ts";
 import { Chance } from "../../fuzz/chance.ts";
 import {
   accessKeyId,

@@ -1,9 +1,9 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { hex, utf8 } from "../../../src/base/bytes.ts";
 import { RefusedError, type RefusalCode } from "../../../src/contract/errors/errors.ts";
 import type { Principal } from "../../../src/access/principal.ts";
-import { decoySecretAccessKey } from "../../../src/api/auth/credential-store.ts";
+import { decoySecretAccessKey } from "../../../src/api/auth/credentials.ts";
 import {
   canonicalRequest,
   sha256Hex,
@@ -11,8 +11,7 @@ import {
   signingKey,
   stringToSign,
 } from "../../../src/api/auth/signature.ts";
-import { readSignatureClaim, verifySignature } from "../../../src/api/auth/sigv4.ts";
-import { readHeaders } from "../../../src/api/auth/wire-headers.ts";
+import { readSignatureClaim, verifySignature, readHeaders } from "../../../src/api/auth/sigv4.ts";
 import {
   administrator,
   credentials,

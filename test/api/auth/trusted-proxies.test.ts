@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { noProxies, TrustedProxies } from "../../../src/api/auth/trusted-proxies.ts";
+import { TrustedProxies } from "../../../src/api/auth/client-address.ts";
 
 describe("the client address behind trusted proxies", () => {
   const proxies = new TrustedProxies(["10.0.0.0/24", "fd00::/8", "::ffff:10.9.9.9"]);
@@ -28,6 +28,6 @@ describe("the client address behind trusted proxies", () => {
   }
 
   it("is the peer when no proxy is configured", () => {
-    assert.equal(noProxies.clientAddress("127.0.0.1", "192.0.2.1"), "127.0.0.1");
+    assert.equal(new TrustedProxies([]).clientAddress("127.0.0.1", "192.0.2.1"), "127.0.0.1");
   });
 });

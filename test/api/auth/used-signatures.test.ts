@@ -1,7 +1,7 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { epochMs } from "../../../src/base/ids.ts";
-import { UsedSignatures } from "../../../src/api/auth/used-signatures.ts";
+import { UsedSignatures } from "../../../src/api/auth/signature.ts";
 
 describe("UsedSignatures", () => {
   const until = epochMs(100_000);

@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { readHeaders } from "../../../src/api/auth/wire-headers.ts";
+import assert from "node:assert/strict";
+import { readHeaders } from "../../../src/api/auth/sigv4.ts";
 
 describe("readHeaders", () => {
   it("keeps names in lower case, and says which came twice", () => {

@@ -1,10 +1,7 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { epochMs } from "../../../src/base/ids.ts";
-import { refuseCall } from "../../../src/contract/errors/errors.ts";
-import { eventNameOf } from "../../../src/api/audited-fields.ts";
-import { claimsOf } from "../../../src/transport/https/request-claims.ts";
 import {
   operations,
   publicOperationNames as names,
@@ -14,6 +11,11 @@ import type { Caller } from "../../../src/services/authorization/caller.ts";
 import type { Members, Shape } from "../../../src/contract/shape.ts";
 import { callerOf, serviceNode, stranger, token } from "../../services/service-node.ts";
 import { recordedCalls, RecordedTrail } from "./recorded-trail.ts";
+import { pipelineCalls } from "../../support/test-pipeline.ts";
+import { serveRegion } from "../../support/grpc-region.ts";
+import { PlainCalls, rawMethod } from "../../transport/grpc/plain-call.ts";
+import { signedRequest, wireBytes, withHeader } from "../../transport/https/signed-request.ts";
+import { openEndpoint } from "../../transport/https/test-endpoint.ts";
 
 const canary = "canary-7c1f0b9e";
 
@@ -71,8 +73,14 @@ describe("the audit trail", () => {
       const node = await serviceNode();
       const trail = new RecordedTrail();
       const calls = recordedCalls(trail, node.clock);
-      const call = calls.wrap(node.dispatcher.call.bind(node.dispatcher)) as AnyCall;
-      const broken = calls.wrap(() => Promise.reject(new Error(canary))) as AnyCall;
+      const call = pipelineCalls({
+        audit: calls,
+        call: node.dispatcher.call.bind(node.dispatcher),
+      }) as AnyCall;
+      const broken = pipelineCalls({
+        audit: calls,
+        call: () => Promise.reject(new Error(canary)),
+      }) as AnyCall;
       await node.call("CreateSecret", {
         name: "db",
         clientRequestToken: token(2),
@@ -94,7 +102,10 @@ describe("the audit trail", () => {
   it("has values that were read as little as values that were written", async () => {
     const node = await serviceNode();
     const trail = new RecordedTrail();
-    const call = recordedCalls(trail, node.clock).wrap(node.dispatcher.call.bind(node.dispatcher));
+    const call = pipelineCalls({
+      audit: recordedCalls(trail, node.clock),
+      call: node.dispatcher.call.bind(node.dispatcher),
+    });
     const created = { name: "db", clientRequestToken: token(1), secretString: canary };
     await call("CreateSecret", callerOf(node.clock), created);
 
@@ -105,18 +116,17 @@ describe("the audit trail", () => {
     assertClean(trail);
   });
 
-  it("repeats nothing that a stranger put into the wrong place", () => {
+  it("repeats nothing that a stranger put into the wrong place", async () => {
     const trail = new RecordedTrail();
-    const calls = recordedCalls(trail);
-    const headers = {
-      authorization: `AWS4-HMAC-SHA256 Credential=${canary}/20260101/us-east-1/secretsmanager/x`,
-      "x-amz-target": `secretsmanager.${canary}`,
-    };
+    const audit = recordedCalls(trail);
+    await using endpoint = await openEndpoint({ audit });
+    await using region = await serveRegion(() => Promise.resolve({}), { audit });
+    using client = new PlainCalls(region);
+    const authorization = `AWS4-HMAC-SHA256 Credential=${canary}/20260101/us-east-1/secretsmanager/x`;
+    const request = await signedRequest({ operation: canary });
 
-    const refused = refuseCall("unrecognized_client", {});
-    calls.turnedAway(refused, { requestId: "r", ...claimsOf({ headers }) });
-    const eventName = eventNameOf(`/holdfast.v1.SecretsManager/${canary}`);
-    calls.turnedAway(refuseCall("unrecognized_client", {}), { requestId: "r", eventName });
+    await endpoint.send(wireBytes(withHeader(request, "authorization", authorization)));
+    await client.callPath(rawMethod(`/holdfast.v1.SecretsManager/${canary}`), Buffer.of());
 
     assert.equal(trail.events.length, 2);
     assertClean(trail);

@@ -1,7 +1,7 @@
 // A trail that a test can look at, and break.
 import type { AuditEvent } from "../../../src/audit/audit-event.ts";
 import { refuseCall } from "../../../src/contract/errors/errors.ts";
-import { AuditedCalls, type AuditedCallsParts } from "../../../src/api/audited-calls.ts";
+import { AuditGate, type AuditGateDeps } from "../../../src/api/audit-gate.ts";
 import { numberedEntropy } from "../../support/numbered-entropy.ts";
 import { SetClock } from "../../support/set-clock.ts";
 
@@ -31,9 +31,9 @@ export class RecordedTrail {
 }
 
 export function recordedCalls(
-  trail: AuditedCallsParts["trail"],
-  clock: AuditedCallsParts["clock"] = new SetClock(),
-): AuditedCalls {
+  trail: AuditGateDeps["trail"],
+  clock: AuditGateDeps["clock"] = new SetClock(),
+): AuditGate {
   const entropy = numberedEntropy("audit");
-  return new AuditedCalls({ region: "us-east-1", account: "000000000000", clock, entropy, trail });
+  return new AuditGate({ region: "us-east-1", account: "000000000000", clock, entropy, trail });
 }

@@ -1,11 +1,11 @@
 // New certificates are put in the place of old ones while callers and nodes speak: real sockets,
 // real handshakes.
-import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Agent, request } from "node:https";
 import { connect, type TLSSocket } from "node:tls";
 import { Metadata } from "@grpc/grpc-js";
 import { after, afterEach, before, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import {
   createAuthority,
   issuePeerLeaf,
@@ -25,7 +25,7 @@ import {
   nodeCertificates,
   type NodeCertificates,
 } from "../../../src/node/certificates/node-certificates.ts";
-import { listenTls } from "../../../src/transport/grpc/tls-listener.ts";
+import { listenTls } from "../../../src/transport/grpc/listen.ts";
 import { listenHttps, type HttpsListener } from "../../../src/transport/https/listen.ts";
 import { defaultConnectionLimits } from "../../../src/transport/tls-connections.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";

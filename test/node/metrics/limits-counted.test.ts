@@ -1,8 +1,8 @@
 // Every limit has a counter that moves when somebody runs into it: by real sockets where it is the
 // wire's, by what refuses it where it is somebody else's. A limit without a cause does not compile.
-import assert from "node:assert/strict";
 import { connect as connectPlain } from "node:net";
 import { it } from "mocha";
+import assert from "node:assert/strict";
 import { utf8 } from "../../../src/base/bytes.ts";
 import {
   RefusedError,
@@ -11,18 +11,12 @@ import {
   type RefusalFacts,
 } from "../../../src/contract/errors/errors.ts";
 import { Proposals, type ProposalLimits } from "../../../src/consensus/proposals.ts";
-import {
-  limitNames,
-  type DeadlineLimit,
-  type LimitName,
-} from "../../../src/observability/limit-names.ts";
-import { FailedSignIns, type FailedSignIn } from "../../../src/api/auth/failed-sign-ins.ts";
-import { endingOf } from "../../../src/transport/grpc/call-time.ts";
-import { callsPerConnection } from "../../../src/transport/grpc/call-limits.ts";
-import { MeteredCalls } from "../../../src/api/metered-calls.ts";
+import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
+import { LoginThrottle, type FailedLogin } from "../../../src/api/auth/login-throttle.ts";
+import { callsPerConnection } from "../../../src/transport/grpc/server.ts";
 import {
   listenForRegions,
-  type RegionListenerParts,
+  type RegionListenerDeps,
 } from "../../../src/transport/regions/listen-regions.ts";
 import { validateRequest } from "../../../src/contract/validate-request.ts";
 import { parseGuardedJson, requestJsonLimits } from "../../../src/contract/guarded-json.ts";
@@ -44,35 +38,23 @@ import {
 } from "../../transport/https/signed-request.ts";
 import { openEndpoint, type EndpointChoices } from "../../transport/https/test-endpoint.ts";
 import { operations } from "../../../src/contract/operations.ts";
+import { testPipeline } from "../../support/test-pipeline.ts";
 
 /** What was counted, and who waits for it. */
 class Counted {
   readonly #counts = new Map<LimitName, number>();
   readonly #waiting = new Map<LimitName, () => void>();
-  readonly #calls = new MeteredCalls(
-    {
-      wrap: (call) => call,
-      stream: (_caller, _asked, messages) => messages as never,
-      turnedAway: () => undefined,
-    },
-    {
-      countRequest: () => undefined,
-      countLimit: (limit) => {
-        this.hit(limit);
-      },
-    },
-  );
 
   readonly hit = (limit: LimitName): void => {
     this.#counts.set(limit, (this.#counts.get(limit) ?? 0) + 1);
     this.#waiting.get(limit)?.();
   };
 
-  readonly turnedAway = (
-    error: unknown,
-    { deadline = "deadline" }: { readonly deadline?: DeadlineLimit } = {},
-  ): void => {
-    this.#calls.turnedAway(error, { eventName: undefined, requestId: "", deadline });
+  /** Fails a request with the error. */
+  readonly rejected = (error: unknown, deadline?: number): void => {
+    testPipeline({ metrics: { countRequest: () => undefined, countLimit: this.hit } })
+      .open({ operation: undefined, origin: {}, accessKeyId: undefined, deadline })
+      .fail(error);
   };
 
   get all(): readonly LimitName[] {
@@ -90,7 +72,7 @@ type Cause = (counted: Counted) => Promise<void> | void;
 /** Where the limit is, it is refused so: each of these has a test there that meets it. */
 function refused<Code extends RefusalCode>(code: Code, facts: RefusalFacts[Code]): Cause {
   return (counted) => {
-    counted.turnedAway(refuseCall(code, facts));
+    counted.rejected(refuseCall(code, facts));
   };
 }
 
@@ -98,7 +80,7 @@ function refused<Code extends RefusalCode>(code: Code, facts: RefusalFacts[Code]
 function thrown(act: () => unknown): Cause {
   return (counted) => {
     assert.throws(act, (error) => {
-      counted.turnedAway(error);
+      counted.rejected(error);
       return error instanceof RefusedError;
     });
   };
@@ -113,7 +95,6 @@ function overHttps(
     const { limits } = choices;
     await using endpoint = await openEndpoint({
       ...choices,
-      onTurnedAway: counted.turnedAway,
       limits: { ...limits, onLimit: counted.hit },
     });
     await send(endpoint.port, (bytes) => void endpoint.send(bytes));
@@ -131,7 +112,7 @@ const twoConnections = (port: number): void => {
 };
 
 /** Two strangers call where other regions do, and say nothing. */
-function toRegions(limit: LimitName, limits: RegionListenerParts["limits"]): Cause {
+function toRegions(limit: LimitName, limits: RegionListenerDeps["limits"]): Cause {
   return async (counted) => {
     const listener = await listenForRegions({
       host: "127.0.0.1",
@@ -139,7 +120,7 @@ function toRegions(limit: LimitName, limits: RegionListenerParts["limits"]): Cau
       onLimit: counted.hit,
       certificates: { ...(await loopbackCertificate()), ca: "" },
       answer: () => Promise.reject(new Error("nobody is to be answered")),
-      onInternalError: counted.turnedAway,
+      onInternalError: counted.rejected,
       limits: { handshakeMs, ...limits },
     });
     twoConnections(listener.port);
@@ -161,10 +142,9 @@ function overGrpc(
   answer: () => Promise<never> = () => new Promise(() => undefined),
 ): Cause {
   return async (counted) => {
-    const told = { onTurnedAway: counted.turnedAway, onLimit: counted.hit };
     await using region = await serveRegion(answer, {
       ...options,
-      told,
+      onLimit: counted.hit,
     });
     using calls = new PlainCalls(region);
     ask(calls);
@@ -175,12 +155,12 @@ function overGrpc(
 const describeSecret = ["SecretsManager", "DescribeSecret"] as const;
 const secretId = { secretId: "db" };
 
-type FailedCaller = Pick<FailedSignIn, "address" | "accessKeyId">;
+type FailedCaller = Pick<FailedLogin, "address" | "accessKeyId">;
 
 /** Of each that fails to sign in, one a minute is answered at once, and eight wait at most. */
 function signInsThatFail(...callers: readonly FailedCaller[]): Cause {
   return async (counted) => {
-    const signIns = new FailedSignIns({
+    const signIns = new LoginThrottle({
       clock: new SetClock(),
       settings: { perMinute: 1, delayMs: 1, waiting: 8 },
       pause: () => new Promise(() => undefined),
@@ -188,7 +168,7 @@ function signInsThatFail(...callers: readonly FailedCaller[]): Cause {
     });
     const refused = refuseCall("unrecognized_client", {});
     const answers = callers.map((caller) => signIns.hold({ ...caller, refused }));
-    counted.turnedAway(await Promise.race(answers.toReversed()));
+    counted.rejected(await Promise.race(answers.toReversed()));
   };
 }
 
@@ -214,7 +194,7 @@ function tooOften(call: RatedCall): Cause {
     assert.equal(rates.admit("me", call), undefined);
     const refusal = rates.admit("me", call);
     assert.ok(refusal !== undefined);
-    counted.turnedAway(new RefusedError(refusal));
+    counted.rejected(new RefusedError(refusal));
   };
 }
 
@@ -306,9 +286,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
     for (let at = 0; at < 6_000; at += 1) end.send(frame(6, 0, 0, new Uint8Array(8)));
   }),
   deadline: (counted) => {
-    const clock = new SetClock();
-    const deadline = endingOf(clock.now(), clock);
-    counted.turnedAway(refuseCall("timed_out", {}), { deadline });
+    counted.rejected(refuseCall("timed_out", {}), Date.now());
   },
   longest_deadline: overGrpc(
     "longest_deadline",
@@ -410,9 +388,9 @@ describeOverServers("the counters of limits", function () {
 
   it("counts none when nothing is refused for a limit", () => {
     const counted = new Counted();
-    counted.turnedAway(refuseCall("secret_not_found", {}));
-    counted.turnedAway(refuseCall("rotation_idle", {}));
-    counted.turnedAway(new Error("something else"));
+    counted.rejected(refuseCall("secret_not_found", {}));
+    counted.rejected(refuseCall("rotation_idle", {}));
+    counted.rejected(new Error("something else"));
     assert.deepEqual(counted.all, []);
   });
 });

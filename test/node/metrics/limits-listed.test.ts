@@ -1,18 +1,18 @@
 // Every limit that is set anywhere, and the counter that moves when somebody runs into it. One more
 // does not compile until it has a counter, and no two may share one.
-import assert from "node:assert/strict";
 import { status } from "@grpc/grpc-js";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import type { accessLimitWords } from "../../../src/contract/errors/access.ts";
 import type { ProposalLimits } from "../../../src/consensus/proposals.ts";
 import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
 import type { SecretLimits } from "../../../src/secrets/secret.ts";
-import type { FailedSignInSettings } from "../../../src/api/auth/failed-sign-ins.ts";
-import type { messageBytes } from "../../../src/transport/grpc/call-limits.ts";
-import type { BodyRoom } from "../../../src/transport/https/body-budget.ts";
+import type { ThrottleSettings } from "../../../src/api/auth/login-throttle.ts";
+import type { messageBytes } from "../../../src/transport/grpc/server.ts";
+import type { BodyRoom } from "../../../src/transport/https/request-body.ts";
 import type { HttpsLimits } from "../../../src/transport/https/listen.ts";
 import { limitOf, limitOfRate } from "../../../src/api/refused-limit.ts";
-import type { RegionListenerParts } from "../../../src/transport/regions/listen-regions.ts";
+import type { RegionListenerDeps } from "../../../src/transport/regions/listen-regions.ts";
 import { wireStatus } from "../../../src/api/wire-status.ts";
 import type { JsonLimits } from "../../../src/contract/guarded-json.ts";
 import type { WatchLimits } from "../../../src/services/watch/watch-secrets.ts";
@@ -41,7 +41,7 @@ const messages: CountersOf<typeof messageBytes> = {
   received: "request_message_bytes",
   sent: "reply_message_bytes",
 };
-const signIns: CountersOf<FailedSignInSettings, "delayMs"> = {
+const signIns: CountersOf<ThrottleSettings, "delayMs"> = {
   perMinute: ["failed_sign_ins_per_address", "failed_sign_ins_per_access_key"],
   waiting: ["waiting_sign_ins", "waiting_sign_ins_per_address"],
 };
@@ -65,7 +65,7 @@ const access: CountersOf<typeof accessLimitWords> = {
   bound_identities: "bound_identities",
 };
 
-const regionConnections: CountersOf<NonNullable<RegionListenerParts["limits"]>> = {
+const regionConnections: CountersOf<NonNullable<RegionListenerDeps["limits"]>> = {
   connections: "region_connections",
   handshakes: "region_handshakes",
   handshakeMs: "region_handshake_time",

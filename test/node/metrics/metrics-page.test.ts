@@ -1,13 +1,12 @@
 // The page that Prometheus reads, of a whole node: what it tells, whom, and what it never says.
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { NodeMetrics } from "../../../src/observability/node-metrics.ts";
-import {
-  metricsRoute,
-  type MetricsRouteParts,
-} from "../../../src/transport/https/metrics-route.ts";
+import { metricsRoute, type MetricsRouteDeps } from "../../../src/transport/https/monitoring.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { administrator } from "../../transport/https/signed-request.ts";
+import { noProxies, testPipeline } from "../../support/test-pipeline.ts";
+import { administratorCredentials } from "../../../src/api/auth/credentials.ts";
 
 interface Answered {
   status: number;
@@ -22,15 +21,21 @@ async function ask(
   const metrics = new NodeMetrics();
   metrics.countRequest("GetSecretValue", "ok");
   const held: string[] = [];
-  const parts: MetricsRouteParts = {
+  const parts: MetricsRouteDeps = {
     metrics,
-    credentials: { bearerToken: (token) => (token === "hft_good" ? administrator : undefined) },
-    failedSignIns: {
-      hold: ({ refused }) => {
-        held.push(refused.refusal.code);
-        return Promise.resolve(refused);
+    proxies: noProxies,
+    pipeline: testPipeline({
+      credentials: {
+        ...administratorCredentials(undefined),
+        bearerToken: (token) => (token === "hft_good" ? administrator : undefined),
       },
-    },
+      throttle: {
+        hold: ({ refused }) => {
+          held.push(refused.refusal.code);
+          return Promise.resolve(refused);
+        },
+      },
+    }),
     entropy: systemEntropy,
   };
   const answered: Answered = { status: 0, body: "" };

@@ -16,6 +16,7 @@ import { holdfastProgram, runHoldfast } from "../../cli/run-holdfast.ts";
 import { callerOf, serviceNode, stranger, token } from "../../services/service-node.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { recordedCalls } from "../audit/recorded-trail.ts";
+import { pipelineCalls } from "../../support/test-pipeline.ts";
 
 let folder: TemporaryFolder;
 let head: AuditHeadFact;
@@ -23,7 +24,10 @@ before(async () => {
   folder = await temporaryFolder();
   const trail = await openTrail(await openTrailFolder(folder.path));
   const node = await serviceNode();
-  const call = recordedCalls(trail, node.clock).wrap(node.dispatcher.call.bind(node.dispatcher));
+  const call = pipelineCalls({
+    audit: recordedCalls(trail, node.clock),
+    call: node.dispatcher.call.bind(node.dispatcher),
+  });
   const asked = (): ReturnType<typeof callerOf> => callerOf(node.clock);
   await call("CreateSecret", asked(), { name: "db", clientRequestToken: token(1) });
   node.clock.advance(3_600_000);

@@ -3,7 +3,7 @@ import * as grpc from "@grpc/grpc-js";
 import { it } from "mocha";
 import { CallEnd, type EndSignal } from "../../../src/base/call-end.ts";
 import { publicService, type PublicService } from "../../../src/base/public-services.ts";
-import { callerTime, type CallTime } from "../../../src/transport/grpc/call-time.ts";
+import { callerTime, type GrpcTime } from "../../../src/transport/grpc/calls.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { asLocalhost } from "../../support/as-localhost.ts";
 import { describeOverServers, serveRegion, type GrpcRegion } from "../../support/grpc-region.ts";
@@ -70,7 +70,7 @@ describeOverServers("the life of a gRPC call", () => {
 
   it("is refused when it comes too late, or from somebody who has gone", () => {
     const clock = new SetClock();
-    const call = (leftMs: number): CallTime => ({
+    const call = (leftMs: number): GrpcTime => ({
       deadline: clock.now() + leftMs,
       signal: new CallEnd(),
     });

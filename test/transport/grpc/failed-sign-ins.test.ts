@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { status } from "@grpc/grpc-js";
 import { it } from "mocha";
 import { refuseCall } from "../../../src/contract/errors/errors.ts";
-import { FailedSignIns } from "../../../src/api/auth/failed-sign-ins.ts";
+import { LoginThrottle } from "../../../src/api/auth/login-throttle.ts";
 import { describeOverServers, serveRegion } from "../../support/grpc-region.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { PlainCalls } from "./plain-call.ts";
@@ -44,7 +44,7 @@ describeOverServers("gRPC calls of who fails to sign in", () => {
 
   it("wait, from the eleventh in a minute on, and are then answered as the first", async () => {
     const waits: number[] = [];
-    const failedSignIns = new FailedSignIns({
+    const failedSignIns = new LoginThrottle({
       clock: new SetClock(),
       pause: (ms) => {
         waits.push(ms);

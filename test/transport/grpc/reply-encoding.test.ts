@@ -1,9 +1,9 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { fromWire, toWire } from "../../../src/base/message-shape.ts";
 import { publicService } from "../../../src/base/public-services.ts";
 import { messageShapes } from "../../../src/generated/public-contract.ts";
-import { encodingDirectly } from "../../../src/transport/grpc/reply-encoding.ts";
+import { encodingDirectly } from "../../../src/transport/grpc/methods.ts";
 import { operations, secretOperationNames } from "../../../src/contract/operations.ts";
 import { namedMembers, type Members, type Shape } from "../../../src/contract/shape.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import * as grpc from "@grpc/grpc-js";
 import { it } from "mocha";
 import { refuseCall, type RefusedError } from "../../../src/contract/errors/errors.ts";
-import { statusDetails } from "../../../src/transport/grpc/status-details.ts";
+import { statusDetails } from "../../../src/transport/grpc/status.ts";
 import { wireStatus } from "../../../src/api/wire-status.ts";
 import { validateRequest } from "../../../src/contract/validate-request.ts";
 import {

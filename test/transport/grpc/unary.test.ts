@@ -15,7 +15,6 @@ import type { ProtoGrpcType } from "../../../src/generated/public/secrets_manage
 import type { SecretsManagerClient } from "../../../src/generated/public/holdfast/v1/SecretsManager.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
 import type { Message } from "../../../src/base/message-shape.ts";
-import { unary } from "../../../src/transport/grpc/unary.ts";
 import { validateRequest } from "../../../src/contract/validate-request.ts";
 import { asLocalhost } from "../../support/as-localhost.ts";
 import {
@@ -25,6 +24,9 @@ import {
   token,
   type GrpcRegion,
 } from "../../support/grpc-region.ts";
+import { GrpcCalls } from "../../../src/transport/grpc/calls.ts";
+import { apiMethods } from "../../../src/transport/grpc/methods.ts";
+import { grpcDefaults, testPipeline } from "../../support/test-pipeline.ts";
 
 const bearer = { authorization: `Bearer ${token}` };
 
@@ -114,7 +116,7 @@ describeOverServers("unary", (server) => {
     assert.equal(error.details, "internal error");
     assert.equal(JSON.stringify(error.metadata.getMap()).includes("sda"), false);
     assert.equal(region.internalErrors[0]?.[0], cause);
-    assert.equal(region.internalErrors[0][1].path, "/holdfast.v1.SecretsManager/GetSecretValue");
+    assert.equal(region.internalErrors[0][1].operation, "GetSecretValue");
   });
 
   it("answers with a sentence that has half a character, and goes on", async () => {
@@ -163,33 +165,33 @@ describeOverServers("unary", (server) => {
   it("tells the log, and nobody else, when an answer cannot be sent", async () => {
     const cause = new Error("there is no stream any more");
     const told = new Promise((resolve) => {
-      const handler = unary(
-        {
-          request: "GetSecretValueRequest",
-          reply: "GetSecretValueResponse",
-          answer: async () => ({}),
-        },
-        {
-          authenticate: () => administrator,
-          clock: systemClock,
-          entropy: { uuid: () => "id" },
-          onInternalError: resolve,
-        },
-      );
+      const pipeline = testPipeline({
+        authenticate: () => administrator,
+        onInternalError: resolve,
+      });
+      const method = apiMethods().find(({ name }) => name === "GetSecretValue") ?? assert.fail();
+      const calls = new GrpcCalls({ ...grpcDefaults, pipeline }, [method]);
+      const handler = calls.handlerOf(method) as grpc.handleUnaryCall<Message, Message>;
       const metadata = new grpc.Metadata();
       metadata.set("authorization", bearer.authorization);
       const call = {
-        metadata,
         request: {},
         cancelled: false,
         once: () => undefined,
-        getPath: () => "/path",
+        sendStatus: () => undefined,
         getPeer: () => "unknown",
         getDeadline: () => Infinity,
+        start: (listener: grpc.InterceptingListener) => {
+          listener.onReceiveMetadata(metadata);
+        },
       };
-      handler(call as unknown as grpc.ServerUnaryCall<Message, Message>, () => {
-        throw cause;
-      });
+      calls.interceptor(method.definition, call as never).start({
+        onReceiveMetadata: (admitted: grpc.Metadata) => {
+          handler({ ...call, metadata: admitted } as never, () => {
+            throw cause;
+          });
+        },
+      } as never);
     });
 
     assert.equal(await told, cause);

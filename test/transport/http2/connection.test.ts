@@ -1,8 +1,8 @@
-import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { Http2Connection } from "../../../src/http2/http2-connection.ts";
-import { callerLimits } from "../../../src/transport/grpc/call-limits.ts";
+import { callerLimits } from "../../../src/transport/grpc/server.ts";
 import { frame } from "../../fuzz/wire-inputs.ts";
 import { join, type Bytes } from "../../fuzz/byte-mutator.ts";
 import { called, FarEnd, greeting, number32, opened, servePlain } from "./far-end.ts";

@@ -8,7 +8,7 @@ import {
   type ServiceDefinition,
 } from "@grpc/grpc-js";
 import type { OnLimit } from "../../../src/observability/limit-names.ts";
-import { LeanServer } from "../../../src/transport/grpc/lean-server.ts";
+import { LeanServer } from "../../../src/transport/grpc/server.ts";
 import { frame, literal } from "../../fuzz/wire-inputs.ts";
 import { join, type Bytes } from "../../fuzz/byte-mutator.ts";
 

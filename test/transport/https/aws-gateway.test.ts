@@ -7,7 +7,7 @@ import { describe, it } from "mocha";
 import { InvariantViolation } from "../../../src/base/assert.ts";
 import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { logIndex } from "../../../src/base/ids.ts";
-import { awsGateway } from "../../../src/transport/https/aws-gateway.ts";
+import { AwsGateway } from "../../../src/transport/https/aws-gateway.ts";
 import {
   credentials,
   now,
@@ -19,7 +19,8 @@ import {
   withoutHeader,
   type RawRequest,
 } from "./signed-request.ts";
-import { openEndpoint, parseAnswer, patientSignIns, stoppedClock } from "./test-endpoint.ts";
+import { openEndpoint, parseAnswer, stoppedClock } from "./test-endpoint.ts";
+import { noProxies, testPipeline } from "../../support/test-pipeline.ts";
 
 describe("awsGateway, on the wire", () => {
   it("answers with the headers of AWS", async () => {
@@ -418,16 +419,16 @@ describe("awsGateway, on the wire", () => {
   it("answers nothing when an invariant is broken: its promise rejects, so the process stops", async () => {
     const broken = new InvariantViolation("the log has no gaps");
     const signed = await signedRequest();
-    const gateway = awsGateway({
+    const pipeline = testPipeline({
       call: () => Promise.reject(broken),
       credentials,
-      failedSignIns: patientSignIns(),
       region,
-      hostNames: ["localhost"],
       clock: stoppedClock,
       entropy: { uuid: () => "id" },
       onInternalError: () => assert.fail("nothing catches it"),
     });
+    const deps = { pipeline, hostNames: ["localhost"], proxies: noProxies, clock: stoppedClock };
+    const gateway = new AwsGateway(deps).handle;
     const outcome = new EventEmitter();
     const server = createServer((request, response) => {
       gateway(request, response).catch((error: unknown) => {

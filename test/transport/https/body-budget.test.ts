@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { BodyBudget } from "../../../src/transport/https/body-budget.ts";
+import assert from "node:assert/strict";
+import { BodyBudget } from "../../../src/transport/https/request-body.ts";
 
 const ofAll = "bodies_bytes";
 const ofOne = "bodies_bytes_per_address";

@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { withinDeadline, type Wait } from "../../../src/transport/https/deadline.ts";
+import assert from "node:assert/strict";
+import { withinDeadline, type Wait } from "../../../src/transport/https/aws-gateway.ts";
 
 const longPast: Wait = {
   operation: "GetSecretValue",

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect as connectPlain } from "node:net";
 import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
 import { describe, it } from "mocha";
-import type { NodeHealth } from "../../../src/transport/https/health-routes.ts";
+import type { NodeHealth } from "../../../src/transport/https/monitoring.ts";
 import { signedRequest, wireBytes } from "./signed-request.ts";
 import { healthy, openEndpoint, parseAnswer, type TestEndpoint } from "./test-endpoint.ts";
 

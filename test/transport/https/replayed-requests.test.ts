@@ -1,8 +1,8 @@
 // The same signed request, shown to a node twice: honest within seconds, and a replay after that.
-import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { EventEmitter, once } from "node:events";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import {
   refuseCall,
   RefusedError,
@@ -13,9 +13,8 @@ import { epochMs } from "../../../src/base/ids.ts";
 import {
   administratorCredentials,
   type CredentialStore,
-} from "../../../src/api/auth/credential-store.ts";
-import { readSignatureClaim, verifySignature } from "../../../src/api/auth/sigv4.ts";
-import { readHeaders } from "../../../src/api/auth/wire-headers.ts";
+} from "../../../src/api/auth/credentials.ts";
+import { readSignatureClaim, verifySignature, readHeaders } from "../../../src/api/auth/sigv4.ts";
 import { secretOperationNames } from "../../../src/contract/operations.ts";
 import {
   accessKeyId,

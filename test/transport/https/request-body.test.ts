@@ -1,9 +1,8 @@
-import assert from "node:assert/strict";
 import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { describe, it } from "mocha";
-import { BodyBudget } from "../../../src/transport/https/body-budget.ts";
-import { readBody } from "../../../src/transport/https/request-body.ts";
+import assert from "node:assert/strict";
+import { BodyBudget, readBody } from "../../../src/transport/https/request-body.ts";
 
 describe("readBody", () => {
   it("wipes what it read in pieces, and the whole when it is disposed of", async () => {

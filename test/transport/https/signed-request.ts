@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { epochMs } from "../../../src/base/ids.ts";
-import { administratorCredentials } from "../../../src/api/auth/credential-store.ts";
+import { administratorCredentials } from "../../../src/api/auth/credentials.ts";
 
 export const region = "us-east-1";
 export const accessKeyId = "HFKAAAAAAAAAAAAAAAAA";

@@ -1,16 +1,21 @@
 // The AWS endpoint on a loopback port, in front of a stand-in for the operations.
 import { connect } from "node:tls";
 import type { Clock } from "../../../src/base/clock.ts";
-import { FailedSignIns } from "../../../src/api/auth/failed-sign-ins.ts";
-import { UsedSignatures } from "../../../src/api/auth/used-signatures.ts";
-import { awsGateway, type AwsGatewayParts } from "../../../src/transport/https/aws-gateway.ts";
-import { healthRoutes, type NodeHealth } from "../../../src/transport/https/health-routes.ts";
-import { listenHttps, type HttpsLimits } from "../../../src/transport/https/listen.ts";
-import { unrouted } from "../../../src/transport/https/unrouted.ts";
+import { LoginThrottle } from "../../../src/api/auth/login-throttle.ts";
+import { UsedSignatures } from "../../../src/api/auth/signature.ts";
+import { AwsGateway } from "../../../src/transport/https/aws-gateway.ts";
+import { healthRoutes, type NodeHealth } from "../../../src/transport/https/monitoring.ts";
+import { listenHttps, unrouted, type HttpsLimits } from "../../../src/transport/https/listen.ts";
 import { logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { loopbackCertificate, type TestCertificate } from "../../support/test-certificates.ts";
 import { credentials, now, region } from "./signed-request.ts";
+import {
+  definedOf,
+  noProxies,
+  testPipeline,
+  type PipelineChoices,
+} from "../../support/test-pipeline.ts";
 
 export interface ReceivedCall {
   readonly operation: string;
@@ -28,15 +33,15 @@ export interface TestEndpoint extends AsyncDisposable {
 }
 
 export interface EndpointChoices {
-  readonly call?: AwsGatewayParts["call"];
+  readonly call?: PipelineChoices["call"];
   readonly clock?: Clock;
-  readonly failedSignIns?: Pick<FailedSignIns, "hold">;
+  readonly failedSignIns?: Pick<LoginThrottle, "hold">;
   readonly deadlineMs?: number;
   readonly bodiesBytes?: number;
   readonly limits?: Partial<HttpsLimits>;
   readonly health?: Partial<NodeHealth>;
   readonly oldest?: "TLSv1.2";
-  readonly onTurnedAway?: AwsGatewayParts["onTurnedAway"];
+  readonly audit?: PipelineChoices["audit"];
 }
 
 export const healthy: NodeHealth = {
@@ -55,8 +60,8 @@ export const healthy: NodeHealth = {
 export const stoppedClock: Clock = { now: () => now, monotonicMs: () => 1000 };
 
 /** Answers whoever fails to sign in at once, however often. */
-export function patientSignIns(): FailedSignIns {
-  return new FailedSignIns({
+export function patientSignIns(): LoginThrottle {
+  return new LoginThrottle({
     clock: stoppedClock,
     settings: { perMinute: 1_000_000, delayMs: 0, waiting: 256 },
   });
@@ -71,7 +76,9 @@ export async function openEndpoint(choices: EndpointChoices = {}): Promise<TestE
   const calls: ReceivedCall[] = [];
   const internalErrors: unknown[] = [];
   const call = choices.call ?? (async () => ({}));
-  const gateway = awsGateway({
+  const clock = choices.clock ?? stoppedClock;
+  const { deadlineMs, bodiesBytes, audit, limits } = choices;
+  const pipeline = testPipeline({
     call: (operation, caller, draft) => {
       calls.push({ operation, caller, draft });
       return call(operation, caller, draft);
@@ -79,22 +86,27 @@ export async function openEndpoint(choices: EndpointChoices = {}): Promise<TestE
     // A node has a memory of its own.
     credentials: { ...credentials, usedSignatures: new UsedSignatures() },
     // Most tests fail on purpose more often than any caller.
-    failedSignIns: choices.failedSignIns ?? patientSignIns(),
+    throttle: choices.failedSignIns ?? patientSignIns(),
     region,
-    hostNames: ["localhost", "127.0.0.1", "[::1]"],
-    clock: choices.clock ?? stoppedClock,
+    clock,
     entropy: { uuid: () => "00000000-0000-4000-8000-000000000001" },
     onInternalError: (error) => internalErrors.push(error),
-    ...(choices.onTurnedAway === undefined ? {} : { onTurnedAway: choices.onTurnedAway }),
-    ...(choices.deadlineMs === undefined ? {} : { deadlineMs: choices.deadlineMs }),
-    ...(choices.bodiesBytes === undefined ? {} : { bodiesBytes: choices.bodiesBytes }),
+    metrics: { countRequest: () => undefined, countLimit: (limit) => limits?.onLimit?.(limit) },
+    ...definedOf({ audit }),
+  });
+  const gateway = new AwsGateway({
+    pipeline,
+    hostNames: ["localhost", "127.0.0.1", "[::1]"],
+    proxies: noProxies,
+    clock,
+    ...definedOf({ deadlineMs, bodiesBytes }),
   });
   const listener = await listenHttps({
     host: "127.0.0.1",
     port: 0,
     tls: { key, cert, oldest: choices.oldest },
     routes: new Map([
-      ["POST /", gateway],
+      ["POST /", gateway.handle],
       ...healthRoutes(() => ({ ...healthy, ...choices.health })),
     ]),
     otherwise: unrouted({ uuid: () => "00000000-0000-4000-8000-000000000002" }),

@@ -1,0 +1,224 @@
+// Records each request and its outcome in the audit trail. An authenticated caller gets a response
+// only after the record is on disk. Nothing waits for the records of unauthenticated callers.
+import type { AuditEvent } from "../audit/audit-event.ts";
+import type { AuditTrail } from "../audit/audit-trail.ts";
+import type { Clock } from "../base/clock.ts";
+import { TokenBuckets } from "../base/token-buckets.ts";
+import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
+import {
+  isRevealing,
+  operationKind,
+  policyAction,
+  publicOperationNamed,
+  type DraftOf,
+  type PublicOperationName,
+  type ResponseOf,
+} from "../contract/operations.ts";
+import { callerOf, type Caller, type Origin } from "../services/authorization/caller.ts";
+import {
+  answeredWith,
+  askedBy,
+  requestEvent,
+  sourceOf,
+  type AuditedRequest,
+  type EventDeps,
+  type RequestOutcome,
+} from "./audited-event.ts";
+import { callerNetwork } from "./auth/client-address.ts";
+
+export interface AuditGateDeps extends EventDeps {
+  readonly trail: Pick<AuditTrail, "isWritable" | "record" | "recordFirst" | "miss">;
+  readonly clock: Clock;
+}
+
+/** The audit record of a call in progress. Call exactly one of its methods. */
+export interface CallRecord {
+  /** The caller to run the handler as: it reports which statement allowed the call. */
+  readonly caller: Caller;
+  /** Rejects if the response must not leave because its record is not on disk. */
+  succeeded(response: object): Promise<void>;
+  failed(error: unknown): Promise<void>;
+}
+
+/**
+ * Unauthenticated and rate-limited callers could fill the disk with records, so these are sampled
+ * per network and in total. The next record says how many were dropped.
+ */
+const perNetwork = { capacity: 100, perSecond: 1, keys: 10_000 };
+const inTotal = { capacity: 1_000, perSecond: 20, keys: 1 };
+
+export class AuditGate {
+  readonly #deps: AuditGateDeps;
+  readonly #perNetwork = new TokenBuckets(perNetwork);
+  readonly #inTotal = new TokenBuckets(inTotal);
+  #dropped = 0;
+
+  constructor(deps: AuditGateDeps) {
+    this.#deps = deps;
+  }
+
+  /** Throws `audit_unavailable` before a call changes or reveals anything. */
+  begin(operation: PublicOperationName, caller: Caller, draft: object): CallRecord {
+    return this.#begin(operation, caller, askedBy(operation, caller, draft));
+  }
+
+  /** Records an operation that the node runs for itself or on a principal's behalf. */
+  async recorded<Name extends PublicOperationName>(
+    operation: Name,
+    caller: Caller,
+    draft: DraftOf<Name>,
+    run: (caller: Caller) => Promise<ResponseOf<Name>>,
+  ): Promise<ResponseOf<Name>> {
+    const request = { ...askedBy(operation, caller, draft), invokedBy: sourceOf(operation) };
+    const record = this.#begin(operation, caller, request);
+    let response: ResponseOf<Name>;
+    try {
+      response = await run(record.caller);
+    } catch (error) {
+      await record.failed(error);
+      throw error;
+    }
+    await record.succeeded(response);
+    return response;
+  }
+
+  #begin(operation: PublicOperationName, caller: Caller, request: AuditedRequest): CallRecord {
+    if (needsRecord(operation)) this.#requireTrail();
+    return new PendingRecord(this, operation, caller, request);
+  }
+
+  /** The same stream, whose record is on disk before its first message leaves. */
+  async *stream<Message>(
+    caller: Caller,
+    eventName: string,
+    messages: AsyncIterable<Message>,
+  ): AsyncGenerator<Message> {
+    const request: AuditedRequest = { ...caller, eventName, readOnly: true, source: "holdfast" };
+    this.#requireTrail();
+    let unrecorded: RequestOutcome | undefined = {};
+    try {
+      for await (const message of messages) {
+        if (unrecorded !== undefined) {
+          unrecorded = undefined;
+          await this.#deps.trail.recordFirst(requestEvent(this.#deps, request, {}));
+        }
+        yield message;
+      }
+    } catch (error) {
+      if (unrecorded !== undefined) unrecorded = { error };
+      throw error;
+    } finally {
+      if (unrecorded !== undefined) {
+        await this.#recordIfWritable([requestEvent(this.#deps, request, unrecorded)]);
+      }
+    }
+  }
+
+  /** Records a request that did not reach its operation. */
+  rejected(error: unknown, known: Origin & Pick<AuditedRequest, "eventName" | "requestId">): void {
+    const name = publicOperationNamed(known.eventName ?? "");
+    const readOnly = name === undefined || operationKind(name) !== "write";
+    const event = this.#failureEvent({ ...known, readOnly, source: sourceOf(name) }, error);
+    if (event !== undefined) this.#deps.trail.record(event);
+  }
+
+  /** For `CallRecord`. */
+  recordSuccess(
+    operation: PublicOperationName,
+    request: AuditedRequest,
+    response: object,
+  ): Promise<void> {
+    const events = answeredWith(request, response).map(([each, outcome]) =>
+      requestEvent(this.#deps, each, outcome),
+    );
+    if (!needsRecord(operation)) return this.#recordIfWritable(events);
+    const recorded = this.#deps.trail.recordFirst(...events);
+    return operationKind(operation) === "write" ? recorded.catch(failCommittedWrite) : recorded;
+  }
+
+  /** For `CallRecord`. */
+  async recordFailure(request: AuditedRequest, error: unknown): Promise<void> {
+    const event = this.#failureEvent(request, error);
+    if (event !== undefined) await this.#recordIfWritable([event]);
+  }
+
+  #requireTrail(): void {
+    const { trail } = this.#deps;
+    if (trail.isWritable) return;
+    trail.miss();
+    throw refuseCall("audit_unavailable", {});
+  }
+
+  /** Nothing if sampling drops it. */
+  #failureEvent(request: AuditedRequest, error: unknown): AuditEvent | undefined {
+    const isRateLimited = error instanceof RefusedError && error.refusal.code === "rate_exceeded";
+    const isSampled = request.principal === undefined || isRateLimited;
+    if (isSampled && !this.#isWithinRate(request.sourceIp)) {
+      this.#dropped += 1;
+      return undefined;
+    }
+    const dropped = this.#dropped;
+    this.#dropped = 0;
+    const additionalEventData = dropped === 0 ? undefined : { refusalsLeftOutBefore: dropped };
+    return requestEvent(this.#deps, request, { error, additionalEventData });
+  }
+
+  /**
+   * Responses without a secret still leave while the trail cannot be written, so that operators can
+   * diagnose the fault. The trail keeps the record and writes it later.
+   */
+  async #recordIfWritable(events: readonly AuditEvent[]): Promise<void> {
+    try {
+      await this.#deps.trail.recordFirst(...events);
+    } catch (error) {
+      if (!(error instanceof RefusedError)) throw error;
+    }
+  }
+
+  #isWithinRate(address: string | undefined): boolean {
+    const nowMs = this.#deps.clock.monotonicMs();
+    return this.#perNetwork.take(callerNetwork(address), nowMs) && this.#inTotal.take("", nowMs);
+  }
+}
+
+class PendingRecord implements CallRecord {
+  readonly caller: Caller;
+  readonly #gate: AuditGate;
+  readonly #operation: PublicOperationName;
+  readonly #request: AuditedRequest;
+  #allowedBy: string | undefined;
+
+  constructor(
+    gate: AuditGate,
+    operation: PublicOperationName,
+    caller: Caller,
+    request: AuditedRequest,
+  ) {
+    this.#gate = gate;
+    this.#operation = operation;
+    this.#request = request;
+    this.caller = callerOf(caller, caller, (action, by) => {
+      // An operation may need further actions; the record names the statement for its own.
+      if (action === policyAction(operation)) this.#allowedBy ??= by;
+    });
+  }
+
+  succeeded(response: object): Promise<void> {
+    const request = { ...this.#request, allowedBy: this.#allowedBy };
+    return this.#gate.recordSuccess(this.#operation, request, response);
+  }
+
+  failed(error: unknown): Promise<void> {
+    return this.#gate.recordFailure(this.#request, error);
+  }
+}
+
+/** Whether the operation must fail when its record cannot be written. */
+function needsRecord(operation: PublicOperationName): boolean {
+  return operationKind(operation) === "write" || isRevealing(operation);
+}
+
+/** The write is committed, but must not be acknowledged without its record. */
+function failCommittedWrite(): never {
+  throw refuseCall("outcome_unknown", { reason: "audit_unavailable" });
+}

@@ -1,0 +1,191 @@
+// Maps a credential to a principal: Holdfast's own tokens, OIDC tokens and client certificates. A
+// caller that fails learns only a decision ID, for which ExplainDecision returns the reason.
+import type { X509Certificate } from "node:crypto";
+import type { Principal } from "../../access/principal.ts";
+import type { Clock } from "../../base/clock.ts";
+import {
+  RefusedError,
+  refuseCall,
+  type Refusal,
+  type RefusalCode,
+} from "../../contract/errors/errors.ts";
+import { readBearer, readShownToken } from "../../crypto/credential-text.ts";
+import type { Log } from "../../observability/log.ts";
+import { mayBeAsked } from "../../services/access/provider-check.ts";
+import type { AuthorizationParts } from "../../services/authorization/authorization.ts";
+import {
+  principalFor,
+  type OutsideIdentity,
+} from "../../services/authorization/outside-identity.ts";
+import { whyRefused } from "../../services/authorization/decisions.ts";
+import type { FunctionRules } from "../../services/function-address.ts";
+import { identityIn } from "./client-certificates.ts";
+import type { CredentialStore } from "./credentials.ts";
+import { fetchKeys, ProviderKeys, TokenProofs } from "./oidc.ts";
+
+/** A credential that can be checked again for as long as a stream lasts. */
+export interface Credential {
+  /** Whether the caller sent a token at all, well-formed or not. */
+  readonly isPresent: boolean;
+  readonly token: string | undefined;
+  /** The connection's client certificate. It counts only if no token is present. */
+  readonly certificate: X509Certificate | undefined;
+}
+
+/** What a caller that failed to authenticate had presented. */
+export type PresentedCredential = Partial<Credential> & { readonly accessKeyId?: string };
+
+/** A token (`hft_`), a session (`hfs_`) or a JWT, each within a length limit (RFC 6750 2.1). */
+const bearer =
+  /^(?:[Bb]earer|BEARER) (hft_[A-Za-z0-9_-]{1,250}|hfs_[A-Za-z0-9_-]{1,6000}|eyJ[\w.-]{1,8000})$/;
+
+/** `authorization`: every value of that header. */
+export function bearerCredential(
+  authorization: readonly unknown[],
+  certificate: X509Certificate | undefined,
+): Credential {
+  const [value] = authorization;
+  const isSingle = authorization.length === 1 && typeof value === "string";
+  const token = isSingle ? bearer.exec(value)?.[1] : undefined;
+  return { isPresent: authorization.length > 0, token, certificate };
+}
+
+export interface AuthenticatorDeps extends Pick<AuthorizationParts, "known" | "decisions"> {
+  readonly credentials: CredentialStore;
+  readonly account: string;
+  readonly clock: Clock;
+  /** The URLs from which a JWKS may be fetched. */
+  readonly rules: FunctionRules;
+  readonly log: Pick<Log, "warn">;
+}
+
+const jwtForm = /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/;
+const keyIdForm = /^(?:HFKA|AKIA|ASIA)[A-Z0-9]{16}$/;
+
+const authenticationCodes: ReadonlySet<RefusalCode> = new Set([
+  "missing_authentication",
+  "incomplete_signature",
+  "invalid_signature",
+  "unrecognized_client",
+  "credentials_expired",
+]);
+
+export class Authenticator {
+  readonly credentials: CredentialStore;
+  readonly #deps: AuthenticatorDeps;
+  readonly #jwts: TokenProofs;
+
+  constructor(deps: AuthenticatorDeps) {
+    const { known, clock, rules, log } = deps;
+    this.credentials = deps.credentials;
+    this.#deps = deps;
+    const keys = new ProviderKeys({
+      clock,
+      fetchKeys: (url, ca) =>
+        mayBeAsked(url, rules)
+          ? fetchKeys(url, ca)
+          : Promise.reject(new Error("The node's configuration does not allow this URL")),
+      onError: (provider, error) => {
+        const reason = error instanceof Error ? error.message : undefined;
+        log.warn(`Failed to fetch the JWKS of identity provider "${provider}"`, { reason });
+      },
+    });
+    const providerOf = known.identityProviderOf.bind(known);
+    this.#jwts = new TokenProofs({ providerOf, keys, clock });
+  }
+
+  /** The other regions that a request may be signed for. */
+  standsInFor(): readonly string[] {
+    return this.#deps.known.standsInFor();
+  }
+
+  /** What to await before `identify`: the verification of a JWT that is not cached. */
+  prepare({ token }: Credential): Promise<void> | undefined {
+    return token !== undefined && jwtForm.test(token) ? this.#jwts.prove(token) : undefined;
+  }
+
+  /** Throws `missing_authentication`, `unrecognized_client` or `credentials_expired`. */
+  identify({ isPresent, token, certificate }: Credential): Principal {
+    const principal = isPresent ? this.#byToken(token) : this.#byCertificate(certificate);
+    if (principal !== undefined) return principal;
+    throw refuseCall(isPresent ? "unrecognized_client" : "missing_authentication", {});
+  }
+
+  #byToken(token: string | undefined): Principal | undefined {
+    if (token === undefined) return undefined;
+    const identity = jwtForm.test(token) ? this.#jwts.identityOf(token) : undefined;
+    return (identity && principalFor(identity, this.#deps)) ?? this.credentials.bearerToken(token);
+  }
+
+  #byCertificate(certificate: X509Certificate | undefined): Principal | undefined {
+    const identity = certificate && this.#identityIn(certificate);
+    return identity && principalFor(identity, this.#deps);
+  }
+
+  #identityIn(certificate: X509Certificate): OutsideIdentity | undefined {
+    const { known, clock } = this.#deps;
+    return identityIn(certificate, (issuer) => known.identityProviderOf(issuer), clock.now());
+  }
+
+  /** The same error, with a decision ID if it is an authentication failure. */
+  explain(error: RefusedError, presented: PresentedCredential): RefusedError {
+    const { code, facts } = error.refusal;
+    if (!authenticationCodes.has(code) || decisionIn(error) !== undefined) return error;
+    const { decisions, clock } = this.#deps;
+    const reasons = [`Authentication failed: ${error.message}`, this.#reasonFor(presented)];
+    const decision = decisions.keep({ principal: undefined }, { decidedAt: clock.now(), reasons });
+    // Each of these codes takes a decision; the compiler cannot pair them across a union.
+    return new RefusedError({ code, facts: { ...facts, decision } } as Refusal, { cause: error });
+  }
+
+  #reasonFor({ accessKeyId, token = "", certificate }: PresentedCredential): string {
+    if (accessKeyId !== undefined) return this.#reasonForKey(accessKeyId);
+    if (token === "" && certificate !== undefined) {
+      const identity = this.#identityIn(certificate);
+      if (identity !== undefined) return unbound(identity);
+      return "The client certificate is not currently valid for any identity provider of this region.";
+    }
+    return this.#reasonForToken(token);
+  }
+
+  #reasonForToken(token: string): string {
+    const { known, clock } = this.#deps;
+    const id = readBearer(token)?.accessKeyId ?? readShownToken(token).claim?.id;
+    if (id !== undefined) return whyRefused(id, known, clock.now());
+    if (!jwtForm.test(token)) return "The request has no credential in a recognized format.";
+    const identity = this.#jwts.identityOf(token);
+    if (identity !== undefined) return unbound(identity);
+    return `The token is invalid: ${this.#jwts.faultOf(token) ?? "it has expired"}.`;
+  }
+
+  #reasonForKey(id: string): string {
+    const { known, clock } = this.#deps;
+    if (id === this.credentials.administratorKeyId) {
+      return (
+        `The access key ${id} belongs to the administrator in this node's configuration. It has ` +
+        "expired, the secret access key is wrong, or the request was modified after signing."
+      );
+    }
+    // Any other string may be a secret that was pasted into the wrong field.
+    const isSafeToRepeat = keyIdForm.test(id) || known.accessKey(id) !== undefined;
+    return isSafeToRepeat ? whyRefused(id, known, clock.now()) : "The access key ID is malformed.";
+  }
+}
+
+const namingClaims = ["sub", "uri", "dns"];
+const maxClaimLength = 200;
+
+function unbound({ provider, claims }: OutsideIdentity): string {
+  const names = namingClaims.flatMap((name) =>
+    (claims.get(name) ?? []).map((value) => `${name}=${value.slice(0, maxClaimLength)}`),
+  );
+  const identity = `The identity provider ${provider.name} authenticated ${names.join(", ")}`;
+  return `${identity}, but that identity is not bound to exactly one enabled principal.`;
+}
+
+/** The ID by which ExplainDecision explains the error, if it is a denial. */
+export function decisionIn(error: unknown): string | undefined {
+  if (!(error instanceof RefusedError)) return undefined;
+  const { code, facts } = error.refusal;
+  return code !== "decision_unknown" && "decision" in facts ? facts.decision : undefined;
+}

@@ -1,0 +1,307 @@
+// Tokens that other platforms gave their workloads (OpenID Connect): proved once, and remembered
+// for as long as they are good. What a token says of how to check it counts for nothing: neither
+// its algorithm beyond those of the key's own type, nor keys or addresses that it brings along.
+import { createHash, type JsonWebKey } from "node:crypto";
+import {
+  decodeJwt,
+  errors,
+  jwtVerify,
+  createLocalJWKSet,
+  type JWTPayload,
+  type JWTVerifyGetKey,
+  type JWTVerifyOptions,
+  type JWTVerifyResult,
+} from "jose";
+import { request as askPlain, type IncomingMessage } from "node:http";
+import { request as askSecurely } from "node:https";
+import type { Clock } from "../../base/clock.ts";
+import { epochMs } from "../../base/ids.ts";
+import { LruCache } from "../../base/lru-cache.ts";
+import { jwtAlgorithms, signingKeysOf } from "../../crypto/signing-jwk.ts";
+import type { IdentityProvider } from "../../generated/record-types.ts";
+import type { OutsideIdentity } from "../../services/authorization/outside-identity.ts";
+
+export interface TokenProofDeps {
+  /** Who issues tokens under the name, exactly. */
+  readonly providerOf: (issuer: string) => IdentityProvider | undefined;
+  readonly keys: Pick<ProviderKeys, "of">;
+  readonly clock: Clock;
+}
+
+/** Clocks differ. */
+const leewaySeconds = 60;
+/** However long a token says that it is good: whoever finds an old one finds nothing. */
+const longestSeconds = 86_400;
+/** A key that the issuer takes back counts no longer than this. */
+const provedForMs = 300_000;
+const rememberedTokens = 10_000;
+const rememberedFaults = 1_000;
+/** Of what a stranger wrote, so much is repeated to who asks why it was refused. */
+const issuerLength = 200;
+const tokenTypes = /^(?:application\/)?(?:(?:at\+)?jwt|jose)$/i;
+const maxCandidateKeys = 8;
+/** No binding can name a longer one. */
+const maxClaimNameLength = 128;
+const scalarTypes = ["string", "number", "boolean"];
+
+interface Proof {
+  readonly identity: OutsideIdentity;
+  readonly provedAtMs: number;
+}
+
+export class TokenProofs {
+  readonly #parts: TokenProofDeps;
+  /** By the digest of the token: nobody keeps tokens here. */
+  readonly #proofs = new LruCache<string, Proof>(rememberedTokens);
+  /** What was wrong with those that prove nothing. */
+  readonly #faults = new LruCache<string, string>(rememberedFaults);
+
+  constructor(parts: TokenProofDeps) {
+    this.#parts = parts;
+  }
+
+  /** What the token was found to prove, if it still does. */
+  identityOf(token: string): OutsideIdentity | undefined {
+    const identity = this.#proofs.get(digestOf(token))?.identity;
+    if (identity === undefined || identity.expiresAt <= this.#parts.clock.now()) return undefined;
+    const { provider } = identity;
+    // As it is now: who is bound changes, and what it is trusted by may have.
+    const now = this.#parts.providerOf(provider.issuer);
+    if (now?.name !== provider.name || now.changedAt !== provider.changedAt) return undefined;
+    return { ...identity, provider: now };
+  }
+
+  /** Why it proves nothing, as far as that was found lately. */
+  faultOf(token: string): string | undefined {
+    return this.#faults.get(digestOf(token));
+  }
+
+  /** Nothing when there is nothing to wait for; else resolves once `identityOf` can tell. */
+  prove(token: string): Promise<void> | undefined {
+    const proof = this.#proofs.get(digestOf(token));
+    const nowMs = this.#parts.clock.monotonicMs();
+    const isFresh = proof !== undefined && nowMs - proof.provedAtMs < provedForMs;
+    if (isFresh && this.identityOf(token) !== undefined) return undefined;
+    return this.#prove(token, nowMs);
+  }
+
+  async #prove(token: string, provedAtMs: number): Promise<void> {
+    const digest = digestOf(token);
+    this.#proofs.delete(digest);
+    try {
+      const found = await this.#identityIn(token);
+      if (typeof found === "string") this.#faults.set(digest, found);
+      else this.#proofs.set(digest, { identity: found, provedAtMs });
+    } catch (error) {
+      // It proves nothing, and why is of no use to a stranger.
+      if (!(error instanceof errors.JOSEError)) throw error;
+      this.#faults.set(digest, error.message);
+    }
+  }
+
+  /** Or what is wrong with it. Throws a `JOSEError` too. */
+  async #identityIn(token: string): Promise<OutsideIdentity | string> {
+    const { iss } = decodeJwt(token);
+    if (typeof iss !== "string") return "its iss claim is missing or not a string";
+    const provider = this.#parts.providerOf(iss);
+    if (provider?.kind !== "oidc") {
+      return `no identity provider has the issuer ${JSON.stringify(iss.slice(0, issuerLength))}`;
+    }
+    const { payload, protectedHeader } = await this.#verify(token, provider);
+    const { typ = "JWT" } = protectedHeader;
+    // Such as a token for signing out: it is signed with the same keys, and proves nothing here.
+    if (!tokenTypes.test(typ)) return "it is a token for something else";
+    const expiresAt = epochMs(((payload.exp ?? 0) + leewaySeconds) * 1_000);
+    return { provider, claims: claimsIn(payload), expiresAt };
+  }
+
+  async #verify(token: string, provider: IdentityProvider): Promise<JWTVerifyResult> {
+    try {
+      return await this.#verifyWith(token, provider, "usual");
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey) || provider.keysUrl === undefined) {
+        throw error;
+      }
+      return this.#verifyWith(token, provider, "missing");
+    }
+  }
+
+  async #verifyWith(
+    token: string,
+    provider: IdentityProvider,
+    wanted: "usual" | "missing",
+  ): Promise<JWTVerifyResult> {
+    const keys = await this.#parts.keys.of(provider, wanted);
+    if (keys === undefined) throw new errors.JWKSNoMatchingKey();
+    return verifyWithAny(token, keys, {
+      issuer: provider.issuer,
+      audience: provider.audience,
+      algorithms: [...jwtAlgorithms],
+      clockTolerance: leewaySeconds,
+      maxTokenAge: longestSeconds,
+      requiredClaims: ["exp", "iat", "sub"],
+      currentDate: new Date(this.#parts.clock.now()),
+    });
+  }
+}
+
+/** A token without `kid`, or a key set in which two keys have the same one, is tried with each. */
+async function verifyWithAny(
+  token: string,
+  keys: JWTVerifyGetKey,
+  options: JWTVerifyOptions,
+): Promise<JWTVerifyResult> {
+  try {
+    return await jwtVerify(token, keys, options);
+  } catch (error) {
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+    return verifyWithEach(token, error, options);
+  }
+}
+
+async function verifyWithEach(
+  token: string,
+  candidates: errors.JWKSMultipleMatchingKeys,
+  options: JWTVerifyOptions,
+): Promise<JWTVerifyResult> {
+  let tried = 0;
+  for await (const key of candidates) {
+    try {
+      return await jwtVerify(token, key, options);
+    } catch (error) {
+      const isOtherKey = error instanceof errors.JWSSignatureVerificationFailed;
+      if (!isOtherKey || ++tried === maxCandidateKeys) throw error;
+    }
+  }
+  throw new errors.JWSSignatureVerificationFailed();
+}
+
+/**
+ * Strings, numbers and booleans, and those in a list. A nested claim is named by its JSON Pointer
+ * (RFC 6901), such as `/realm_access/roles`: names with dots are common at the top level.
+ */
+function claimsIn(payload: JWTPayload): OutsideIdentity["claims"] {
+  const claims = new Map<string, readonly string[]>();
+  const add = (name: string, value: unknown): void => {
+    const values = [value].flat().filter((each) => scalarTypes.includes(typeof each));
+    if (values.length > 0) claims.set(name, values.map(String));
+  };
+  const addNested = (parent: string, value: unknown): void => {
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return;
+    for (const [name, inner] of Object.entries(value)) {
+      const pointer = `${parent}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
+      if (pointer.length > maxClaimNameLength) continue;
+      if (parent !== "") add(pointer, inner);
+      addNested(pointer, inner);
+    }
+  };
+  for (const [name, value] of Object.entries(payload)) add(name, value);
+  addNested("", payload);
+  return claims;
+}
+
+function digestOf(token: string): string {
+  return createHash("sha256").update(token).digest("base64");
+}
+
+// The keys that each provider signs with: those it was described with, or those it tells, kept for
+// a while. Tokens that name a key nobody knows cannot make a node ask again and again.
+
+export interface ProviderKeysDeps {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  /** Told the URL and the authorities to trust there. Rejects when there are no keys to be had. */
+  readonly fetchKeys: (url: string, ca: string | undefined) => Promise<string>;
+  /** Told why the keys of a provider could not be had. */
+  readonly onError: (provider: string, error: unknown) => void;
+}
+
+interface Kept {
+  readonly changedAt: number;
+  readonly askedAtMs: number;
+  readonly keys: Promise<JWTVerifyGetKey | undefined>;
+}
+
+/** They are asked for anew after so long, and after the shorter time when one is missing. */
+const keptMs = 300_000;
+const askedAgainMs = 60_000;
+const providersMost = 1_000;
+
+export class ProviderKeys {
+  readonly #parts: ProviderKeysDeps;
+  readonly #kept = new LruCache<string, Kept>(providersMost);
+
+  constructor(parts: ProviderKeysDeps) {
+    this.#parts = parts;
+  }
+
+  /** Nothing when they cannot be had. `missing`: one that is wanted was not among the last. */
+  async of(
+    provider: IdentityProvider,
+    wanted: "usual" | "missing" = "usual",
+  ): Promise<JWTVerifyGetKey | undefined> {
+    const nowMs = this.#parts.clock.monotonicMs();
+    const kept = this.#kept.get(provider.name);
+    const goodMs = wanted === "missing" ? askedAgainMs : keptMs;
+    const isInline = provider.keysUrl === undefined;
+    if (kept?.changedAt === provider.changedAt && (isInline || nowMs - kept.askedAtMs < goodMs)) {
+      return kept.keys;
+    }
+    const keys = this.#keysOf(provider, kept);
+    this.#kept.set(provider.name, { changedAt: provider.changedAt, askedAtMs: nowMs, keys });
+    return keys;
+  }
+
+  /** An issuer that does not answer is taken at the last word it gave, until it does. */
+  async #keysOf(
+    { name, keys, keysUrl, authorities, changedAt }: IdentityProvider,
+    before: Kept | undefined,
+  ): Promise<JWTVerifyGetKey | undefined> {
+    const { fetchKeys, onError } = this.#parts;
+    try {
+      const ca = authorities === "" ? undefined : authorities;
+      const text = keysUrl === undefined ? (keys ?? "") : await fetchKeys(keysUrl, ca);
+      const published = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
+      return createLocalJWKSet({ keys: signingKeysOf(published.keys) });
+    } catch (error) {
+      onError(name, error);
+      return before?.changedAt === changedAt ? before.keys : undefined;
+    }
+  }
+}
+
+// The public keys of an issuer of tokens, fetched from where it tells them: one answer of a bounded
+// size, in a bounded time, from that very address and no other.
+
+const answerWithinMs = 5_000;
+const answerBytesMost = 256 * 1024;
+
+/** Rejects when there is no answer, or another than the keys. `ca`: PEM, in place of the usual. */
+export function fetchKeys(url: string, ca: string | undefined): Promise<string> {
+  const ask = url.startsWith("https:") ? askSecurely : askPlain;
+  return new Promise((resolve, reject) => {
+    const asked = ask(url, {
+      agent: false,
+      headers: { accept: "application/json" },
+      signal: AbortSignal.timeout(answerWithinMs),
+      ...(ca === undefined ? {} : { ca }),
+    });
+    asked.on("error", reject);
+    asked.on("response", (response) => {
+      // What sends us elsewhere is no answer: nobody else speaks for the issuer.
+      if (response.statusCode === 200) readText(response).then(resolve, reject);
+      else asked.destroy(new Error(`It answered ${response.statusCode ?? 0}`));
+    });
+    asked.end();
+  });
+}
+
+async function readText(response: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    length += chunk.length;
+    if (length > answerBytesMost) throw new Error("Its answer is too long");
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString("utf8");
+}

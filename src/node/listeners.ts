@@ -1,0 +1,118 @@
+// Builds the call pipeline and opens the client listeners on it: gRPC, and HTTPS with the
+// AWS-compatible API, health checks and metrics.
+import { Authenticator } from "../api/auth/authenticator.ts";
+import { TrustedProxies } from "../api/auth/client-address.ts";
+import { ClientCertificates } from "../api/auth/client-certificates.ts";
+import { regionCredentials, type CredentialStore } from "../api/auth/credentials.ts";
+import { LoginThrottle } from "../api/auth/login-throttle.ts";
+import { Pipeline } from "../api/pipeline.ts";
+import { later } from "../base/clock.ts";
+import { systemEntropy as entropy } from "../base/entropy.ts";
+import { RateLimits } from "../services/rate-limits.ts";
+import { WatchService } from "../services/watch/watch-secrets.ts";
+import { listenGrpc } from "../transport/grpc/listen.ts";
+import { AwsGateway } from "../transport/https/aws-gateway.ts";
+import { listenHttps, unrouted } from "../transport/https/listen.ts";
+import { healthRoutes, metricsRoute } from "../transport/https/monitoring.ts";
+import { parseAddress } from "./config/config.ts";
+import { watchLimits } from "./config/watch-section.ts";
+import type { Parts, Surroundings } from "./node-parts.ts";
+import { healthOf, statusOf } from "./node-status.ts";
+
+export interface Listeners {
+  /** Lets calls in flight finish for `graceMs`. */
+  close(graceMs: number): Promise<void>;
+}
+
+type NodeDeps = Surroundings & Parts;
+
+export async function openListeners(
+  deps: NodeDeps,
+  administrator: CredentialStore,
+): Promise<Listeners> {
+  const { configuration, log, clock, metrics } = deps;
+  const { nodeId, region, listen, hostNames } = configuration;
+  const watches = new WatchService({
+    group: deps.node,
+    home: configuration,
+    keys: deps.keys,
+    authorize: deps.services.authorize,
+    clock,
+    limits: watchLimits(configuration.watch),
+    later,
+    onBroken: deps.onFatal,
+  });
+  const pipeline = pipelineOf(deps, administrator, watches);
+  const proxies = new TrustedProxies(configuration.trustedProxies);
+  const shared = { pipeline, proxies, clock, entropy, onLimit: metrics.countLimit };
+  const { total, perAddress } = configuration.limits.connections;
+  const connections = { connections: total, connectionsPerAddress: perAddress };
+  const tls = deps.certificates.server;
+  const [grpc, https] = await Promise.all([
+    listenGrpc({
+      ...shared,
+      address: listen.grpc,
+      tls,
+      certificates: new ClientCertificates(),
+      reflection: configuration.reflection ? "on" : "off",
+      server: configuration.grpcServer,
+      connections,
+    }),
+    listenHttps({
+      ...(parseAddress(listen.https) ?? { host: "127.0.0.1", port: 0 }),
+      tls,
+      routes: new Map([
+        ["POST /", new AwsGateway({ ...shared, hostNames }).handle],
+        ["GET /metrics", metricsRoute({ ...shared, metrics })],
+        ...healthRoutes(() => healthOf(deps)),
+      ]),
+      otherwise: unrouted(entropy),
+      limits: { ...connections, onLimit: metrics.countLimit, proxies },
+    }),
+  ]);
+  log.notice("The node answers", { nodeId, region, address: listen.grpc });
+  deps.onServing((isServing) => {
+    grpc.setHealth(isServing ? "SERVING" : "NOT_SERVING");
+  });
+  return {
+    close: async (graceMs) => {
+      watches.close();
+      await Promise.all([grpc.close(graceMs), https.close(graceMs)]);
+    },
+  };
+}
+
+function pipelineOf(
+  deps: NodeDeps,
+  administrator: CredentialStore,
+  watches: WatchService,
+): Pipeline {
+  const { configuration, log, clock, metrics, keys } = deps;
+  const { region, account, limits } = configuration;
+  const { access, functionRules: rules } = deps.services;
+  const { known, decisions } = access;
+  const credentials = regionCredentials({ administrator, account, clock, known, keys });
+  const onLimit = metrics.countLimit;
+  return new Pipeline({
+    isSealed: () => keys.keyring() === undefined,
+    authenticator: new Authenticator({ credentials, known, decisions, account, clock, rules, log }),
+    throttle: new LoginThrottle({ clock, settings: limits.failedSignIns, onLimit }),
+    rates: new RateLimits({ clock, perSecond: limits.requestsPerSecond }),
+    audit: deps.audit.gate,
+    metrics,
+    handlers: {
+      dispatcher: deps.dispatcher,
+      status: () => Promise.resolve(statusOf(deps)),
+      streams: {
+        Watch: watches.watch.bind(watches),
+        CreateBackup: (caller) => deps.backups.create(caller),
+      },
+    },
+    region,
+    clock,
+    entropy,
+    onInternalError: (error, { requestId, operation }) => {
+      log.error("A request failed with an internal error", { error, requestId, operation });
+    },
+  });
+}

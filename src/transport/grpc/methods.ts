@@ -1,0 +1,283 @@
+// The gRPC methods of the API, generated from the contract's table, with their codecs.
+//
+// Requests are checked before they are decoded: protobufjs accepts a truncated string as a shorter
+// one and replaces invalid UTF-8, so the value stored would not be the value sent.
+import { isUtf8 } from "node:buffer";
+import type { MethodDefinition, ServiceDefinition } from "@grpc/grpc-js";
+import { join } from "node:path";
+import protobuf from "protobufjs";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
+import { publicPackage, publicService } from "../../base/public-services.ts";
+import { packageFolder } from "../../base/package-folder.ts";
+import { encodeAs } from "../../storage/codecs/internal-codec.ts";
+import type { UnaryName } from "../../api/pipeline.ts";
+import { assert } from "../../base/assert.ts";
+import {
+  callNames,
+  operations,
+  type ServiceName,
+  type StreamName,
+} from "../../contract/operations.ts";
+
+export interface UnaryMethod extends MethodDetails {
+  readonly kind: "call";
+  readonly name: UnaryName;
+}
+
+export interface StreamMethod extends MethodDetails {
+  readonly kind: "stream";
+  readonly name: StreamName;
+}
+
+interface MethodDetails {
+  readonly service: ServiceName;
+  readonly definition: Method;
+  /** The names of its messages. */
+  readonly request: string;
+  readonly reply: string;
+}
+
+export type ApiMethod = UnaryMethod | StreamMethod;
+
+/** One for each row of the table. */
+export function apiMethods(): readonly ApiMethod[] {
+  const services = new Map<ServiceName, ServiceDefinition>();
+  return callNames.map((name) => {
+    const { service, method, isStream } = operations[name];
+    const methods = services.get(service) ?? serviceDefinition(service);
+    services.set(service, methods);
+    const definition = methods[method];
+    assert(definition !== undefined, "every row has an RPC");
+    const details = { service, definition, request: `${name}Request`, reply: `${name}Response` };
+    return { kind: isStream ? "stream" : "call", name, ...details } as ApiMethod;
+  });
+}
+
+function serviceDefinition(name: ServiceName): ServiceDefinition {
+  const definition = strict(publicService(name));
+  if (name === "SecretsManager") return encodingDirectly(definition);
+  if (name !== "Watch") return definition;
+  // A change goes to every watcher, and is serialized once.
+  const methods = Object.entries(definition).map(([method, each]) => {
+    return [method, { ...each, responseSerialize: memoized(each.responseSerialize) }] as const;
+  });
+  return Object.fromEntries(methods);
+}
+
+export function memoized<Result>(make: (message: object) => Result): (message: object) => Result {
+  const results = new WeakMap<object, Result>();
+  return (message) => {
+    const result = results.get(message) ?? make(message);
+    results.set(message, result);
+    return result;
+  };
+}
+
+/** As many as an AWS request has tokens (contract/guarded-json.ts). */
+const fieldLimit = 10_000;
+
+/** Stands for a message that was not decoded, on its way to where calls are refused. */
+export class RefusedMessage {
+  readonly refused: RefusedError;
+
+  constructor(refused: RefusedError) {
+    this.refused = refused;
+  }
+}
+
+/**
+ * The same service, for whose methods a message that is not well formed, or has too many fields,
+ * becomes a `RefusedMessage`. Thrown, it would be answered INTERNAL, and without a reason.
+ */
+export function strict(service: ServiceDefinition): ServiceDefinition {
+  const methods = Object.entries(service).map(([name, method]) => [name, strictMethod(method)]);
+  return Object.fromEntries(methods) as ServiceDefinition;
+}
+
+type Method = MethodDefinition<unknown, unknown>;
+
+function strictMethod(method: Method): Method {
+  const request = fieldsOf(requestName(method));
+  return {
+    ...method,
+    requestDeserialize: (bytes) => {
+      try {
+        checkMessage(bytes, request, { left: fieldLimit });
+      } catch (error) {
+        if (error instanceof RefusedError) return new RefusedMessage(error);
+        throw error;
+      }
+      return method.requestDeserialize(bytes);
+    },
+  };
+}
+
+function malformed(reason: string): RefusedError {
+  return refuseCall("malformed_request", { reason });
+}
+
+/** What a descriptor says of a message: its fields by number. */
+type Fields = ReadonlyMap<number, FieldDescriptor>;
+
+interface FieldDescriptor {
+  readonly number: number;
+  readonly type: string;
+  readonly label: string;
+  readonly typeName: string;
+}
+
+interface LoadedMessage {
+  readonly type: { readonly name: string; readonly field: readonly FieldDescriptor[] };
+}
+
+function requestName(method: Method): string {
+  const { requestType } = method as Method & { readonly requestType?: LoadedMessage };
+  return requestType?.type.name ?? "";
+}
+
+const knownFields = new Map<string, Fields>();
+
+/** Made once a message type: a request may have thousands of one. */
+function fieldsOf(name: string): Fields {
+  const known = knownFields.get(name);
+  if (known !== undefined) return known;
+  const definition = publicPackage()[`holdfast.v1.${name}`] as LoadedMessage | undefined;
+  const fields = new Map(definition?.type.field.map((field) => [field.number, field]));
+  knownFields.set(name, fields);
+  return fields;
+}
+
+/** The fields that a request may still have, those of the messages inside it among them. */
+interface Budget {
+  left: number;
+}
+
+/** Refuses when the fields do not fill `bytes` exactly, or when a text is not UTF-8. */
+function checkMessage(bytes: Uint8Array, fields: Fields, budget: Budget): void {
+  for (let at = 0; at < bytes.length;) {
+    budget.left -= 1;
+    if (budget.left < 0) {
+      throw malformed("The message has too many fields.");
+    }
+    const tag = tagAt(bytes, at);
+    const field = fields.get(Math.floor(tag.value / 8));
+    const wireType = tag.value % 8;
+    if (field !== undefined && !isWrittenAs(field, wireType)) {
+      throw malformed("The message has a field of another kind than its own.");
+    }
+    const start = wireType === 2 ? narrowVarint(bytes, tag.end) : tag;
+    const end = endOfField(bytes, wireType, start);
+    if (end > bytes.length) throw malformed("The message is cut off.");
+    if (field !== undefined) checkField(bytes.subarray(start.end, end), field, budget);
+    at = end;
+  }
+}
+
+const lengthTypes: ReadonlySet<string> = new Set(["TYPE_STRING", "TYPE_BYTES", "TYPE_MESSAGE"]);
+/** Those of the contract that the decoder reads as 32 bits. */
+const narrowTypes: ReadonlySet<string> = new Set([
+  "TYPE_INT32",
+  "TYPE_UINT32",
+  "TYPE_BOOL",
+  "TYPE_ENUM",
+]);
+const fixedTypes: ReadonlyMap<string, number> = new Map([
+  ["TYPE_DOUBLE", 1],
+  ["TYPE_FIXED64", 1],
+  ["TYPE_SFIXED64", 1],
+  ["TYPE_FLOAT", 5],
+  ["TYPE_FIXED32", 5],
+  ["TYPE_SFIXED32", 5],
+]);
+
+/**
+ * The decoder reads a field it knows by its type, whatever its tag says: what stands in one of
+ * another wire type would be taken for the fields after it, and those have not been looked at.
+ */
+function isWrittenAs({ type, label }: FieldDescriptor, wireType: number): boolean {
+  if (lengthTypes.has(type)) return wireType === 2;
+  if (wireType === 2) return label === "LABEL_REPEATED";
+  return wireType === (fixedTypes.get(type) ?? 0);
+}
+
+/** The decoder looks at 32 bits of a tag, and would see another field in one that has more. */
+function tagAt(bytes: Uint8Array, at: number): Varint {
+  const { value } = varint(bytes, at);
+  if (value >= 8 && value < 2 ** 32) return narrowVarint(bytes, at);
+  throw malformed("The message has a field with a number that none may have.");
+}
+
+function checkField(content: Uint8Array, field: FieldDescriptor, budget: Budget): void {
+  if (field.type === "TYPE_STRING" && !isUtf8(content)) {
+    throw malformed("A text in the message is not UTF-8.");
+  }
+  if (narrowTypes.has(field.type)) narrowVarint(content, 0);
+  if (field.type !== "TYPE_MESSAGE") return;
+  const name = field.typeName.slice(field.typeName.lastIndexOf(".") + 1);
+  checkMessage(content, fieldsOf(name), budget);
+}
+
+interface Varint {
+  readonly value: number;
+  /** The position after it. */
+  readonly end: number;
+}
+
+/** `before` is the length of a field that has one, else its tag. */
+function endOfField(bytes: Uint8Array, wireType: number, before: Varint): number {
+  switch (wireType) {
+    case 0:
+      return varint(bytes, before.end).end;
+    case 1:
+      return before.end + 8;
+    case 2:
+      return before.end + before.value;
+    case 5:
+      return before.end + 4;
+    default:
+      // Groups: proto3 has none.
+      throw malformed("The message has a field of a kind that is not known.");
+  }
+}
+
+/**
+ * One of which the decoder wants 32 bits. It takes all that have more than five bytes for ten bytes
+ * long, as negative numbers are, and would go on in the middle of another field.
+ */
+function narrowVarint(bytes: Uint8Array, start: number): Varint {
+  const number = varint(bytes, start);
+  const length = number.end - start;
+  if (length <= 5 || length === 10) return number;
+  throw malformed("The message has a number that is too long for its field.");
+}
+
+/** At most ten bytes, seven bits each. Past 2^53 it is not exact, but longer than any message. */
+function varint(bytes: Uint8Array, start: number): Varint {
+  let value = 0;
+  for (let at = start; at < start + 10; at += 1) {
+    const byte = bytes[at];
+    if (byte === undefined) throw malformed("The message is cut off.");
+    value += (byte & 0x7f) * 2 ** (7 * (at - start));
+    if (byte < 0x80) return { value, end: at + 1 };
+  }
+  throw malformed("The message has a number that does not end.");
+}
+
+// Replies of the service that is called most, encoded as they are. proto-loader copies each into a
+// message of its own first, which takes longer than to open the value in it.
+
+/**
+ * `SecretsManager`, saying the same in less time. That takes replies whose scalars all are
+ * `optional`, and none an enum: others rely on what proto-loader makes of them.
+ */
+export function encodingDirectly(service: ServiceDefinition): ServiceDefinition {
+  const root = new protobuf.Root();
+  root.resolvePath = (_origin, file) => join(packageFolder(), "proto", file);
+  root.loadSync("holdfast/v1/secrets_manager.proto").resolveAll();
+  const methods = Object.entries(service).map(([name, method]) => {
+    const reply = root.lookupType(`holdfast.v1.${name}Response`);
+    const responseSerialize = (message: object): Buffer => encodeAs(reply, message);
+    return [name, { ...method, responseSerialize }] as const;
+  });
+  return Object.fromEntries(methods);
+}

@@ -1,0 +1,107 @@
+// The AWS JSON 1.1 protocol, which Secrets Manager uses, and what every AWS protocol provides.
+import type {
+  IncomingHttpHeaders,
+  IncomingMessage,
+  OutgoingHttpHeaders,
+  ServerResponse,
+} from "node:http";
+import { malformedHead } from "../../api/auth/sigv4.ts";
+import type { ApiRequest } from "../../api/pipeline.ts";
+import { internalError, wireStatus, type WireStatus } from "../../api/wire-status.ts";
+import { decodeRequest, responseText } from "../../contract/codec.ts";
+import { describeRefusal, refuseCall, type Refusal } from "../../contract/errors/errors.ts";
+import { secretOperationNamed, type PublicOperationName } from "../../contract/operations.ts";
+
+export interface DecodedCall {
+  readonly operation: PublicOperationName;
+  readonly draft: object;
+}
+
+export interface AwsResponse {
+  readonly http: number;
+  /** A string leaves in one write with the headers. */
+  readonly body: string;
+  /** Default: AWS JSON 1.1. */
+  readonly contentType?: string;
+}
+
+/** The encoding of one AWS API. Signatures and limits are the gateway's job. */
+export interface AwsProtocol {
+  /** The service name in a signature's scope. */
+  readonly service: string;
+  matches(headers: IncomingHttpHeaders): boolean;
+  /** The operation, if the headers name a known one. */
+  operationOf(headers: IncomingHttpHeaders): PublicOperationName | undefined;
+  /** Checks the headers and returns the decoder of the body. Both throw `RefusedError`. */
+  decoderFor(headers: IncomingHttpHeaders): (body: Uint8Array) => DecodedCall;
+  encode(operation: PublicOperationName, response: object, requestId: string): AwsResponse;
+  /** Without a refusal: an internal error, which reveals nothing. */
+  encodeError(refusal: Refusal | undefined, requestId: string): AwsResponse;
+}
+
+const awsJson = "application/x-amz-json-1.1";
+const targetPrefix = "secretsmanager.";
+
+export const secretsManagerProtocol: AwsProtocol = {
+  service: "secretsmanager",
+  matches: () => true,
+  operationOf: ({ "x-amz-target": target }) =>
+    typeof target === "string" && target.startsWith(targetPrefix)
+      ? secretOperationNamed(target.slice(targetPrefix.length))
+      : undefined,
+  decoderFor(headers) {
+    if (
+      !/^application\/x-amz-json-1\.1(?:; ?charset=utf-8)?$/i.test(headers["content-type"] ?? "")
+    ) {
+      throw malformedHead(`The Content-Type must be ${awsJson}.`);
+    }
+    const operation = this.operationOf(headers);
+    if (operation === undefined) throw refuseCall("unknown_operation", {});
+    return (body) => ({ operation, draft: decodeRequest(operation, body) });
+  },
+  encode: (operation, response) => ({ http: 200, body: responseText(operation, response) }),
+  encodeError: errorResponse,
+};
+
+export const internalErrorMessage = "An error occurred on the server side.";
+
+export function errorResponse(refusal: Refusal | undefined): AwsResponse {
+  if (refusal === undefined) return jsonError(internalError, internalErrorMessage);
+  return jsonError(wireStatus[refusal.code], describeRefusal(refusal));
+}
+
+export function unroutedResponse(http: 404 | 417, message: string): AwsResponse {
+  return jsonError({ ...wireStatus.unknown_operation, http }, message);
+}
+
+function jsonError(status: WireStatus, message: string): AwsResponse {
+  const body = JSON.stringify({ __type: status.awsType, [status.awsMessageMember]: message });
+  return { http: status.http, body };
+}
+
+/**
+ * Closing a connection while the caller still writes loses the response: the caller sees a reset
+ * and retries. So an unread body of up to this size may finish; Node.js discards it.
+ */
+const lingerBytes = 1024 * 1024;
+
+/** Node.js adds the Date header, by which SDKs correct their clock. */
+export function sendResponse(
+  request: IncomingMessage,
+  response: ServerResponse,
+  { http, body, contentType = awsJson }: AwsResponse,
+  { requestId, index, denials }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
+): void {
+  const headers: OutgoingHttpHeaders = {
+    "x-amzn-RequestId": requestId,
+    "content-type": contentType,
+    "content-length": Buffer.byteLength(body),
+    "cache-control": "no-store",
+  };
+  if (index !== undefined) headers["x-holdfast-index"] = String(index);
+  if (denials !== undefined) headers["x-holdfast-decision-id"] = denials.join(", ");
+  const mayLinger = Number(request.headers["content-length"] ?? Infinity) <= lingerBytes;
+  if (!request.complete && !mayLinger) headers.connection = "close";
+  response.writeHead(http, headers);
+  response.end(body);
+}

@@ -1,0 +1,97 @@
+// The routes for monitoring. `/healthz` (the process is alive) and `/readyz` (it can serve) need no
+// credential. `/metrics` needs any principal's token unless the scraper is on this machine.
+import type { ServerResponse } from "node:http";
+import type { LogIndex, NodeId, Term } from "../../base/ids.ts";
+import type { RotationCounts } from "../../rotation/rotation-counts.ts";
+import type { RouteHandler } from "./listen.ts";
+import type { Entropy } from "../../base/entropy.ts";
+import type { NodeMetrics } from "../../observability/node-metrics.ts";
+import { errorResponse, sendResponse } from "./aws-json.ts";
+import { type TrustedProxies } from "../../api/auth/client-address.ts";
+import { bearerCredential } from "../../api/auth/authenticator.ts";
+import type { Pipeline } from "../../api/pipeline.ts";
+
+export interface NodeHealth {
+  readonly nodeId: NodeId;
+  readonly region: string;
+  /** Such as `leader` or `follower`. */
+  readonly role: string;
+  readonly term: Term;
+  readonly leader: NodeId | undefined;
+  /** Whether the node lacks its root key: it votes and replicates, and answers no caller. */
+  readonly locked: boolean;
+  readonly applied: LogIndex;
+  /** `low`: its disk is nearly full, and it takes nothing new as the leader. */
+  readonly space: "enough" | "low";
+  /** What it is in its region, such as `voter`; absent while it knows of none. */
+  readonly standing: string | undefined;
+  /** How many rotations are due, failed or overdue; only the leader tells. */
+  readonly rotations?: RotationCounts | undefined;
+}
+
+/** `GET /healthz` is 200 while the process answers; `GET /readyz` 503 when locked or leaderless. */
+export function healthRoutes(health: () => NodeHealth): ReadonlyMap<string, RouteHandler> {
+  return new Map<string, RouteHandler>([
+    [
+      "GET /healthz",
+      (_request, response) => {
+        sendHealth(response, 200, health());
+      },
+    ],
+    [
+      "GET /readyz",
+      (_request, response) => {
+        const found = health();
+        const canServe = found.leader !== undefined && !found.locked;
+        sendHealth(response, canServe ? 200 : 503, found);
+      },
+    ],
+  ]);
+}
+
+function sendHealth(response: ServerResponse, http: number, health: NodeHealth): void {
+  const body = JSON.stringify({
+    ...health,
+    leader: health.leader ?? null,
+    standing: health.standing ?? null,
+  });
+  response.writeHead(http, {
+    "content-type": "application/json",
+    "content-length": Buffer.byteLength(body),
+    "cache-control": "no-store",
+  });
+  response.end(body);
+}
+
+export interface MetricsRouteDeps {
+  readonly metrics: Pick<NodeMetrics, "page">;
+  readonly pipeline: Pipeline;
+  readonly proxies: TrustedProxies;
+  readonly entropy: Pick<Entropy, "uuid">;
+}
+
+const loopback = /^(?:127\.|::1$|::ffff:127\.)/;
+
+/** Works without a leader and on a sealed node, when it is needed most. */
+export function metricsRoute(deps: MetricsRouteDeps): RouteHandler {
+  const { metrics, pipeline, proxies, entropy } = deps;
+  return async (request, response) => {
+    const address = proxies.clientOf(request);
+    // A local proxy does not make its clients local, and a remote proxy's loopback is not ours.
+    const hops = [request.socket.remoteAddress, address];
+    const isLocal = hops.every((hop) => loopback.test(hop ?? ""));
+    const credential = bearerCredential([request.headers.authorization ?? []].flat(), undefined);
+    const error = isLocal ? undefined : await pipeline.checkScraper(credential, address);
+    if (error !== undefined) {
+      sendResponse(request, response, errorResponse(error.refusal), { requestId: entropy.uuid() });
+      return;
+    }
+    const { text, contentType } = await metrics.page();
+    response.writeHead(200, {
+      "content-type": contentType,
+      "content-length": Buffer.byteLength(text),
+      "cache-control": "no-store",
+    });
+    response.end(text);
+  };
+}
