@@ -70,7 +70,7 @@ export interface DecidingStatement {
  * The matching budget, in characters compared, so that every node decides alike under any load. An
  * ordinary decision needs some hundreds; the whole budget takes a few milliseconds.
  */
-const wholeAllowance = 250_000;
+const matchingBudget = 250_000;
 
 /** A request, prepared for matching against statements. */
 export interface StatementQuestion extends AccessQuestion {
@@ -82,7 +82,7 @@ export interface StatementQuestion extends AccessQuestion {
 
 export function questionOf(request: AccessRequest): StatementQuestion {
   const { caller, action, resource, context } = request;
-  const allowance = { left: wholeAllowance };
+  const allowance = { left: matchingBudget };
   return { caller, action: action.toLowerCase(), resource, context, allowance };
 }
 

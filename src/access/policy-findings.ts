@@ -153,18 +153,18 @@ function isPlain(value: string): boolean {
 /** `arn:aws:iam::111122223333:role/*`: the account is fixed before the first wildcard. */
 function isFixedArn(value: string): boolean {
   if (isPlain(value)) return true;
-  const fields = fixedBeginning(value).split(":");
+  const fields = fixedPrefix(value).split(":");
   const account = fields[4] ?? "";
   return fields.length >= 6 && account !== "";
 }
 
 /** `o-a1b2c3/*`, `AROAEXAMPLEID:*`: the same of an organisation's path and of an id. */
 function isFixedPath(value: string): boolean {
-  return isPlain(value) || /^[^/:]+[/:]/.test(fixedBeginning(value));
+  return isPlain(value) || /^[^/:]+[/:]/.test(fixedPrefix(value));
 }
 
 /** The prefix before the first wildcard or variable. */
-function fixedBeginning(value: string): string {
+function fixedPrefix(value: string): string {
   const open = value.search(/[*?]|\$\{/);
   return open === -1 ? value : value.slice(0, open);
 }

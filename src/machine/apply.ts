@@ -70,8 +70,7 @@ function applyToSecret(
   const { name } = command;
   const before = view.secret(name);
   const outcome =
-    refusalByPlace(before, command) ??
-    handlerOf(command)(before, command, counters.lastAt, counters);
+    fencingError(before, command) ?? handlerOf(command)(before, command, counters.lastAt, counters);
   if (!outcome.ok) return { changes: [], counters, outcome };
 
   const change = nextDocument(before, outcome.state, counters.lastAt);
@@ -216,7 +215,7 @@ function changeEach<Target extends SecretTarget>(
  * Rejects with `replica_read_only` if another region is the primary, and with `secret_has_replicas`
  * for the deletion of a secret that has replicas.
  */
-function refusalByPlace(
+function fencingError(
   secret: SecretRecord | undefined,
   command: SecretTarget & { readonly kind: CommandKind },
 ): ReturnType<typeof refuse> | undefined {

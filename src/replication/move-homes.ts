@@ -22,12 +22,12 @@ import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import { stateTime } from "../services/state-time.ts";
 
 /** How many secrets one command changes. */
-const atOnce = 100;
+const batchSize = 100;
 /** The weight of a secret with a rotation, which may be written whole, with its policy. */
 const rotatedWeight = 5;
 /** The duration of one call. */
 const workMs = 4_000;
-const namedMost = 100;
+const maxNamed = 100;
 
 export interface HomesMoved {
   readonly secrets: number;
@@ -67,7 +67,7 @@ export async function giveHomes(
   const mark = isReturn ? { returned: true as const } : {};
   const waiting: string[] = [];
   const wait = ({ name }: SecretRecord): false => {
-    if (waiting.length < namedMost) waiting.push(name);
+    if (waiting.length < maxNamed) waiting.push(name);
     return false;
   };
   const moved = await moveEach(call, options, {
@@ -172,7 +172,7 @@ async function moveEach(
     await requireReady?.(secret);
     batch.push(secret.name);
     weight += secret.rotation === undefined ? 1 : rotatedWeight;
-    if (weight < atOnce) continue;
+    if (weight < batchSize) continue;
     await carryOut();
     if (clock.monotonicMs() > end) return { secrets, isComplete: false };
   }

@@ -48,7 +48,7 @@ export async function reached<Answer>(ask: () => Promise<Answer>): Promise<Answe
  * region does, because treating it as fatal would stop every leader in turn. Unreadable local data
  * is a `CorruptionError`.
  */
-export function isLinkTrouble(error: unknown): boolean {
+export function isLinkError(error: unknown): boolean {
   return [RefusedError, RegionUnreachable, MalformedBytesError, OpenError].some(
     (kind) => error instanceof kind,
   );

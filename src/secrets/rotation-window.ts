@@ -72,12 +72,12 @@ function standardHours({ hours }: CronSchedule, opensAt: EpochMs): number {
 }
 
 /** The longest wait is for a fifth weekday of February: forty years, over 2100. */
-const monthsMost = 41 * 12;
+const maxMonths = 41 * 12;
 
 /** The first match after `now`. Every schedule that was accepted has one. */
 function nextMatch({ hours, months, days }: CronSchedule, now: EpochMs): EpochMs | undefined {
   let month = monthOf(dayNumber(now));
-  for (let count = 0; count < monthsMost; count += 1) {
+  for (let count = 0; count < maxMonths; count += 1) {
     const matching = months.includes(month.month) ? matchingDays(days, month) : [];
     for (const day of matching) {
       const hour = hours.find((each) => momentOf(day, each) > now);

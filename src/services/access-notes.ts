@@ -140,7 +140,7 @@ function bytesOfVersion(versionId: VersionId): number {
 // Periodically reports reads, or uses of credentials, to the leader. No request waits for it, and a
 // failed report is repeated later.
 
-export interface AccessReportParts<Batch> {
+export interface AccessReportDeps<Batch> {
   readonly notes: {
     /** The oldest notes, up to a limit. They stay buffered until `settle`. */
     batch(most: number): Batch | undefined;
@@ -163,17 +163,17 @@ const restMs = { least: 3_000, spread: 4_000 } as const;
 /** An entry is applied in one step on every node, and a full one takes up to 100 ms. */
 const notesAtOnce = 100;
 /** For one batch. */
-const patienceMs = 2_000;
+const timeoutMs = 2_000;
 /** For the final flush, which shutdown waits for. */
 const lastPatienceMs = 1_000;
 
 export class AccessReport<Batch> {
-  readonly #parts: AccessReportParts<Batch>;
+  readonly #parts: AccessReportDeps<Batch>;
   #isClosed = false;
   #stopWaiting: () => void = () => undefined;
   #underWay: Promise<void> = Promise.resolve();
 
-  constructor(parts: AccessReportParts<Batch>) {
+  constructor(parts: AccessReportDeps<Batch>) {
     this.#parts = parts;
     this.#wait();
   }
@@ -191,7 +191,7 @@ export class AccessReport<Batch> {
     const { later, below, clock } = this.#parts;
     this.#stopWaiting = later(restMs.least + below(restMs.spread), () => {
       const soon = (): WaitOptions | undefined =>
-        this.#isClosed ? undefined : { deadlineMs: clock.monotonicMs() + patienceMs };
+        this.#isClosed ? undefined : { deadlineMs: clock.monotonicMs() + timeoutMs };
       this.#underWay = this.#tellAll(soon).then(() => {
         if (!this.#isClosed) this.#wait();
       });

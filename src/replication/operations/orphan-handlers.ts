@@ -38,10 +38,10 @@ interface AdoptionDeps {
 
 const { orphan: table } = recordTables;
 const pageSize = 100;
-const countedMost = 1_000;
+const maxCounted = 1_000;
 
 export async function countOrphans(view: QueryView): Promise<number> {
-  const range = { table: table.name, prefix: "", after: undefined, limit: countedMost };
+  const range = { table: table.name, prefix: "", after: undefined, limit: maxCounted };
   return (await view.records(range)).length;
 }
 

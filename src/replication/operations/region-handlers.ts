@@ -35,7 +35,7 @@ import { isOnHold } from "../../services/recovery-hold.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 
-export interface RegionHandlerParts {
+export interface RegionHandlerDeps {
   readonly service: Omit<RegionServiceParts, "onHeard">;
   readonly links: RegionLinks;
   readonly wire: RegionWire;
@@ -48,7 +48,7 @@ export interface RegionHandlerParts {
 
 const standardLifetimeSeconds = 3_600;
 
-export function regionHandlers(parts: RegionHandlerParts): Handlers {
+export function regionHandlers(parts: RegionHandlerDeps): Handlers {
   return {
     ListRegions: listRegions(parts),
     InviteRegion: inviteRegion(parts),
@@ -60,7 +60,7 @@ export function regionHandlers(parts: RegionHandlerParts): Handlers {
   };
 }
 
-function listRegions({ service, links }: RegionHandlerParts): Handler<"ListRegions"> {
+function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegions"> {
   return async (call) => {
     await requireAllowedNow(call, "ListRegions", undefined);
     const { view } = call.parts.group;
@@ -133,7 +133,7 @@ function heard(at: number | undefined): EpochMs | undefined {
   return at === undefined ? undefined : epochMs(at);
 }
 
-function inviteRegion({ service }: RegionHandlerParts): Handler<"InviteRegion"> {
+function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
   return async (call, { lifetimeSeconds = standardLifetimeSeconds }) => {
     await requireAllowedNow(call, "InviteRegion", undefined);
     const { clock, entropy, identity, group } = call.parts;
@@ -156,7 +156,7 @@ function inviteRegion({ service }: RegionHandlerParts): Handler<"InviteRegion"> 
   };
 }
 
-function joinRegion({ service, join, links }: RegionHandlerParts): Handler<"JoinRegion"> {
+function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinRegion"> {
   return async (call, { ticket: text }) => {
     await requireAllowedNow(call, "JoinRegion", undefined);
     const ticket = ticketFrom(text);
@@ -213,7 +213,7 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
   return { secrets };
 };
 
-function compareRegion({ wire }: RegionHandlerParts): Handler<"CompareRegion"> {
+function compareRegion({ wire }: RegionHandlerDeps): Handler<"CompareRegion"> {
   return async (call, { region, decide = false }) => {
     await requireAllowedNow(call, "CompareRegion", undefined);
     if (decide) await requireAllowedNow(call, "FailOver", undefined);

@@ -13,7 +13,7 @@ import { sharedSecrets } from "../document-digests.ts";
 import { Findings } from "./findings.ts";
 import { isLivePrimary, isMatched, rulesFor, dependenciesOf, superuserOf } from "./rules.ts";
 import { askTarget, isSharedWith, type TargetStatus } from "./target-status.ts";
-import { isLinkTrouble, type RegionWire } from "../region-wire.ts";
+import { isLinkError, type RegionWire } from "../region-wire.ts";
 import {
   copyRegions,
   isOwed,
@@ -84,7 +84,7 @@ async function orTrouble(asking: Promise<TargetStatus>): Promise<TargetStatus | 
   try {
     return await asking;
   } catch (error) {
-    if (!isLinkTrouble(error)) throw error;
+    if (!isLinkError(error)) throw error;
     return error instanceof Error ? error.message : String(error);
   }
 }

@@ -5,8 +5,8 @@ import type { KnownRegion } from "../../generated/record-types.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { requireKeyring } from "../../services/parts.ts";
-import { isLinkTrouble } from "../region-wire.ts";
-import type { RegionLinksParts } from "../sending/region-links.ts";
+import { isLinkError } from "../region-wire.ts";
+import type { RegionLinksDeps } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";
 import {
   assessReadiness,
@@ -15,7 +15,7 @@ import {
   type Readiness,
 } from "./readiness.ts";
 
-export interface RegionProtectionDeps extends Omit<RegionLinksParts, "onRound"> {
+export interface RegionProtectionDeps extends Omit<RegionLinksDeps, "onRound"> {
   /** The last error of the link to a region. */
   readonly troubleWith: (region: string) => string | undefined;
 }
@@ -130,7 +130,7 @@ export class RegionProtection {
         if (to !== undefined) await work(to);
       } catch (error) {
         // Such as lost leadership or an unreachable region: the link's next round tries again.
-        if (!isLinkTrouble(error)) onFatal(error);
+        if (!isLinkError(error)) onFatal(error);
       }
     });
   }
@@ -150,13 +150,13 @@ export class RegionProtection {
 
 /** Runs when requested, never twice at a time, and once more if it was requested meanwhile. */
 class Job {
-  readonly #later: RegionLinksParts["later"];
+  readonly #later: RegionLinksDeps["later"];
   readonly #work: () => Promise<void>;
   #state: "idle" | "busy" | "requested" | "closed" = "idle";
   #running: Promise<void> | undefined;
   #stopResting: () => void = () => undefined;
 
-  constructor(later: RegionLinksParts["later"], work: () => Promise<void>) {
+  constructor(later: RegionLinksDeps["later"], work: () => Promise<void>) {
     this.#later = later;
     this.#work = work;
   }

@@ -35,7 +35,7 @@ export interface ReceivedBody extends Disposable {
 }
 
 /** What an unauthenticated caller may send: a peering token and its card. */
-const joinBytesMost = 65_536;
+const maxJoinBytes = 65_536;
 
 /** Throws `RefusedError`. */
 export async function answerLink(
@@ -61,7 +61,7 @@ async function answerJoin(
   readBody: LinkCallReceived["readBody"],
   certificate: X509Certificate,
 ): Promise<Uint8Array> {
-  using body = await readBody(joinBytesMost);
+  using body = await readBody(maxJoinBytes);
   const request = decodeLinkRequest("join", body.bytes);
   const { region, clusterId, authority } = request.card ?? {};
   const named = {

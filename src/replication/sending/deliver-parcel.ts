@@ -103,7 +103,7 @@ export async function deliver(
   const { place, sealed } = sealContent(parts, to, position, said);
   for (const record of identities?.records ?? []) record.content?.fill(0);
   if (identities !== undefined) await trail.tellFirst("SendIdentities", [{ region: to.region }]);
-  await tellLeaving(call.parts, to.region, items);
+  await auditSending(call.parts, to.region, items);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
   const given = [...(answers ?? [])];
   const told = items.map(({ item, lacksUnreadable }) => {
@@ -111,13 +111,13 @@ export async function deliver(
     const isPartial = answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL;
     return lacksUnreadable && isPartial ? unreadable : answer;
   });
-  tellAnswered(call.parts, to.region, { items, answers: told });
+  auditResponses(call.parts, to.region, { items, answers: told });
   const next = { sequence: position.sequence + 1, previous: parcelDigest(place, sealed) };
   return { answers: told, next };
 }
 
 /** Returns how many items are settled. */
-export async function writeAnswers(
+export async function recordResponses(
   { call }: Pick<PushParts, "call">,
   region: string,
   {
@@ -131,14 +131,14 @@ export async function writeAnswers(
   const plan = (secret: SecretRecord) => {
     const told = byName.get(secret.name);
     if (told?.answer === undefined || told.item.secret.arn !== secret.arn) return undefined;
-    const placement = afterAnswer(secret, { region, sent: told.item, answer: told.answer });
+    const placement = afterResponse(secret, { region, sent: told.item, answer: told.answer });
     return placement && ({ kind: "placed", placement } as const);
   };
   return (await placeSecrets(call, [...byName.keys()], plan)).length;
 }
 
 /** Audits the items that carry values, before they leave. Throws `audit_unavailable`. */
-function tellLeaving(
+function auditSending(
   { trail }: ServiceParts,
   region: string,
   items: readonly PackedItem[],
@@ -152,7 +152,7 @@ function tellLeaving(
 }
 
 /** Audits the region's response to each item. */
-function tellAnswered(
+function auditResponses(
   { trail }: ServiceParts,
   region: string,
   {
@@ -186,7 +186,7 @@ export interface HeardAnswer {
 }
 
 /** Undefined if the response changes nothing: the secret is sent again. */
-function afterAnswer(
+function afterResponse(
   secret: Pick<SecretRecord, "arn" | "placement">,
   { region, sent, answer }: HeardAnswer,
 ): Placement | undefined {

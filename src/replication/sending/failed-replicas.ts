@@ -67,7 +67,7 @@ export interface RegionLag {
 }
 
 /** How many are examined to find the oldest pending change. */
-const lookedAt = 1_000;
+const maxExamined = 1_000;
 const countedMost = 10_000;
 
 export async function lagOf(
@@ -77,8 +77,8 @@ export async function lagOf(
   const range = { index: "owed", prefix: owedTerm(region), direction: "ascending" } as const;
   const owed = await view.indexed({ ...range, after: undefined, limit: countedMost });
   const failed = await failedReplicas(view, region);
-  const pending = owed.slice(0, lookedAt).map(({ name }) => name);
-  const behind = [...new Set([...pending, ...failed.slice(0, lookedAt)])].flatMap((name) => {
+  const pending = owed.slice(0, maxExamined).map(({ name }) => name);
+  const behind = [...new Set([...pending, ...failed.slice(0, maxExamined)])].flatMap((name) => {
     const { copies = [], generation = 0 } = view.secret(name)?.placement ?? {};
     const copy = copies.find((each) => each.region === region);
     if (copy === undefined) return [];

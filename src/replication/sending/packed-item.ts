@@ -19,7 +19,7 @@ import {
 } from "../../secrets/placement.ts";
 import type { SealedValue, SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
-import { materialThatOpens } from "../../services/keys/key-material-of.ts";
+import { decryptingMaterial } from "../../services/keys/key-material-of.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { type ServiceParts, requireKeyring } from "../../services/parts.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
@@ -39,7 +39,7 @@ export interface PackedItem extends Disposable {
   readonly bytes: number;
 }
 
-export interface PackingParts {
+export interface PackingDeps {
   readonly services: Pick<ServiceParts, "group" | "identity">;
   readonly keyring: Keyring;
   /** The region it is for. */
@@ -58,7 +58,7 @@ export interface OwedSecret {
  * longer pending for the region, or has changed too much since it was offered.
  */
 export function packedItem(
-  parts: PackingParts,
+  parts: PackingDeps,
   { secret, policy, wanted }: OwedSecret,
   bytesMost: number,
 ): PackedItem | undefined {
@@ -136,7 +136,7 @@ interface PackedValues {
 }
 
 function packedValues(
-  parts: PackingParts,
+  parts: PackingDeps,
   { secret, wanted }: Pick<OwedSecret, "secret" | "wanted">,
   bytesMost: number,
 ): PackedValues | "changed" | "unreadable" {
@@ -162,7 +162,7 @@ function packedValues(
 }
 
 function packedValue(
-  parts: PackingParts,
+  parts: PackingDeps,
   secret: SecretRecord,
   versionId: VersionId,
 ): OpenedValue | "changed" | "unreadable" | "valueless" {
@@ -182,20 +182,20 @@ function packedValue(
 }
 
 /** Older versions may be under another key than the secret names: each keeps its own. */
-function sharedKeyId({ keyring }: PackingParts, { keyRef }: VersionRecord): string {
+function sharedKeyId({ keyring }: PackingDeps, { keyRef }: VersionRecord): string {
   const keyId = keyIdOf(keyRef);
   return keyId === keyring.defaultKeyId ? "" : keyId;
 }
 
 /** A copy that the caller wipes; undefined if it cannot be decrypted or its key is unusable. */
 export function openedValue(
-  { services, keyring }: Omit<PackingParts, "to">,
+  { services, keyring }: Omit<PackingDeps, "to">,
   { arn, versionId }: Pick<ValueHome, "arn" | "versionId">,
   sealed: SealedValue,
 ): Uint8Array | undefined {
   try {
     const keyRef = keyRefOf(sealed.sealedDataKey);
-    const under = materialThatOpens(keySearch(services), keyring, keyRef);
+    const under = decryptingMaterial(keySearch(services), keyring, keyRef);
     using value = keyring.openValueOnce({ arn, versionId, kind: sealed.kind }, sealed, under);
     return new Uint8Array(value.reveal());
   } catch (error) {
@@ -205,8 +205,8 @@ export function openedValue(
 }
 
 /** The size at which a batch is full. */
-const parcelBytesMost = 1_048_576;
-const parcelSecretsMost = 256;
+const maxParcelBytes = 1_048_576;
+const maxParcelSecrets = 256;
 
 export interface OfferedSecret extends Pick<OwedSecret, "secret" | "policy"> {
   readonly place: IndexPlace;
@@ -230,7 +230,7 @@ export interface PackedParcel extends Disposable {
  * Packs as many secrets after the first `after` as fit. Decrypting them all takes longer than a
  * follower's election timeout. Throws `node_locked`.
  */
-export async function packedParcel(
+export async function packBatch(
   { parts: services, caller }: Pick<OperationCall, "parts" | "caller">,
   to: string,
   { secrets, wanted, after }: OfferedSecrets & { readonly after: number },
@@ -244,13 +244,13 @@ export async function packedParcel(
   let hasOutdated = false;
   let bytes = 0;
   try {
-    for (const { secret, policy } of secrets.slice(after, after + parcelSecretsMost)) {
-      if (bytes > parcelBytesMost) break;
+    for (const { secret, policy } of secrets.slice(after, after + maxParcelSecrets)) {
+      if (bytes > maxParcelBytes) break;
       if (slices.isOver()) await slices.rest();
       const packing = { services, keyring: requireKeyring(services.keys), to };
       const owedSecret = { secret, policy, wanted: wanted[through]?.versionIds ?? [] };
       through += 1;
-      const packed = packedItem(packing, owedSecret, parcelBytesMost - bytes);
+      const packed = packedItem(packing, owedSecret, maxParcelBytes - bytes);
       if (packed === undefined) {
         hasOutdated = true;
         continue;

@@ -13,10 +13,10 @@ import { ownAddresses } from "../known-regions.ts";
 import { type LinkAnswer, outcomes, type ItemAnswer, type RegionWire } from "../region-wire.ts";
 import { identityFormat } from "../linked-tables.ts";
 import { offerBytes, offerOf } from "../offered-secret.ts";
-import { deliver, nextPosition, writeAnswers, type ParcelPosition } from "./deliver-parcel.ts";
+import { deliver, nextPosition, recordResponses, type ParcelPosition } from "./deliver-parcel.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
 import {
-  packedParcel,
+  packBatch,
   type OfferedSecret,
   type OfferedSecrets,
   type PackedParcel,
@@ -137,7 +137,7 @@ async function deliverSecrets(
 ): Promise<PushRound> {
   const { clock } = parts.call.parts;
   const endsMs = clock.monotonicMs() + roundMs;
-  const pack = (after: number) => packedParcel(parts.call, to.region, { secrets, wanted, after });
+  const pack = (after: number) => packBatch(parts.call, to.region, { secrets, wanted, after });
   const told: ToldParcel[] = [];
   let through = 0;
   for (let parcel: PackedParcel | undefined = await pack(0); parcel !== undefined;) {
@@ -184,7 +184,7 @@ async function tellParcel(
     return { answered: 0, hasFailed: false, hasLeft: hasOutdated, next: position };
   }
   const { answers, next } = await deliver(parts, to, { position, items });
-  const answered = await writeAnswers(parts, to.region, { items, answers });
+  const answered = await recordResponses(parts, to.region, { items, answers });
   const isFailed = ({ outcome }: ItemAnswer): boolean => outcome === outcomes.ITEM_OUTCOME_FAILED;
   // Who cannot take over now is asked again after a rest.
   const areResting = items.every(

@@ -4,7 +4,7 @@ import { backoffMs } from "../../base/backoff.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
 import { knownRegions, type RegionServiceParts } from "../known-regions.ts";
-import { isLinkTrouble, type RegionWire } from "../region-wire.ts";
+import { isLinkError, type RegionWire } from "../region-wire.ts";
 import { retryFailedReplicas } from "./failed-replicas.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { pushRound, type PushParts, type PushRound } from "./push-documents.ts";
@@ -14,7 +14,7 @@ import { requireKeyring } from "../../services/parts.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
-export interface RegionLinksParts {
+export interface RegionLinksDeps {
   readonly service: Omit<RegionServiceParts, "onHeard">;
   readonly wire: RegionWire;
   /** Calls back after so many milliseconds; returns how to stop it. */
@@ -35,12 +35,12 @@ export interface LinkState {
   readonly remote: Pick<PushRound, "hasOrphans" | "sharesIdentities"> | undefined;
 }
 
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 /** Between two rounds while the backlog is empty. */
-const beatMs = 1_000;
+const heartbeatMs = 1_000;
 const backoff = { firstMs: 250, mostMs: 5_000 };
 /** Consecutive failures before a region is audited as unreachable: longer than an election. */
-const failuresOfCut = 6;
+const failuresUntilUnreachable = 6;
 /** Between two retries of failed replicas: the cause may be gone, such as a disabled key. */
 const retry = { firstMs: 10_000, maxMs: 3_600_000 };
 
@@ -60,13 +60,13 @@ interface Link {
 }
 
 export class RegionLinks {
-  readonly #parts: RegionLinksParts;
+  readonly #parts: RegionLinksDeps;
   readonly #links = new Map<string, Link>();
   /** Names, as of a revision of the records: most entries change none of those. */
   #known: { readonly revision: number; readonly regions: readonly string[] } | undefined;
   #isClosed = false;
 
-  constructor(parts: RegionLinksParts) {
+  constructor(parts: RegionLinksDeps) {
     this.#parts = parts;
   }
 
@@ -145,18 +145,18 @@ export class RegionLinks {
     const { clock, entropy, trail } = service.services;
     try {
       const round = await this.#push(region, link);
-      if (round === undefined) return beatMs;
+      if (round === undefined) return heartbeatMs;
       link.heardAt = clock.now();
       link.trouble = undefined;
       link.remote = round;
-      if (link.failures >= failuresOfCut) trail.tell("ReachRegion", { region });
+      if (link.failures >= failuresUntilUnreachable) trail.tell("ReachRegion", { region });
       link.failures = 0;
-      return round.hasMore ? 0 : beatMs;
+      return round.hasMore ? 0 : heartbeatMs;
     } catch (error) {
-      if (!isLinkTrouble(error)) onFatal(error);
+      if (!isLinkError(error)) onFatal(error);
       link.trouble = error instanceof Error ? error.message : String(error);
       link.failures += 1;
-      if (link.failures === failuresOfCut) {
+      if (link.failures === failuresUntilUnreachable) {
         trail.tell("LoseRegion", { region }, { errorMessage: link.trouble });
       }
       return 50 + backoffMs(backoff, link.failures, entropy.below(1_000) / 1_000);
@@ -170,7 +170,7 @@ export class RegionLinks {
     const known = readRecord(group.view, recordTables.region, region);
     if (known === undefined) return undefined;
     const keyring = requireKeyring(keys);
-    const options = { deadlineMs: clock.monotonicMs() + patienceMs };
+    const options = { deadlineMs: clock.monotonicMs() + timeoutMs };
     const call = { parts: service.services, caller: service.caller(options) };
     await group.readBarrier(options);
     const own = await ownLinkKeys(call, keyring);
@@ -245,7 +245,7 @@ const afterFailureMs = 3_600_000;
 const comparisonBackoff = { firstMs: 60_000, mostMs: 3_600_000 };
 
 class CopyComparison {
-  readonly #parts: Omit<RegionLinksParts, "later">;
+  readonly #parts: Omit<RegionLinksDeps, "later">;
   readonly #ending = new AbortController();
   #underWay: Promise<void> | undefined;
   #comparedAt: number | undefined;
@@ -256,7 +256,7 @@ class CopyComparison {
   #restsUntil = 0;
   #trouble: string | undefined;
 
-  constructor(parts: Omit<RegionLinksParts, "later">) {
+  constructor(parts: Omit<RegionLinksDeps, "later">) {
     this.#parts = parts;
   }
 
@@ -297,7 +297,7 @@ class CopyComparison {
       parts: service.services,
       // A new deadline for each change, because the total duration is unknown.
       get caller() {
-        return { ...service.caller({ deadlineMs: clock.monotonicMs() + patienceMs }), signal };
+        return { ...service.caller({ deadlineMs: clock.monotonicMs() + timeoutMs }), signal };
       },
     };
     try {
@@ -305,12 +305,12 @@ class CopyComparison {
       this.#comparedAt = clock.monotonicMs();
       this.#comparedWith = known.clusterId;
       this.#attempts = 0;
-      this.#trouble = sentenceOn(found, known.region);
+      this.#trouble = describeComparison(found, known.region);
       // An operator may soon choose a primary, here or in another region.
       this.#hasFailed ||= found.undecided.length > 0;
     } catch (error) {
       if (signal.aborted) return;
-      if (!isLinkTrouble(error)) onFatal(error);
+      if (!isLinkError(error)) onFatal(error);
       this.#trouble = error instanceof Error ? error.message : String(error);
       this.#hasFailed ||= hadFailed;
       this.#attempts += 1;
@@ -321,7 +321,10 @@ class CopyComparison {
   }
 }
 
-function sentenceOn({ stranded, undecided }: Comparison, region: string): string | undefined {
+function describeComparison(
+  { stranded, undecided }: Comparison,
+  region: string,
+): string | undefined {
   const [[first], [waiting]] = [stranded, undecided];
   if (waiting !== undefined) {
     return (

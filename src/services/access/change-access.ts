@@ -40,7 +40,7 @@ export async function changeAccess<Reply>(
   const setting = { account: identity.account, now: clock.now(), entropy };
   return changeRecords(call, (records) => {
     requireDecidesHere(records, identity.region);
-    if (effect === "gives") requireWholeSession(call, target);
+    if (effect === "gives") requireNoSessionPolicy(call, target);
     const giver = effect === "gives" ? requireMayGive(call, records, target) : "limited";
     if (giver === "unlimited") noteReplacedAdministrator(records, setting);
     const reply = plan(records, setting);
@@ -87,7 +87,7 @@ function noteReplacedAdministrator(records: PlannedRecords, { now: at }: ChangeS
 }
 
 /** Throws `limited_session`: what such a session granted would outlive its limits. */
-function requireWholeSession(call: OperationCall, target: EntityName): void {
+function requireNoSessionPolicy(call: OperationCall, target: EntityName): void {
   if (call.caller.principal.session?.policy === undefined) return;
   throw denyCall(call, "limited_session", { target: entityId(target) });
 }

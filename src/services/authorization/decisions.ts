@@ -14,8 +14,8 @@ export interface KeptDecision {
 }
 
 /** Some thousand decisions, with policies of an ordinary length. */
-const charactersMost = 8_000_000;
-const reasonsMost = 50;
+const maxCharacters = 8_000_000;
+const maxReasons = 50;
 
 /** The denied caller; unauthenticated callers share one quota. */
 interface DeniedCaller extends Pick<Caller, "onDenied"> {
@@ -49,12 +49,12 @@ export class Decisions {
   keep({ principal, onDenied }: DeniedCaller, { decidedAt, reasons }: KeptDecision): string {
     const whose = principal === undefined ? strangers : shareOf(principal);
     const id = `${this.#nodeId}/${hex(this.#entropy.bytes(8))}`;
-    const decision = { decidedAt, reasons: reasons.slice(0, reasonsMost) };
+    const decision = { decidedAt, reasons: reasons.slice(0, maxReasons) };
     const share = this.#shares.get(whose) ?? { decisions: new Map(), characters: 0 };
     this.#shares.set(whose, share);
     share.decisions.set(id, decision);
     this.#count(share, charactersOf(decision));
-    while (this.#characters > charactersMost) this.#forgetOne();
+    while (this.#characters > maxCharacters) this.#forgetOne();
     onDenied?.(id);
     return id;
   }

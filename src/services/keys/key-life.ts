@@ -45,9 +45,9 @@ export const cancelKeyDeletion: Handler<"CancelKeyDeletion"> = async (call, { ke
 };
 
 /** How many secrets an error or a response names. */
-const namedMost = 20;
+const maxNamed = 20;
 /** How many are counted beyond those. */
-const countedMost = 1_000;
+const maxCounted = 1_000;
 
 /**
  * AWS: ScheduleKeyDeletion. Unlike AWS, it throws `kms_key_in_use` for a key that secrets still
@@ -65,8 +65,8 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
   const found = allowedKey(call, search, { action: "ScheduleKeyDeletion", keyId });
   requireChangeable(found, "schedule_deletion");
   const slices = new WorkSlices(parts.clock, caller.deadlineMs);
-  const names = await secretsUnder(parts, found, { slices, most: countedMost });
-  const secrets = names.slice(0, namedMost);
+  const names = await secretsUnder(parts, found, { slices, most: maxCounted });
+  const secrets = names.slice(0, maxNamed);
   if (names.length > 0 && !force) {
     throw refuseCall("kms_key_in_use", { secrets, unnamed: names.length - secrets.length });
   }

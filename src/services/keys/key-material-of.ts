@@ -37,7 +37,7 @@ export function defaultMaterial(search: KeySearch, keyring: Keyring): SealedMate
  * The material that unwraps a data key under `keyRef`; undefined for the initial default key.
  * Throws `decryption_failed` for a key that is not enabled or is gone.
  */
-export function materialThatOpens(
+export function decryptingMaterial(
   search: KeySearch,
   keyring: Keyring,
   keyRef: string,

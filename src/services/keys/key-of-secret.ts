@@ -19,7 +19,7 @@ import {
 import type { Resource } from "../authorization/authorization.ts";
 import { noSuchKey } from "./change-key.ts";
 import { defaultKey, findKey, keyResource, keySearch, keyWithId } from "./find-key.ts";
-import { defaultMaterial, materialThatOpens, newestMaterial } from "./key-material-of.ts";
+import { defaultMaterial, decryptingMaterial, newestMaterial } from "./key-material-of.ts";
 import { askerOf, type OperationCall } from "../operation-call.ts";
 
 /** The version that a key is used for. */
@@ -80,7 +80,7 @@ export function openingMaterial(
   const search = keySearch(parts);
   const key = keyWithId(search, keyIdOf(keyRef));
   if (key !== undefined) requireUse(call, key, { actions: ["Decrypt"], ...use });
-  return materialThatOpens(search, keyring, keyRef);
+  return decryptingMaterial(search, keyring, keyRef);
 }
 
 /**

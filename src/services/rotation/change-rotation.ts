@@ -8,7 +8,7 @@ import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
-import { tellGivenUp } from "../secrets/audit-events.ts";
+import { auditAbandoned } from "../secrets/audit-events.ts";
 import { stateTime } from "../state-time.ts";
 
 export interface PlannedRotation {
@@ -37,7 +37,7 @@ export async function changeRotation(
     const planned = plan(secret, now);
     if (planned === undefined) return secret;
     await proposeRotation(call, secret, planned, now);
-    tellGivenUp(parts, secret);
+    auditAbandoned(parts, secret);
     return currentRecord(call, target);
   });
 }

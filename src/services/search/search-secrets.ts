@@ -113,7 +113,7 @@ async function walkOf(
   if (terms !== undefined) return walkTerms(view, terms, start);
   return prefixes === undefined
     ? walkCreation(view, start)
-    : walkBeginnings(state, prefixes, start, limits);
+    : walkPrefixes(state, prefixes, start, limits);
 }
 
 /** Candidates whose positions are known without reading them, in order from the cursor. */
@@ -234,7 +234,7 @@ function pageOf(found: Iterable<Placed>, next: SecretPosition | undefined): Secr
  * so that the reader reaches its bound and has a cursor. The index must be complete. Throws
  * `timed_out` when the deadline passes.
  */
-async function* walkBeginnings(
+async function* walkPrefixes(
   { view, slices }: SearchedState,
   prefixes: readonly string[],
   start: WalkStart,

@@ -19,7 +19,7 @@ export function tellVersions(
 }
 
 /** `before`: the secret before a value was written, which may have cost it an old one. */
-export function tellPruned(
+export function auditPruned(
   { trail, group, limits }: Pick<ServiceParts, "trail" | "group" | "limits">,
   before: Told & Pick<SecretRecord, "name">,
 ): void {
@@ -46,7 +46,7 @@ function tellVersion(
 // have no attempt in progress.
 
 /** `found`: the secret before the change. */
-export function tellGivenUp(
+export function auditAbandoned(
   { group, trail }: Pick<ServiceParts, "group" | "trail">,
   { name, arn, rotation }: SecretRecord,
 ): void {

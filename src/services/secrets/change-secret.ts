@@ -12,7 +12,7 @@ import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
 import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { requireRotatable, rotatedLabels } from "../keys/key-of-secret.ts";
-import { tellGivenUp, tellVersions } from "./audit-events.ts";
+import { auditAbandoned, tellVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 
 /** AWS: UpdateSecretVersionStage. */
@@ -39,7 +39,7 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
     moveTo: moveToVersionId,
     limits: call.parts.limits.secret,
   });
-  tellGivenUp(call.parts, secret);
+  auditAbandoned(call.parts, secret);
   return reply;
 };
 

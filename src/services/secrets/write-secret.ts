@@ -26,7 +26,7 @@ import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./fin
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue } from "./request-value.ts";
 import { sealFor } from "./seal-for-secret.ts";
-import { tellGivenUp, tellPruned } from "./audit-events.ts";
+import { auditAbandoned, auditPruned } from "./audit-events.ts";
 import { standInPlacement } from "../stand-in.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 
@@ -110,8 +110,8 @@ export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) =
       limits: call.parts.limits.secret,
     });
   });
-  tellPruned(call.parts, found);
-  tellGivenUp(call.parts, found);
+  auditPruned(call.parts, found);
+  auditAbandoned(call.parts, found);
   return {
     arn: reply.arn,
     name: reply.name,
@@ -154,8 +154,8 @@ export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
       ...(dataKeys.length === 0 ? {} : { dataKeys }),
     });
   });
-  tellPruned(call.parts, found);
-  tellGivenUp(call.parts, found);
+  auditPruned(call.parts, found);
+  auditAbandoned(call.parts, found);
   return { arn: reply.arn, name: reply.name, versionId: reply.versionId };
 };
 

@@ -13,7 +13,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 const { auditHead: heads } = recordTables;
 
 /** A node starts a new chain whenever its files are lost, and each chain has one head. */
-const mostHeads = 400;
+const maxHeads = 400;
 
 /** Internal only. A node reports its own log, and a head never moves back. */
 const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, hash }) => {
@@ -30,7 +30,7 @@ const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, has
 
 const listAuditHeads: Handler<"ListAuditHeads"> = async (call) => {
   await requireAllowedNow(call, "ListAuditHeads", undefined);
-  const range = { table: heads.name, prefix: "", after: undefined, limit: mostHeads };
+  const range = { table: heads.name, prefix: "", after: undefined, limit: maxHeads };
   const found = await call.parts.group.view.records(range);
   return {
     publicKey: hex(call.keyring.auditSigner.publicKey),
@@ -56,7 +56,7 @@ export interface AuditHead {
   readonly hash: string;
 }
 
-export interface AuditHeadReportParts {
+export interface AuditHeadReportDeps {
   /** Undefined if the node keeps no audit log. */
   readonly head: () => AuditHead | undefined;
   /** The committed head of a chain, behind a read barrier. Throws `RefusedError`. */
@@ -77,12 +77,12 @@ export interface AuditHeadReportParts {
 const lookMs = 1_000;
 const restMs = 10_000;
 const manyRecords = 1_000;
-const patienceMs = 2_000;
+const timeoutMs = 2_000;
 /** For the last report, which shutdown waits for. */
 const lastPatienceMs = 500;
 
 export class AuditHeadReport {
-  readonly #parts: AuditHeadReportParts;
+  readonly #parts: AuditHeadReportDeps;
   #toldSeq = 0;
   #toldAtMs = -Infinity;
   #isRecalled = false;
@@ -90,7 +90,7 @@ export class AuditHeadReport {
   #stopWaiting: () => void = () => undefined;
   #underWay: Promise<void> = Promise.resolve();
 
-  constructor(parts: AuditHeadReportParts) {
+  constructor(parts: AuditHeadReportDeps) {
     this.#parts = parts;
     this.#wait();
   }
@@ -114,7 +114,7 @@ export class AuditHeadReport {
   async #look(): Promise<void> {
     const fresh = (this.#parts.head()?.seq ?? 0) - this.#toldSeq;
     const isRested = this.#parts.clock.monotonicMs() - this.#toldAtMs >= restMs;
-    if (fresh >= manyRecords || isRested) await this.#tell(patienceMs);
+    if (fresh >= manyRecords || isRested) await this.#tell(timeoutMs);
   }
 
   async #tell(waitMs: number): Promise<void> {

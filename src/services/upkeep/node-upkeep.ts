@@ -8,7 +8,7 @@ import type { AuditSigner } from "../../crypto/audit-signer.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { FirstStartUpkeep, type FirstStartParts } from "../access/first-start-upkeep.ts";
 import { AccessReport } from "../access-notes.ts";
-import { AuditHeadReport, type AuditHeadReportParts } from "./audit-heads.ts";
+import { AuditHeadReport, type AuditHeadReportDeps } from "./audit-heads.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { DeletionUpkeep } from "./deletion-upkeep.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
@@ -25,8 +25,8 @@ export interface NodeUpkeepParts extends RecoveryWindowsDeps {
   readonly firstStart: FirstStartParts["firstStart"];
   readonly onFatal: (error: unknown) => void;
   readonly audit: {
-    readonly head: AuditHeadReportParts["head"];
-    readonly recall: AuditHeadReportParts["recall"];
+    readonly head: AuditHeadReportDeps["head"];
+    readonly recall: AuditHeadReportDeps["recall"];
     /** Signs all that is in the trail, up to how far the node has applied the region's log. */
     readonly sign: (signer: AuditSigner) => Promise<void>;
   };

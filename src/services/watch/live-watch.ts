@@ -17,7 +17,7 @@ export interface Confirmation {
   readonly atMs: number;
 }
 
-export interface LiveWatchParts {
+export interface LiveWatchDeps {
   readonly home: WatchHome;
   readonly filter: WatchFilter;
   readonly queue: WatchQueue;
@@ -28,12 +28,12 @@ const heartbeatBytes = 100;
 
 export class LiveWatch {
   readonly queue: WatchQueue;
-  readonly #parts: LiveWatchParts;
+  readonly #parts: LiveWatchDeps;
   #cursor: LogIndex;
   #confirmed: Confirmation;
 
   /** The watcher has received everything up to `cursor`, which is at least what was confirmed. */
-  constructor(parts: LiveWatchParts, cursor: LogIndex, confirmed: Confirmation) {
+  constructor(parts: LiveWatchDeps, cursor: LogIndex, confirmed: Confirmation) {
     this.queue = parts.queue;
     this.#parts = parts;
     this.#cursor = cursor;
