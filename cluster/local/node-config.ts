@@ -6,11 +6,6 @@ import { writeWholeFile } from "../../src/base/whole-file.ts";
 
 export type NodeStart = NonNullable<ConfigurationFile["start"]>;
 
-/** As earlier releases wrote it: every node was told of all of them. */
-interface EarlierConfigurationFile extends Omit<ConfigurationFile, "members"> {
-  readonly members?: readonly { readonly id: string; readonly peer: string }[];
-}
-
 /** A learner of a local fleet need not keep up for long before it counts. */
 export const localPromotion = { stableMs: 300 };
 
@@ -40,19 +35,4 @@ export function foundSoon(): NodeStart {
 /** Tells a node how to begin; nothing: it has begun. */
 export function writeStart(path: string, start: NodeStart | undefined): void {
   writeNodeConfig(path, { ...readNodeConfig(path), start });
-}
-
-/**
- * Brings a file of an earlier release up to date: who the members are is in the data now, and where
- * they were last seen is all that is still to be told. Gives whether there was anything to do.
- */
-export function migrateNodeConfig(path: string): boolean {
-  const file = JSON.parse(readFileSync(path, "utf8")) as EarlierConfigurationFile;
-  const { members, ...configuration } = file;
-  if (members === undefined) return false;
-  const lastSeen = members
-    .filter(({ id }) => id !== configuration.nodeId)
-    .map(({ id, peer }) => ({ id, peer }));
-  writeNodeConfig(path, { ...configuration, promotion: localPromotion, lastSeen });
-  return true;
 }

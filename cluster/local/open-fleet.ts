@@ -1,14 +1,7 @@
 // Opens the fleet of a home, or founds one there. Refuses what would lose data or mix it up.
 import { readdirSync } from "node:fs";
-import {
-  presentNodes,
-  readClusterFile,
-  shapeOf,
-  type ClusterFile,
-  type ClusterNode,
-} from "./cluster-file.ts";
+import { presentNodes, readClusterFile, shapeOf, type ClusterFile } from "./cluster-file.ts";
 import { forgetFleet, foundFleet, renewCertificates } from "./found-fleet.ts";
-import { foundSoon, migrateNodeConfig, writeStart } from "./node-config.ts";
 import { nodePlaces, placesOf, regionPlaces } from "./places.ts";
 import { giveRegionListeners } from "./region-listeners.ts";
 import {
@@ -50,30 +43,9 @@ export async function openFleet(orders: SupervisorOrders): Promise<ClusterFile> 
     );
   }
   refuseIf(complaintAboutPart(part, nodesOfFile(existing)));
-  const current = migrateFleet(home, existing);
-  await renewCertificates(home, current);
-  await giveRegionListeners(home, current);
-  return current;
-}
-
-/**
- * Brings the files of a fleet of an earlier release up to date. A region of it that never ran is
- * founded by its first node, as a new one is.
- */
-function migrateFleet(home: string, { regions }: ClusterFile): ClusterFile {
-  const migrated = regions.map((region) => {
-    const { name, nodes } = region;
-    const isNew = !holdsRegionData(home, name);
-    const kept = nodes.map((node, position): ClusterNode => {
-      const { config } = nodePlaces(home, name, node.id);
-      if (!migrateNodeConfig(config) || !isNew) return node;
-      if (position > 0) return { ...node, role: "new" };
-      writeStart(config, foundSoon());
-      return node;
-    });
-    return { ...region, nodes: kept };
-  });
-  return { regions: migrated };
+  await renewCertificates(home, existing);
+  await giveRegionListeners(home, existing);
+  return existing;
 }
 
 /** Nothing in a home without a fleet. One whose cluster.json alone is gone is not empty. */

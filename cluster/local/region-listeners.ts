@@ -1,11 +1,10 @@
 // The port of each node where other regions call: in its configuration, and nowhere else.
-import type { ClusterFile } from "./cluster-file.ts";
-import { presentNodes } from "./cluster-file.ts";
+import { type ClusterFile, presentNodes } from "./cluster-file.ts";
 import { findFreePorts } from "./free-ports.ts";
 import { readNodeConfig, writeNodeConfig } from "./node-config.ts";
 import { nodePlaces } from "./places.ts";
 
-/** Gives one to every node that has none: a new one, or one that an earlier release laid out. */
+/** Gives one to every node that has none. */
 export async function giveRegionListeners(home: string, { regions }: ClusterFile): Promise<void> {
   const nodes = regions
     .flatMap((region) =>

@@ -11,13 +11,12 @@ import { LruCache } from "../base/lru-cache.ts";
 import type { AuditSigner } from "./audit-signer.ts";
 import { contextOf, u32be } from "./context.ts";
 import type { KeyMaterials, SealedMaterial } from "./key-material.ts";
-import { hmacSha256 } from "./keyed-hash.ts";
 import type { KeyringHome } from "./keyring-fields.ts";
 import { OpenError } from "./open-error.ts";
 import { purposes, type Purpose } from "./purpose.ts";
 import { BlobOpener, keyRefOf, open, seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
-import { pad, valueIn, type Padding } from "./value-padding.ts";
+import { pad, valueIn } from "./value-padding.ts";
 
 /** The version a value belongs to. Bound into it: it opens nowhere else. */
 export interface ValueHome {
@@ -28,12 +27,6 @@ export interface ValueHome {
 
 type DataKeyHome = Pick<ValueHome, "arn" | "versionId">;
 
-export interface SealOptions {
-  readonly under?: SealedMaterial | undefined;
-  /** Coarse where nodes of an earlier release have to open it. */
-  readonly padding?: Padding;
-}
-
 interface MaterialChoice {
   readonly keyRef: string;
   readonly stored: SealedMaterial | undefined;
@@ -42,7 +35,7 @@ interface MaterialChoice {
 /** Whose access key a secret is. Bound into it: it signs for nobody else. */
 export interface AccessKeyHome {
   readonly id: string;
-  /** Id in table `principal`. Absent: an earlier release has to be able to open it, too. */
+  /** Id in table `principal`. Undefined for the unbound form, which 0.1.0 may have stored. */
   readonly principal: string | undefined;
 }
 
@@ -135,7 +128,7 @@ export class Keyring implements Disposable {
   sealValue(
     home: ValueHome,
     plaintext: Plaintext,
-    { under, padding = "fine" }: SealOptions = {},
+    under?: SealedMaterial,
   ): SealedVersion {
     const keyRef =
       under === undefined ? [...this.#keys.material.keys()].at(-1) : keyRefOfKey(under);
@@ -143,7 +136,7 @@ export class Keyring implements Disposable {
 
     using dataKey = SecretKey.take(this.#entropy.bytes(keyBytes));
     const context = this.#valueContext(home, keyRef);
-    using padded = Plaintext.take(pad(plaintext.reveal(), padding));
+    using padded = Plaintext.take(pad(plaintext.reveal()));
     return {
       keyRef,
       sealedValue: seal(
@@ -191,7 +184,8 @@ export class Keyring implements Disposable {
   fingerprint(home: FingerprintHome, plaintext: Plaintext): Uint8Array {
     const value = plaintext.reveal();
     const context = contextOf(purposes.fingerprint, [home.name, home.versionId, home.kind]);
-    return hmacSha256(this.#keys.fingerprintKey.reveal(), [context, u32be(value.length), value]);
+    const hmac = createHmac("sha256", this.#keys.fingerprintKey.reveal());
+    return Uint8Array.from(hmac.update(context).update(u32be(value.length)).update(value).digest());
   }
 
   /**

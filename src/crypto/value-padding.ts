@@ -6,8 +6,8 @@ import { OpenError } from "./open-error.ts";
 
 const lengthBytes = 4;
 
-/** Values were padded coarsely at first, and are in older data. */
-export type Padding = "fine" | "coarse";
+/** `coarse` is only read: 0.1.0 wrote it while the level of a member was not yet announced. */
+type Padding = "fine" | "coarse";
 
 /** Up to which length a value is padded to a multiple of how much; above, of 1 KiB. */
 const steps: Readonly<Record<Padding, readonly (readonly [most: number, step: number])[]>> = {
@@ -20,8 +20,8 @@ const steps: Readonly<Record<Padding, readonly (readonly [most: number, step: nu
 const largestStep = 1024;
 
 /** Fresh bytes, as secret as the value: the caller wipes them. */
-export function pad(value: Uint8Array, padding: Padding): Uint8Array {
-  const padded = valueBytes(paddedLength(value.length, padding));
+export function pad(value: Uint8Array): Uint8Array {
+  const padded = valueBytes(paddedLength(value.length, "fine"));
   padded.set(u32be(value.length));
   padded.set(value, lengthBytes);
   return padded;

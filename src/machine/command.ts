@@ -49,7 +49,10 @@ import type {
   CreateJoinTokenReply,
 } from "./membership.ts";
 
-/** Each command with its reply: the one table from which the unions below are made. */
+/**
+ * Each command with its reply: the one table from which the unions below are made. A new kind stops
+ * older nodes, so its handler must first check `featureLevel` (feature-level.ts).
+ */
 export interface CommandReplies {
   initialize_keys: [InitializeKeys, InitializeKeysReply];
   replace_seal: [ReplaceSeal, ReplaceSealReply];

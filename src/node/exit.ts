@@ -3,7 +3,7 @@
 import { ConfigurationError } from "../base/configuration-error.ts";
 import { NodeRemovedError } from "../consensus/membership/node-removed.ts";
 import { UnsealKeyFileError } from "../crypto/unseal-key-file.ts";
-import { NewerDataError } from "../machine/feature-level.ts";
+import { UnsupportedDataError } from "../machine/feature-level.ts";
 import { CorruptionError } from "../storage/corruption.ts";
 import { DiskError } from "../storage/leveldb/database.ts";
 import { StorageWriteError } from "../storage/node-store.ts";
@@ -40,7 +40,7 @@ export function exitCodeFor(error: unknown): number {
   const isConfiguration =
     error instanceof ConfigurationError ||
     error instanceof IdentityMismatchError ||
-    error instanceof NewerDataError ||
+    error instanceof UnsupportedDataError ||
     error instanceof UnsealKeyFileError;
   return isConfiguration ? exitCodes.configuration : exitCodes.software;
 }

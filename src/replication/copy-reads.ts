@@ -2,7 +2,6 @@
 // when it compares them, so that a read costs the link nothing.
 import type { EndSignal } from "../base/call-end.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
-import { copyReadsFeatureLevel, featureLevel } from "../machine/feature-level.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";
 import { dayMs } from "../secrets/limits.ts";
 import { copyRegions, homeRegionOf, isReplica } from "../secrets/placement.ts";
@@ -45,8 +44,7 @@ export async function learnReads(
   wire: RegionWire,
   to: KnownRegion,
 ): Promise<void> {
-  const { group, clock } = call.parts;
-  if (featureLevel(group.view) < copyReadsFeatureLevel) return;
+  const { clock } = call.parts;
   let from = 0;
   for (let answers = 0; answers < answersMost; answers += 1) {
     const { reads, next } = await wire.ask(to, "reads", { from });

@@ -7,7 +7,6 @@ import type { Key } from "../generated/record-types.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { defaultKeyAlias } from "../keys/keyring-record.ts";
 import { mayDo } from "../keys/key-states.ts";
-import { sealAccessKey } from "../services/access/seal-access-key.ts";
 import type { PlannedRecords } from "../services/change-records.ts";
 import { putKey } from "../services/keys/change-key.ts";
 import { recordTables, type RecordTable } from "../storage/codecs/record-table.ts";
@@ -55,11 +54,11 @@ const accessKeys: LinkedTable = {
     using secret = keyring.openAccessKey(record, record.sealedSecret);
     return accessKey.encode({ ...record, ...unused, sealedSecret: secret.reveal() });
   },
-  take: ({ records, ...sealing }, id, packed) => {
+  take: ({ records, keyring }, id, packed) => {
     const record = accessKey.decode(packed);
     using secret = Plaintext.take(record.sealedSecret);
     const { lastUsedDay } = records.get(accessKey, id) ?? unused;
-    const sealedSecret = sealAccessKey(sealing, record, secret);
+    const sealedSecret = keyring.sealAccessKey(record, secret);
     records.put(accessKey, id, { ...record, sealedSecret, lastUsedDay });
   },
 };

@@ -1,7 +1,6 @@
 // What a rotation function of this program may do to secrets: to its own whatever a rotation needs,
 // and to others what the principal may who configured the rotation.
 import { RefusedError, type RefusalCode } from "../contract/errors/errors.ts";
-import { featureLevel, tellingFeatureLevel } from "../machine/feature-level.ts";
 import { labelsOn } from "../secrets/labels.ts";
 import { emptyVersion, type RotationRun, type SecretRotation } from "../secrets/rotation.ts";
 import {
@@ -137,11 +136,9 @@ export class HostedSecrets implements SecretsPort {
     const isLate = this.#parts.isLate === true && change !== "again";
     if (attempt === undefined) return;
     const call = ownCall();
-    const isKept = featureLevel(call.parts.group.view) >= tellingFeatureLevel;
     await changeRotation(call, target, (secret, now) => {
       const { rotation, run } = requireUnderWay(secret, attempt);
-      const planned = beforeTelling(rotation, run, { now, isLate });
-      return isKept ? planned : undefined;
+      return beforeTelling(rotation, run, { now, isLate });
     });
   }
 

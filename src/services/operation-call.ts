@@ -10,7 +10,6 @@ import {
 } from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
-import { isKnownToAll } from "../machine/feature-level.ts";
 import type { Asker, Resource } from "./authorization/authorization.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { ServiceParts } from "./parts.ts";
@@ -80,16 +79,12 @@ export async function requireAllowedNow(
   requireAllowed(call, action, resource);
 }
 
-/**
- * Proposes, and throws what the state machine refuses. Throws `upgrade_under_way` for a command
- * that some member of the region does not know yet: it would stop that node.
- */
+/** Proposes a command, and throws if the state machine rejects it. */
 export async function propose<C extends Command>(
   { parts, caller }: Pick<OperationCall, "parts" | "caller">,
   command: C,
 ): Promise<ReplyTo<C>> {
   requireWaiting({ parts, caller });
-  if (!isKnownToAll(command.kind, parts.group.view)) throw refuseCall("upgrade_under_way", {});
   const outcome = await parts.group.propose(command, caller);
   if (!outcome.ok) throw new RefusedError(outcome.refusal);
   return outcome.reply;

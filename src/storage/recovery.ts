@@ -19,7 +19,7 @@ import {
   type LogIndex,
   type NodeId,
 } from "../base/ids.ts";
-import { requireSupportedData } from "../machine/feature-level.ts";
+import { requireSupportedData, announcedLevels, preReleaseReason, UnsupportedDataError } from "../machine/feature-level.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import { beforeLog, emptyLog, type LogTerms, type TermRun } from "../raft/log-terms.ts";
 import { decodeApplied, encodeApplied, type Applied } from "./codecs/applied-row.ts";
@@ -93,8 +93,8 @@ export class IdentityMismatchError extends Error {
 }
 
 /**
- * Throws `CorruptionError`, `IdentityMismatchError` or `NewerDataError`; makes the data when there
- * is none.
+ * Creates the data if there is none. Throws `CorruptionError`, `IdentityMismatchError` or
+ * `UnsupportedDataError`.
  */
 export async function recoverData(options: OpenOptions): Promise<RecoveredData> {
   mkdirSync(options.directory, { recursive: true, mode: 0o700 });
@@ -170,7 +170,10 @@ async function readAll(
   const applied = decodeApplied(needRow(database, appliedKey(generation), "the applied index"));
   // Before the log and the rows are read: what a newer release wrote must not pass for damage.
   const onCorruption = (): void => undefined;
-  requireSupportedData(new StateStore(database, { generation, applied, onCorruption }));
+  const state = new StateStore(database, { generation, applied, onCorruption });
+  requireSupportedData(state);
+  const tooOld = preReleaseReason(announcedLevels(state));
+  if (tooOld !== undefined) throw new UnsupportedDataError(`The data directory ${tooOld}`);
   const { log, entrySizes, memberships } = await readLog(database, head);
   if (applied.position.index < log.start.index || applied.position.index > log.lastIndex) {
     throw new CorruptionError("the applied index", "the state is not within the log");

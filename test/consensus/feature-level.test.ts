@@ -1,21 +1,19 @@
 // A region whose nodes are of two releases, while it is upgraded.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { nodeId } from "../../src/base/ids.ts";
+import { nodeId, epochMs, logIndex } from "../../src/base/ids.ts";
 import { compactionLimits } from "../../src/consensus/compaction.ts";
-import {
-  dataFeatureLevel,
-  featureLevel,
-  NewerDataError,
-  ownFeatureLevel,
-  selfCheckingFeatureLevel,
-} from "../../src/machine/feature-level.ts";
+import { dataFeatureLevel, featureLevel, UnsupportedDataError, ownFeatureLevel, selfCheckingFeatureLevel, firstFeatureLevel } from "../../src/machine/feature-level.ts";
 import { exitCodeFor } from "../../src/node/exit.ts";
 import { checkBackup } from "../../src/storage/backups/backup-reader.ts";
 import { summarizeData } from "../../src/storage/data-at-rest.ts";
 import { bytesAsFile, bytesOfBackup } from "../storage/backups/backup-bytes.ts";
 import { until } from "../system/test-region.ts";
-import { createNamed, RunningRegion, soon } from "./running-region.ts";
+import { createNamed, RunningRegion, soon, identityOf } from "./running-region.ts";
+import { votersOnly } from "../../src/raft/configuration.ts";
+import { NodeStore } from "../../src/storage/node-store.ts";
+import { encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
+import { applyEntry } from "../../src/storage/state/apply-entry.ts";
 
 const n1 = nodeId("n1");
 const n2 = nodeId("n2");
@@ -47,9 +45,9 @@ describe("the feature level of a region", () => {
     assert.deepEqual(region.fatal, []);
   });
 
-  it("waits for the last member of an earlier release, and tells no level before", async () => {
+  it("is the first release's, and none is announced, until every member has connected", async () => {
     await using region = await RunningRegion.start(["n1", "n2", "n3"], undefined, (started) => {
-      started.levelOf = (node) => (node === n3 ? 1 : undefined);
+      started.absent.add(n3);
     });
     await untilAnnounced(region);
     const { node: leader } = await region.leader();
@@ -57,19 +55,43 @@ describe("the feature level of a region", () => {
       await leader.propose(createNamed(`before-${String(place)}`), soon());
     }
 
-    // A row with a level would be another one on the node of the earlier release.
+    // One announced level would become the data's, and lock out a member of 0.1.0.
     for (const { view } of region.running.values()) {
-      assert.equal(featureLevel(view), 1);
+      assert.equal(featureLevel(view), firstFeatureLevel);
       for (const node of region.running.keys()) {
         assert.equal(view.member(node)?.featureLevel, undefined);
       }
     }
 
-    region.levelOf = () => undefined;
-    await region.stopNode(n3);
     await region.startNode(n3);
     await untilLevel(region, ownFeatureLevel);
     assert.deepEqual(region.fatal, []);
+  });
+
+  it("keeps the data and the backups of a development build from opening", async () => {
+    await using region = await RunningRegion.start(["n1"]);
+    await untilLevel(region, ownFeatureLevel);
+    await region.stopNode(n1);
+    const directory = region.folderOf(n1);
+    const options = { directory, identity: identityOf(n1), founders: votersOnly([n1]), now: epochMs(0) };
+    let backup: Uint8Array;
+    {
+      await using store = await NodeStore.open(options, assert.ifError);
+      const { index, term } = store.state.applied.position;
+      const addresses = { peer: "here:1", grpc: "here:2", https: "here:3" };
+      const command = { kind: "announce_member", nodeId: n1, addresses, featureLevel: 11 } as const;
+      const payload = encodeEnvelope({ at: epochMs(1), command });
+      const entry = { kind: "command", index: logIndex(index + 1), term, payload } as const;
+      store.log.append([entry]);
+      applyEntry(store.state, entry);
+      await store.flush({ hardState: store.recoveredHardState, commitIndex: entry.index });
+      await using snapshot = store.openSnapshot("old");
+      backup = await bytesOfBackup(snapshot);
+    }
+
+    const message = /development build at feature level 11.*Holdfast 0\.1\.0 first/;
+    await assert.rejects(region.startNode(n1), { name: "UnsupportedDataError", message });
+    await assert.rejects(checkBackup(bytesAsFile(backup)), { name: "BackupError", message });
   });
 });
 
@@ -103,10 +125,10 @@ describe("data of a higher feature level", () => {
 
     const message = new RegExp(`at feature level ${newer}, .* only up to level ${ownFeatureLevel}`);
     const error: unknown = await region.startNode(n1).catch((thrown: unknown) => thrown);
-    assert.ok(error instanceof NewerDataError);
+    assert.ok(error instanceof UnsupportedDataError);
     assert.match(error.message, message);
     assert.equal(exitCodeFor(error), 78);
-    await assert.rejects(summarizeData(region.folderOf(n1)), { name: "NewerDataError" });
+    await assert.rejects(summarizeData(region.folderOf(n1)), { name: "UnsupportedDataError" });
     await assert.rejects(checkBackup(bytesAsFile(backup)), { name: "BackupError", message });
   });
 
@@ -124,7 +146,7 @@ describe("data of a higher feature level", () => {
 
       await region.joinNode(n2, "learner");
 
-      assert.ok((await region.until(() => region.fatal[0])) instanceof NewerDataError);
+      assert.ok((await region.until(() => region.fatal[0])) instanceof UnsupportedDataError);
       await region.until(() => leader.view.member(n2)?.featureLevel);
       assert.equal(dataFeatureLevel(leader.view), newer);
     });

@@ -68,6 +68,8 @@ export class RunningRegion implements AsyncDisposable {
 
   /** When a learner becomes a voter by itself. */
   promotion: PromotionSettings = { lagEntries: 1_000, stableMs: 200 };
+  /** Initial members that `start` leaves down. */
+  readonly absent = new Set<NodeId>();
 
   readonly #folder: TemporaryFolder;
   readonly #addresses: Map<NodeId, string>;
@@ -109,7 +111,8 @@ export class RunningRegion implements AsyncDisposable {
     });
     found.compaction = compaction;
     arrange(found);
-    await Promise.all([...addresses.keys()].map((node) => found.startNode(node)));
+    const present = [...addresses.keys()].filter((node) => !found.absent.has(node));
+    await Promise.all(present.map((node) => found.startNode(node)));
     return found;
   }
 

@@ -40,7 +40,7 @@ describe("key material", () => {
     const ring = keyring();
     const key = ring.drawMaterial("k1", 3);
 
-    const sealed = ring.sealValue(db, hunter2(), { under: key });
+    const sealed = ring.sealValue(db, hunter2(), key);
 
     assert.equal(sealed.keyRef, "k1#3");
     assert.equal(opens(ring, sealed, key), "hunter2");
@@ -54,7 +54,7 @@ describe("key material", () => {
       ring.drawMaterial("k1", 2),
       ring.drawMaterial("k2", 1),
     ];
-    const sealed = ring.sealValue(db, hunter2(), { under: one });
+    const sealed = ring.sealValue(db, hunter2(), one);
     const inThePlaceOfOne = (others: SealedMaterial): SealedMaterial => ({
       ...one,
       sealedMaterial: others.sealedMaterial,
@@ -76,7 +76,7 @@ describe("key material", () => {
     // The same root key, drawn from the same chance.
     const elsewhere = keyring("a", "eu-west-1");
 
-    assert.throws(() => elsewhere.sealValue(db, hunter2(), { under: key }), OpenError);
+    assert.throws(() => elsewhere.sealValue(db, hunter2(), key), OpenError);
   });
 
   it("is never printed", () => {
@@ -90,7 +90,7 @@ describe("Keyring.rewrapDataKey", () => {
   it("puts a data key under another key, and the value stays as it is", () => {
     const ring = keyring();
     const [from, to] = [ring.drawMaterial("k1", 1), ring.drawMaterial("k2", 1)];
-    const before = ring.sealValue(db, hunter2(), { under: from });
+    const before = ring.sealValue(db, hunter2(), from);
 
     const { keyRef, sealedDataKey } = ring.rewrapDataKey(db, before.sealedDataKey, { from, to });
     const after = { ...before, keyRef, sealedDataKey };
@@ -116,7 +116,7 @@ describe("Keyring.rewrapDataKey", () => {
   it("refuses the data key of another version", () => {
     const ring = keyring();
     const key = ring.drawMaterial("k1", 1);
-    const { sealedDataKey } = ring.sealValue(other, hunter2(), { under: key });
+    const { sealedDataKey } = ring.sealValue(other, hunter2(), key);
 
     assert.throws(() => ring.rewrapDataKey(db, sealedDataKey, { from: key, to: key }), OpenError);
   });

@@ -22,7 +22,7 @@ describe("pad", () => {
     it(`makes ${padded} bytes of ${length}, and gives the ${length} back`, () => {
       const value = new Uint8Array(length).fill(7);
 
-      const result = pad(value, "fine");
+      const result = pad(value);
 
       assert.equal(result.length, padded);
       assert.equal(paddedLength(length, "fine"), padded);
@@ -30,21 +30,21 @@ describe("pad", () => {
     });
   }
 
-  it("gives back what was padded coarsely, as in older data", () => {
+  it("gives back what was padded coarsely, as 0.1.0 may have stored it", () => {
     const value = new Uint8Array(1100).fill(7);
 
-    const padded = pad(value, "coarse");
+    const padded = new Uint8Array(2048);
+    padded.set(pad(value));
 
-    assert.equal(padded.length, 2048);
     assert.deepEqual(unpad(padded), value);
     assert.throws(() => unpad(padded.subarray(0, 1792)), isMalformed);
   });
 
   it("refuses padding that it would not have made", () => {
-    const dirty = pad(Uint8Array.of(1), "fine");
+    const dirty = pad(Uint8Array.of(1));
     dirty[63] = 1;
     const tooLong = new Uint8Array(128);
-    const lying = pad(Uint8Array.of(1), "fine");
+    const lying = pad(Uint8Array.of(1));
     lying[0] = 0xff;
 
     for (const bytes of [dirty, tooLong, lying, new Uint8Array(3), new Uint8Array(0)]) {

@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs, nodeId, type NodeId } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
-import type { CommandKind } from "../../src/machine/command.ts";
-import { featureLevel, isKnownToAll, ownFeatureLevel } from "../../src/machine/feature-level.ts";
+import { featureLevel, ownFeatureLevel, preReleaseReason } from "../../src/machine/feature-level.ts";
 import { MemoryState } from "../support/memory-state.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 
@@ -23,23 +22,23 @@ function regionOf(levels: readonly (readonly [NodeId, number | undefined])[]): M
 
 describe("featureLevel", () => {
   for (const [what, levels, expected] of [
-    ["nobody has announced anything", [], 1],
-    ["one of them has announced nothing", [[n1, 2]], 1],
+    ["nobody has announced anything", [], 12],
+    ["one of them has announced nothing", [[n1, 13]], 12],
     [
       "one of them has announced an address only",
       [
-        [n1, 2],
+        [n1, 13],
         [n2, undefined],
       ],
-      1,
+      12,
     ],
     [
       "all have announced it",
       [
-        [n1, 2],
-        [n2, 2],
+        [n1, 13],
+        [n2, 13],
       ],
-      2,
+      13,
     ],
     [
       "all know more than this release",
@@ -56,48 +55,14 @@ describe("featureLevel", () => {
   }
 });
 
-describe("isKnownToAll", () => {
-  const newKinds: readonly CommandKind[] = [
-    "put_resource_policy",
-    "delete_resource_policy",
-    "note_accesses",
-    "purge_secrets",
-    "change_records",
-    "change_rotation",
-    "rewrap_data_keys",
-  ];
-
-  it("keeps back what a member may not know, and nothing else", () => {
-    const mixed = regionOf([[n1, 2]]);
-
-    assert.deepEqual(
-      newKinds.map((kind) => isKnownToAll(kind, mixed)),
-      newKinds.map(() => false),
-    );
-    assert.ok(isKnownToAll("create_secret", mixed));
-    assert.ok(isKnownToAll("announce_member", mixed));
+describe("preReleaseReason", () => {
+  it("rejects data whose members all announced a level below the first release's", () => {
+    assert.match(preReleaseReason([11, 9, undefined]) ?? "", /level 11.*0\.1\.0 first/);
   });
 
-  it("keeps back the seal of the root key until all members know the third level", () => {
-    const levels = [2, 3].map((level) =>
-      regionOf([
-        [n1, 3],
-        [n2, level],
-      ]),
-    );
-
-    assert.deepEqual(
-      levels.map((state) => isKnownToAll("replace_seal", state)),
-      [false, true],
-    );
-  });
-
-  it("lets everything through once all members know it", () => {
-    const state = regionOf([
-      [n1, ownFeatureLevel],
-      [n2, ownFeatureLevel],
-    ]);
-
-    assert.ok(newKinds.every((kind) => isKnownToAll(kind, state)));
+  it("accepts whatever 0.1.0 can have stored", () => {
+    for (const levels of [[], [undefined], [12, undefined], [11, 12], [13]]) {
+      assert.equal(preReleaseReason(levels), undefined);
+    }
   });
 });

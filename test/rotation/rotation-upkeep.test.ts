@@ -4,11 +4,8 @@ import {
   RotationError,
   type RotationFunction,
 } from "../../src/rotation/functions/rotation-function.ts";
-import { tellingFeatureLevel } from "../../src/machine/feature-level.ts";
 import { refusedValuesMost } from "../../src/rotation/run-outcome.ts";
-import { announceAll } from "../services/announced-members.ts";
 import { assertRefused, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
-import { SoloRaftGroup } from "../support/solo-raft-group.ts";
 import { points, RotatingNode, rotatingNode, ScriptedTarget } from "./scripted-rotation.ts";
 
 const hour = 3_600_000;
@@ -239,22 +236,10 @@ describe("a rotation that fails", () => {
     await leader.assertInStep();
   });
 
-  it("writes down that it told its target once every member keeps that", async () => {
-    for (const [level, state] of [
-      [tellingFeatureLevel - 1, "failed"],
-      [tellingFeatureLevel, "running"],
-    ] as const) {
-      const group = new SoloRaftGroup(node.clock, announceAll(level));
-      const own = await serviceNode({ peer: { ...node, group } });
-      target = new ScriptedTarget();
-      leader = new RotatingNode(own, target);
-      const secret = { name: "db", clientRequestToken: token(1), secretString: "first" };
-      await own.call("CreateSecret", secret);
+  it("writes down that it told its target", async () => {
+    await fallSilent();
 
-      await fallSilent();
-
-      assert.equal(leader.run()?.state, state);
-    }
+    assert.equal(leader.run()?.state, "running");
   });
 
   /** Each leader dies in the attempt it has begun, and the next looks when another is due. */

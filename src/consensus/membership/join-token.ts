@@ -15,8 +15,8 @@ export function mintJoinToken(entropy: Pick<Entropy, "bytes">, authorities: stri
 }
 
 /**
- * Those of the authorities that the token names, as PEM; nothing when it names others only. Tokens
- * of earlier releases name none: they are shown to whoever the node trusts.
+ * The CAs that the token names, as PEM; undefined if it names only others. A token that names none
+ * is left for the region to reject.
  */
 export function namedAuthorities(token: string, authorities: string): string | undefined {
   const named = token.split(separator).slice(1);

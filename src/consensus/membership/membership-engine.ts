@@ -63,12 +63,6 @@ export interface EngineParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-/**
- * Nodes of an earlier release tell of a removal only whoever greets them or stands, and before it
- * is on their disks: a node that finds itself removed greets again after so many election timeouts.
- */
-const greetAgainTimeouts = 5;
-
 export class MembershipEngine {
   readonly links: PeerLinks;
   readonly changes: MembershipChanges;
@@ -78,7 +72,6 @@ export class MembershipEngine {
   #membersVersion = -1;
   /** No entry after this one has changed the members. */
   #membersIndex = logIndex(0);
-  #greetAgainMs: number | undefined;
 
   constructor(parts: EngineParts) {
     this.#parts = parts;
@@ -127,7 +120,7 @@ export class MembershipEngine {
     this.onApplied();
   }
 
-  /** An entry was applied, or a snapshot has become the state. Throws `NewerDataError`. */
+  /** An entry was applied, or a snapshot has become the state. Throws `UnsupportedDataError`. */
   onApplied(): void {
     const { membersVersion, appliedIndex } = this.#parts.store.state;
     if (membersVersion === this.#membersVersion) return;
@@ -139,7 +132,6 @@ export class MembershipEngine {
 
   onTick(): void {
     for (const peer of this.links.gone()) this.#parts.give({ kind: "peer_gone", peer });
-    if (this.#view.removedNode(this.#parts.identity.nodeId) !== undefined) this.#askToBeTold();
     this.#upkeep.onTick();
   }
 
@@ -188,13 +180,6 @@ export class MembershipEngine {
 
   get #view() {
     return this.#parts.store.state;
-  }
-
-  #askToBeTold(): void {
-    this.#greetAgainMs ??= this.#nowMs + greetAgainTimeouts * this.#parts.electionTimeoutMs;
-    if (this.#nowMs < this.#greetAgainMs) return;
-    this.#greetAgainMs = undefined;
-    this.links.greetAgain();
   }
 
   get #nowMs(): number {

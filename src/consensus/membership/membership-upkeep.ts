@@ -4,7 +4,7 @@
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { CommandOutcome } from "../../machine/command.ts";
-import { announcingFeatureLevel, dataFeatureLevel } from "../../machine/feature-level.ts";
+import { dataFeatureLevel } from "../../machine/feature-level.ts";
 import type { MemberRecord } from "../../machine/member-record.ts";
 import {
   hasSameAddresses,
@@ -74,15 +74,15 @@ export class MembershipUpkeep {
     const levelOf = (node: NodeId): number => announcedBy(node)?.featureLevel ?? 0;
     // Lowest first, so that the data's level never passes that of a member still to be announced.
     const nodes = [...members(configuration)].sort((one, other) => levelOf(one) - levelOf(other));
-    // Not before: a release that does not know of levels would write another row than the others.
-    const areAllTold = nodes.every((nodeId) => levelOf(nodeId) >= announcingFeatureLevel);
+    // For the same reason, no level is announced until that of every member is known.
+    const areAllKnown = nodes.every((nodeId) => announcedBy(nodeId) !== undefined);
     for (const nodeId of nodes) {
       const greeting = announcedBy(nodeId);
       if (greeting === undefined) continue;
       const { addresses } = greeting;
       // A member below the data's level stops when it sees that level, so it must not lower it.
       const featureLevel = Math.max(greeting.featureLevel, dataFeatureLevel(view));
-      const level = areAllTold ? { featureLevel } : {};
+      const level = areAllKnown ? { featureLevel } : {};
       const announcement = { kind: "announce_member", nodeId, addresses, ...level } as const;
       if (!isAnnounced(view.member(nodeId), announcement)) return announcement;
     }

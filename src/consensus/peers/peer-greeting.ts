@@ -1,6 +1,5 @@
 // Who may speak on a connection between nodes, and what it must say first.
 import type { NodeId } from "../../base/ids.ts";
-import { firstFeatureLevel } from "../../machine/feature-level.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { addressesFrom } from "../../storage/codecs/member-fields.ts";
@@ -44,7 +43,7 @@ export function greetingFrom({
 }: Fields<"Hello">): PeerGreeting | undefined {
   if (!addresses) return undefined;
   const level = counterOf(featureLevel, "a feature level");
-  return { addresses: addressesFrom(addresses), featureLevel: Math.max(firstFeatureLevel, level) };
+  return { addresses: addressesFrom(addresses), featureLevel: level };
 }
 
 /** Whether a node can be reached there: three times `host:port`, as long as a name can be. */

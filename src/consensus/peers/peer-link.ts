@@ -137,11 +137,6 @@ export class PeerLink {
     return stream;
   }
 
-  /** Begins with another greeting. What is on the way may be lost. */
-  greetAgain(): void {
-    if (this.#isGreeted && this.#stream !== undefined) this.#break(this.#stream);
-  }
-
   close(): void {
     this.#isClosed = true;
     clearTimeout(this.#retry);
@@ -215,8 +210,7 @@ export class PeerLink {
   }
 }
 
-/** An earlier release names no voters, and speaks for all of them. */
 function dismissalFrom(from: NodeId, { voters }: Fields<"Removed">): Dismissal {
   const named = (voters ?? []).filter((voter) => voter !== "").map(nodeId);
-  return { from, voters: new Set(named.length > 0 ? named : [from]) };
+  return { from, voters: new Set(named) };
 }

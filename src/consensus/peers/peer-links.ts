@@ -119,10 +119,6 @@ export class PeerLinks {
     this.#remember([...wanted.keys()]);
   }
 
-  greetAgain(): void {
-    for (const { link } of this.#ways.values()) link.greetAgain();
-  }
-
   close(): void {
     this.#isClosed = true;
     for (const { link } of this.#ways.values()) link.close();

@@ -14,7 +14,7 @@ export interface PeerReport {
   /** It is without the region's keys. */
   readonly isLocked: boolean;
   readonly checkpoints: readonly Checkpoint[];
-  /** Empty when it does not tell, as an earlier release does not. */
+  /** Empty if the node has none to compare. */
   readonly commonSettings: Uint8Array;
   /** Absent from a release that does not report it. */
   readonly wallClockMs?: number;

@@ -9,7 +9,6 @@ import { setTimeout as pause } from "node:timers/promises";
 import { backoffMs } from "../../base/backoff.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { BackupSchedule } from "../../generated/record-types.ts";
-import { isKnownToAll } from "../../machine/feature-level.ts";
 import type { Log } from "../../observability/log.ts";
 import type { Caller } from "../../services/authorization/caller.ts";
 import { changeRecords } from "../../services/change-records.ts";
@@ -71,7 +70,7 @@ export class ScheduledBackups {
   async #round(): Promise<number> {
     const { services, settings } = this.#deps;
     const { view } = services.group;
-    if (view.keyring() === undefined || !isKnownToAll("change_records", view)) return restMs;
+    if (view.keyring() === undefined) return restMs;
     try {
       await services.group.readBarrier(this.#caller());
       const waitMs = dueInMs(this.#schedule(), durationMs(settings.every), services.clock.now());

@@ -6,7 +6,6 @@ import { setTimeout as pause } from "node:timers/promises";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { LaunchEvent, ReadyEvent } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
-import { isKnownToAll } from "../../machine/feature-level.ts";
 import { members } from "../../raft/configuration.ts";
 import { ownAddresses } from "../../replication/known-regions.ts";
 import { invite } from "../../services/cluster/change-members.ts";
@@ -64,8 +63,7 @@ async function requestUnsealing({ node, directory, report }: Launch): Promise<vo
   const { view } = node.services.group;
   const canCreateKeys = (): boolean =>
     existsSync(directory.pendingAdminEnv) &&
-    hasLeader(node.services) &&
-    isKnownToAll("replace_seal", view);
+    hasLeader(node.services);
   await until(() => view.keyring() !== undefined || canCreateKeys());
   report({ kind: view.keyring() === undefined ? "needs_seal" : "sealed" });
 }

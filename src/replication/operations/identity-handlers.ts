@@ -2,7 +2,6 @@
 // takeover of secrets does to who decides about those.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { IdentityHome } from "../../generated/record-types.ts";
-import { featureLevel, linkedFeatureLevel } from "../../machine/feature-level.ts";
 import { requireUnlimited } from "../../services/access/change-access.ts";
 import {
   decidingRegion,
@@ -83,8 +82,6 @@ async function requireAskable(
   const { group } = call.parts;
   await group.readBarrier(call.caller);
   requireAllowed(call, operation, undefined);
-  // A release before would change what another region decides about.
-  if (featureLevel(group.view) < linkedFeatureLevel) throw refuseCall("upgrade_under_way", {});
 }
 
 /** Throws `region_unknown`. */

@@ -1,6 +1,5 @@
 // Whom the policy of a secret means in a region that it came to from another. Regions that share
 // identities know people by the same unique ids; any other has people of its own under the names.
-import { featureLevel, namingFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { principalsNamedIn } from "../../services/named-principals.ts";
@@ -24,7 +23,6 @@ export function principalsHere(
   local: SecretRecord | undefined,
   { from, principals, policy }: HeardPolicy,
 ): readonly string[] | undefined {
-  if (featureLevel(view) < namingFeatureLevel) return undefined;
   if (identityHome(view)?.regions.includes(from) === true) return principals;
   const isKnown = local !== undefined && view.resourcePolicy(local.name) === policy;
   const own =

@@ -9,7 +9,7 @@ import { keySearch } from "../../services/keys/find-key.ts";
 import { materialThatSeals } from "../../services/keys/key-material-of.ts";
 import { propose, type OperationCall } from "../../services/operation-call.ts";
 import { requireKeyring } from "../../services/parts.ts";
-import { paddingIn, sealVersion } from "../../services/secrets/request-value.ts";
+import { sealVersion } from "../../services/secrets/request-value.ts";
 import { present, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { outcomes, type ItemAnswer } from "../region-wire.ts";
@@ -31,7 +31,7 @@ export async function takeAdoption(
     const keyring = requireKeyring(keys);
     const target = { name: secret.name, arn: secret.arn };
     const under = materialThatSeals(keySearch(call.parts), keyring, secret.kmsKeyId);
-    const home = { ...target, versionId: textOr(versionId), under, padding: paddingIn(group.view) };
+    const home = { ...target, versionId: textOr(versionId), under };
     return propose(call, {
       kind: "put_secret_value",
       ...target,

@@ -21,7 +21,7 @@ import type {
 import type { KeySearch } from "../../services/keys/find-key.ts";
 import { materialThatSeals } from "../../services/keys/key-material-of.ts";
 import { principalIn } from "../../services/principal-codec.ts";
-import { paddingIn, sealVersion, type VersionHome } from "../../services/secrets/request-value.ts";
+import { sealVersion, type VersionHome } from "../../services/secrets/request-value.ts";
 import {
   internal,
   MalformedBytesError,
@@ -100,7 +100,7 @@ export function takeDocument(
   const values = (message.values ?? []).filter((value) =>
     secret.versions.has(value.versionId ?? ""),
   );
-  const home = { name: secret.name, arn, under, padding: paddingIn(receiver.view) };
+  const home = { name: secret.name, arn, under };
   const brought = sealedAgain(receiver, home, values);
   const known = local?.arn === arn ? local.versions : new Map<VersionId, VersionRecord>();
   const versions = versionsHere(secret, { known, brought, valueless: message.valueless ?? [] });

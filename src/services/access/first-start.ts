@@ -3,15 +3,13 @@
 import type { AuditFields } from "../../audit/audit-event.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { assert } from "../../base/assert.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { readToken, type AccessKeyPair } from "../../crypto/credential-text.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import { bindingFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
 import type { AccessTag, NamedPolicy } from "../../generated/record-types.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import type { PlannedRecords } from "../change-records.ts";
-import { changeKeyRecords, putKey } from "../keys/change-key.ts";
+import { type PlannedRecords, changeRecords } from "../change-records.ts";
+import { putKey } from "../keys/change-key.ts";
 import { giveAlias } from "../keys/key-aliases.ts";
 import { newKey } from "../keys/new-key.ts";
 import type { OperationCall } from "../operation-call.ts";
@@ -83,7 +81,7 @@ export function isTakenUp(view: Parameters<typeof readRecord>[0]): boolean {
 
 /**
  * All of it in one change, and never a second time. Throws what any change of records does,
- * `node_locked`, and `upgrade_under_way`. A restored region passes a `marker` of its own, because
+ * and `node_locked`. A restored region passes a `marker` of its own, because
  * its backup already has the usual one.
  */
 export async function takeUp(
@@ -91,12 +89,10 @@ export async function takeUp(
   first: FirstStart,
   marker = done,
 ): Promise<void> {
-  const { entropy, identity, keys, group, trail } = call.parts;
+  const { entropy, identity, keys, trail } = call.parts;
   const keyring = requireKeyring(keys);
-  const isNew = await changeKeyRecords(call, (records) => {
+  const isNew = await changeRecords(call, (records) => {
     if (records.get(recordTables.firstStart, marker) !== undefined) return false;
-    // An earlier release would write a key again as one that lasts, or could not open it.
-    if (featureLevel(group.view) < bindingFeatureLevel) throw refuseCall("upgrade_under_way", {});
     const setting = { account: identity.account, now: stateTime(call.parts), entropy };
     planPrincipals(records, first, { ...setting, keyring });
     for (const wish of first.keys) {

@@ -10,7 +10,6 @@ import { changeAccess, requireAccess, type AccessChange } from "./change-access.
 import { entityId, parseEntity } from "./names.ts";
 import { addAccessKey, addToken, removeCredential } from "./plan-credentials.ts";
 import { needPrincipal } from "./plan-entities.ts";
-import { sealAccessKey, areBound } from "./seal-access-key.ts";
 import { PlannedRecords, changeRecords } from "../change-records.ts";
 import { type Handler, type OperationCall, requireAllowed } from "../operation-call.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
@@ -20,8 +19,7 @@ export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request)
   const minted = mintAccessKey(call.parts.entropy);
   using secret = Plaintext.take(utf8(minted.secretAccessKey));
   const home = { id: minted.accessKeyId, principal: entityId(target) };
-  const sealing = { view: call.parts.group.view, keyring: call.keyring };
-  const sealedSecret = sealAccessKey(sealing, home, secret);
+  const sealedSecret = call.keyring.sealAccessKey(home, secret);
   const change = { action: "CreateAccessKey", target, effect: "gives" } as const;
   await changeAccess(call, change, (records, { now: createdAt }) => {
     addAccessKey(records, { ...home, sealedSecret, createdAt });
@@ -167,9 +165,8 @@ function noteUse<Record extends AccessKeyRecord | AccessTokenRecord>(
   return used;
 }
 
-/** A key that an earlier release made is for its principal alone from its next use on. */
+/** Binds a key to its principal on first use, if 0.1.0 stored it unbound. */
 function bind({ parts }: OperationCall, records: PlannedRecords, key: AccessKeyRecord): void {
-  if (!areBound(parts.group.view)) return;
   const sealedSecret = parts.keys.keyring()?.bindAccessKey(key, key.sealedSecret);
   if (sealedSecret === undefined) return;
   records.put(recordTables.accessKey, key.id, { ...key, sealedSecret });

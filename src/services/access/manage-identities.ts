@@ -11,7 +11,7 @@ import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { issuerId, nodeNames } from "../authorization/outside-identity.ts";
-import { needPrincipal, requireSessionsKnown } from "./plan-entities.ts";
+import { needPrincipal } from "./plan-entities.ts";
 import { describedProvider } from "./provider-check.ts";
 
 /** Of one provider: all are read with each of its tokens. */
@@ -19,12 +19,11 @@ const identitiesMost = 200;
 
 /** Whoever may change whose word counts could become anybody who is bound: it gives rights. */
 export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, request) => {
-  const { functionRules, group, identity } = call.parts;
+  const { functionRules, identity } = call.parts;
   const target = parseEntity(identity.account, "provider", request.provider);
   const described = describedProvider(request, functionRules);
   const change = { action: "PutIdentityProvider", target, effect: "gives" } as const;
   const provider = await changeAccess(call, change, (records, { now }) => {
-    requireSessionsKnown(group.view);
     const { name } = target;
     const before = records.get(recordTables.identityProvider, name);
     if (before !== undefined) records.remove(recordTables.identityIssuer, issuerId(before.issuer));

@@ -10,14 +10,7 @@ import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { boundaryOfCaller, changeAccess, requireAccess, denyCall } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
-import {
-  addPrincipal,
-  needPrincipal,
-  removePrincipal,
-  requireSessionsKnown,
-  withBoundary,
-  withTrust,
-} from "./plan-entities.ts";
+import { addPrincipal, needPrincipal, removePrincipal, withBoundary, withTrust } from "./plan-entities.ts";
 
 const tagsMost = 50;
 
@@ -34,7 +27,6 @@ export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request)
   const kind = target.kind === "role" ? "role" : "user";
   const change = { action: "CreatePrincipal", target, effect: "gives" } as const;
   const record = await changeAccess(call, change, (records, setting) => {
-    requireMayTrust(call, request);
     const added = addPrincipal(records, { kind, name: target.name, tags }, setting);
     const made = withTrust(records, added, request.trustPolicy);
     const inherited = boundaryOfCaller(call, records);
@@ -66,7 +58,6 @@ export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request)
   requireDistinctKeys(tags);
   const change = { action: "UpdatePrincipal", target, effect: "gives" } as const;
   const record = await changeAccess(call, change, (records) => {
-    requireMayTrust(call, request);
     let changed = withTrust(records, needPrincipal(records, entityId(target)), request.trustPolicy);
     if (wanted !== undefined) {
       const next = wanted === "" ? undefined : wanted;
@@ -94,14 +85,6 @@ export const deletePrincipal: Handler<"DeletePrincipal"> = async (call, request)
   });
   return {};
 };
-
-/** Throws `upgrade_under_way`. */
-function requireMayTrust(
-  { parts }: OperationCall,
-  { trustPolicy }: { readonly trustPolicy?: string | undefined },
-): void {
-  if (trustPolicy !== undefined) requireSessionsKnown(parts.group.view);
-}
 
 /** Throws `beyond_boundary`: who is under a boundary takes it from nobody, and changes none. */
 function requireSameBoundary(

@@ -10,7 +10,7 @@ import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess, denyCall } from "./change-access.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { entityArn, entityId, parseEntity, type EntityName } from "./names.ts";
-import { needPrincipal, requireSessionsKnown } from "./plan-entities.ts";
+import { needPrincipal } from "./plan-entities.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
 
 const usualSeconds = 3_600;
@@ -27,7 +27,6 @@ export const assumeRole: Handler<"AssumeRole"> = async (call, request) => {
   const { clock, entropy, group, identity, access } = call.parts;
   const target = parseEntity(identity.account, "role", request.role);
   await group.readBarrier(call.caller);
-  requireSessionsKnown(group.view);
   const role = usableRole(access.known, target);
   requireTrusted(call, request.tags, roleResource(call.parts, request.role));
   if (role === undefined) throw refuseCall("entity_not_found", target);
@@ -77,7 +76,6 @@ export const endSessions: Handler<"EndSessions"> = async (call, request) => {
   const target = parseEntity(call.parts.identity.account, "principal", request.principal);
   const change = { action: "EndSessions", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
-    requireSessionsKnown(call.parts.group.view);
     const record = needPrincipal(records, entityId(target));
     const sessionsEnded = (record.sessionsEnded ?? 0) + 1;
     records.put(recordTables.principal, entityId(target), { ...record, sessionsEnded });

@@ -14,7 +14,6 @@ import type {
   PrincipalRecord,
   SharedPolicy,
 } from "../../generated/record-types.ts";
-import { featureLevel, sessionFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { principalsNamedIn } from "../named-principals.ts";
@@ -237,14 +236,6 @@ export function withTrust(
   requireSoundPolicy(text, "trust");
   const trusted = principalsNamedIn(records, text, "trust");
   return { ...principal, trustPolicy: text, trusted };
-}
-
-/**
- * Throws `upgrade_under_way`: a member of an earlier release would write a role again without its
- * trust policy, and without how often its sessions were ended.
- */
-export function requireSessionsKnown(view: Parameters<typeof featureLevel>[0]): void {
-  if (featureLevel(view) < sessionFeatureLevel) throw refuseCall("upgrade_under_way", {});
 }
 
 /** Throws `policy_malformed`. */

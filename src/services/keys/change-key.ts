@@ -7,7 +7,6 @@ import { parseKeyId } from "../../keys/key-name.ts";
 import { newestVersion, mayDo, type KeyAction } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { keyRefFor } from "../../crypto/keyring.ts";
-import { isKnownToAll } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
@@ -32,7 +31,7 @@ export function changeKey(
   { action, keyId }: { readonly action: KeyOperationName; readonly keyId: string },
   change: (plan: KeyPlan) => Key,
 ): Promise<Key> {
-  return changeKeyRecords(call, (records) => {
+  return changeRecords(call, (records) => {
     const key = allowedKey(call, { ...keySearch(call.parts), records }, { action, keyId });
     if (toldToOthers.has(action)) requireUnlinked(call, records, key);
     const changed = change({ key, records, now: stateTime(call.parts) });
@@ -54,18 +53,6 @@ export function requireUnlinked(
   { linked }: Key,
 ): void {
   if (linked === true) requireDecidesHere(records, parts.identity.region);
-}
-
-/** Throws `upgrade_under_way` too: a release that knows no keys would lose what they seal. */
-export function changeKeyRecords<Reply>(
-  call: Pick<OperationCall, "parts" | "caller">,
-  plan: (records: PlannedRecords) => Reply,
-): Promise<Reply> {
-  return changeRecords(call, (records) => {
-    const { view } = call.parts.group;
-    if (!isKnownToAll("rewrap_data_keys", view)) throw refuseCall("upgrade_under_way", {});
-    return plan(records);
-  });
 }
 
 /** Throws `access_denied` before anything that tells whether the key is there. */

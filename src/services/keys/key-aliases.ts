@@ -4,16 +4,9 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { checkNewAlias } from "../../keys/key-name.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { PlannedRecords } from "../change-records.ts";
+import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import { requireAllowed, type Handler } from "../operation-call.ts";
-import {
-  changeKey,
-  changeKeyRecords,
-  putKey,
-  requireChangeable,
-  requireOwn,
-  requireUnlinked,
-} from "./change-key.ts";
+import { changeKey, putKey, requireChangeable, requireOwn, requireUnlinked } from "./change-key.ts";
 import { stateTime } from "../state-time.ts";
 import { findKey, keyResource, keySearch } from "./find-key.ts";
 
@@ -50,7 +43,7 @@ export const updateAlias: Handler<"UpdateAlias"> = async (call, { aliasName, tar
 
 /** AWS: DeleteAlias. Throws `kms_alias_not_found`. */
 export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) => {
-  await changeKeyRecords(call, (records) => {
+  await changeRecords(call, (records) => {
     const key = holderOf({ ...keySearch(call.parts), records }, aliasName);
     requireAllowed(call, "DeleteAlias", keyResource(call.parts.identity, aliasName, key));
     if (key === undefined) throw refuseCall("kms_alias_not_found", { alias: aliasName });

@@ -1,6 +1,5 @@
 // What the leader sees to on keys: those whose time has come are rotated or destroyed, and what was
 // sealed before a rotation is sealed again.
-import { isKnownToAll } from "../../machine/feature-level.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { nextRotationAt, destroyed, isToBeDestroyed } from "../../keys/key-states.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
@@ -8,11 +7,12 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { LeaderRounds, lookMs } from "../leader-rounds.ts";
 import type { ServiceParts } from "../parts.ts";
-import { changeKeyRecords, putKey } from "./change-key.ts";
+import { putKey } from "./change-key.ts";
 import { stateTime } from "../state-time.ts";
 import { defaultKey, keySearch, keyWithId } from "./find-key.ts";
 import { rewrapSome } from "./rewrap.ts";
 import { rotated } from "./rotate-key.ts";
+import { changeRecords } from "../change-records.ts";
 
 export interface KeyUpkeepParts {
   readonly services: ServiceParts;
@@ -66,7 +66,7 @@ export class KeyUpkeep {
   async #round(): Promise<number> {
     const { services } = this.#parts;
     const { view } = services.group;
-    if (!isKnownToAll("rewrap_data_keys", view) || view.keyring() === undefined) return lookMs;
+    if (view.keyring() === undefined) return lookMs;
     const nowMs = services.clock.monotonicMs();
     if (nowMs - this.#lookedMs >= lookMs) {
       this.#lookedMs = nowMs;
@@ -146,7 +146,7 @@ export class KeyUpkeep {
     change: (key: Key, plan: Pick<Parameters<typeof rotated>[0], "records" | "now">) => Key,
   ): Promise<void> {
     const call = this.#call();
-    return changeKeyRecords(call, (records) => {
+    return changeRecords(call, (records) => {
       const key = keyWithId({ ...keySearch(call.parts), records }, id);
       if (key === undefined) return;
       const now = stateTime(call.parts);

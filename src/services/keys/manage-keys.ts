@@ -6,7 +6,7 @@ import type { Key } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { mergeTags } from "../../secrets/tags.ts";
 import { principalsNamedIn } from "../named-principals.ts";
-import type { PlannedRecords } from "../change-records.ts";
+import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import {
   requireAllowed,
   requireAllowedNow,
@@ -16,14 +16,7 @@ import {
 import type { ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import {
-  accepted,
-  allowedKey,
-  changeKey,
-  changeKeyRecords,
-  putKey,
-  requireChangeable,
-} from "./change-key.ts";
+import { accepted, allowedKey, changeKey, putKey, requireChangeable } from "./change-key.ts";
 import { stateTime } from "../state-time.ts";
 import { defaultKey, keyResource, keySearch } from "./find-key.ts";
 import { giveAlias } from "./key-aliases.ts";
@@ -48,7 +41,7 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
   await requireRoom(call);
 
   const { identity } = parts;
-  const key = await changeKeyRecords(call, (records) => {
+  const key = await changeRecords(call, (records) => {
     const createdAt = stateTime(parts);
     const setting = { id: parts.entropy.uuid(), createdAt, keyring, identity };
     const created = newKey(records, { description, tags, policy }, setting);

@@ -7,11 +7,12 @@ import { mayDo } from "../../keys/key-states.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { propose } from "../operation-call.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { changeKeyRecords, putKey } from "./change-key.ts";
+import { putKey } from "./change-key.ts";
 import { newestMaterial, orphansUnder } from "./key-material-of.ts";
 import { stateTime } from "../state-time.ts";
 import { keySearch, keyWithId } from "./find-key.ts";
 import { RewrapBatch, type RewrapCall } from "./rewrap-batch.ts";
+import { changeRecords } from "../change-records.ts";
 
 /** How far one step goes at most when it finds nothing to do. */
 const pagesMost = 16;
@@ -46,7 +47,7 @@ async function takeStep(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<vo
       ? { rewrapped: 0 }
       : await propose(call, { kind: "rewrap_data_keys", secrets });
   const isNeeded = isLast && walk.destroysRetired && (await opensOrphans(call, key));
-  const ended = await changeKeyRecords(call, (records) => {
+  const ended = await changeRecords(call, (records) => {
     const known = records.get(keyRewrap, key.id);
     // The key was rotated again meanwhile, and all begins anew.
     if (known?.version !== walk.version) return undefined;

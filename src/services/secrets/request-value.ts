@@ -4,8 +4,6 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { Plaintext, valueUtf8 } from "../../base/plaintext.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import type { Padding } from "../../crypto/value-padding.ts";
-import { featureLevel, paddingFeatureLevel } from "../../machine/feature-level.ts";
 import type { NewVersion, ValueKind, VersionId } from "../../secrets/secret.ts";
 
 /** The members that carry a value. A string cannot be wiped; bytes are. */
@@ -54,24 +52,18 @@ export interface VersionHome {
   readonly versionId: VersionId;
   /** What seals it; absent: the default key as the region began with it. */
   readonly under: SealedMaterial | undefined;
-  readonly padding: Padding;
-}
-
-/** As every member of the region can open it. */
-export function paddingIn(view: Parameters<typeof featureLevel>[0]): Padding {
-  return featureLevel(view) >= paddingFeatureLevel ? "fine" : "coarse";
 }
 
 /** Seals the value for its version, with the digest that tells a retry from another value. */
 export function sealVersion(
   keyring: Keyring,
-  { name, arn, versionId, under, padding }: VersionHome,
+  { name, arn, versionId, under }: VersionHome,
   { kind, plaintext }: Pick<RequestValue, "kind" | "plaintext">,
 ): NewVersion {
   const { keyRef, sealedValue, sealedDataKey } = keyring.sealValue(
     { arn, versionId, kind },
     plaintext,
-    { under, padding },
+    under,
   );
   return {
     versionId,

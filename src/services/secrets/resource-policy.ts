@@ -3,7 +3,6 @@
 import { broadStatements, findingsOn, malformedFindings } from "../../access/policy-findings.ts";
 import { parseResourcePolicy } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { featureLevel, namingFeatureLevel } from "../../machine/feature-level.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import { PlannedRecords } from "../change-records.ts";
@@ -29,9 +28,7 @@ export const putResourcePolicy: Handler<"PutResourcePolicy"> = async (call, requ
   }
   const { view } = call.parts.group;
   const principals =
-    featureLevel(view) < namingFeatureLevel
-      ? undefined
-      : principalsNamedIn(new PlannedRecords(view), resourcePolicy, "resource").uniqueIds;
+    principalsNamedIn(new PlannedRecords(view), resourcePolicy, "resource").uniqueIds;
   const command = { kind: "put_resource_policy", name, arn, policy: resourcePolicy } as const;
   return propose(call, { ...command, principals });
 };

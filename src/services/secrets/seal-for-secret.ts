@@ -1,7 +1,7 @@
 // A new value of a secret, sealed under the key that was chosen for it.
 import type { NewVersion, SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { OperationCall } from "../operation-call.ts";
-import { paddingIn, sealVersion, type RequestValue } from "./request-value.ts";
+import { sealVersion, type RequestValue } from "./request-value.ts";
 import { sealingMaterial } from "../keys/key-of-secret.ts";
 
 export interface NewValueHome extends Pick<SecretRecord, "name" | "arn" | "kmsKeyId"> {
@@ -15,6 +15,5 @@ export function sealFor(
   value: Pick<RequestValue, "kind" | "plaintext">,
 ): NewVersion {
   const under = sealingMaterial(call, kmsKeyId, { arn, versionId });
-  const padding = paddingIn(call.parts.group.view);
-  return sealVersion(call.keyring, { name, arn, versionId, under, padding }, value);
+  return sealVersion(call.keyring, { name, arn, versionId, under }, value);
 }

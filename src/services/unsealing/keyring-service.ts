@@ -15,7 +15,6 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import { createKeyring, openKeyring } from "../../crypto/open-keyring.ts";
 import type { SecretKey } from "../../crypto/secret-key.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import { isKnownToAll } from "../../machine/feature-level.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
 import type { KeyringHolder, KeyStatus } from "../parts.ts";
 
@@ -157,8 +156,6 @@ export class KeyringService implements KeyringHolder, Disposable {
       this.#stayLocked('the region has no keys yet: run "holdfast init"');
       return false;
     }
-    // A release that does not know how the key is had would forget it.
-    if (source.kind !== "key_file" && !isKnownToAll("replace_seal", group.view)) return true;
     const drawn = await source.draw();
     using unsealKey = drawn.unsealKey;
     const made = { ...home, unsealKey, source: drawn.source, now: clock.now(), entropy };

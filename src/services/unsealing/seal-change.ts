@@ -14,7 +14,6 @@ import { loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import { openRootKey, resealRootKey } from "../../crypto/root-seal.ts";
 import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import { isKnownToAll } from "../../machine/feature-level.ts";
 import type { KeysCommand } from "../../machine/keyring-commands.ts";
 import type { KeyringService } from "./keyring-service.ts";
 import { keyFromProof, type ProofParts, OperatorRefusal } from "./key-proofs.ts";
@@ -149,10 +148,7 @@ export class SealChange implements Disposable {
   }
 
   async #draw(next: NextSeal): Promise<DrawnSeal> {
-    const { entropy, group, sources } = this.#parts;
-    if (!isKnownToAll("replace_seal", group.view)) {
-      throw new OperatorRefusal("Not every node of the region runs this release yet");
-    }
+    const { entropy, sources } = this.#parts;
     try {
       switch (next.kind) {
         case "key_file":

@@ -2,7 +2,7 @@
 // is wrong and where. What was read is not to be believed before the last row has been.
 import { createHash, type Hash } from "node:crypto";
 import { hasSameBytes } from "../../base/bytes.ts";
-import { dataLevelOf, ownFeatureLevel } from "../../machine/feature-level.ts";
+import { dataLevelOf, ownFeatureLevel, preReleaseReason } from "../../machine/feature-level.ts";
 import {
   decodeHeader,
   decodeTrailer,
@@ -66,7 +66,7 @@ async function* readRows(
       const trailer = decodeTrailer(record.payload);
       checkSums({ header, trailer, tally, sizeBytes, chunkCount, sha256: whole.digest() });
       await reader.end();
-      requireSupportedLevel(dataLevelOf(memberLevels));
+      requireSupportedLevel(memberLevels);
       return;
     }
     whole.update(record.bytes);
@@ -84,7 +84,10 @@ async function* readRows(
   }
 }
 
-function requireSupportedLevel(level: number): void {
+function requireSupportedLevel(announced: readonly (number | undefined)[]): void {
+  const tooOld = preReleaseReason(announced);
+  if (tooOld !== undefined) throw new BackupError(`it ${tooOld}`);
+  const level = dataLevelOf(announced);
   if (level <= ownFeatureLevel) return;
   throw new BackupError(
     `it is at feature level ${level}, but this release of Holdfast supports only up to level ${ownFeatureLevel}. Use the newer release that wrote it`,

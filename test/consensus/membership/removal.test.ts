@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { systemClock } from "../../../src/base/clock.ts";
 import { logIndex, type NodeId } from "../../../src/base/ids.ts";
 import { NodeRemovedError } from "../../../src/consensus/membership/node-removed.ts";
-import { PeerLink } from "../../../src/consensus/peers/peer-link.ts";
 import type { RaftNode } from "../../../src/consensus/raft-node.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
 import { NodeStore } from "../../../src/storage/node-store.ts";
@@ -15,8 +14,6 @@ import { write } from "./membership-steps.ts";
 
 // eslint-disable-next-line @typescript-eslint/unbound-method -- it is called with its store
 const { flush } = NodeStore.prototype;
-// eslint-disable-next-line @typescript-eslint/unbound-method -- it is called with its link
-const { send } = PeerLink.prototype;
 
 describe("a removed node", () => {
   let region: RunningRegion;
@@ -29,7 +26,6 @@ describe("a removed node", () => {
 
   afterEach(async () => {
     NodeStore.prototype.flush = flush;
-    PeerLink.prototype.send = send;
     powerCut.abort();
     await region[Symbol.asyncDispose]();
   });
@@ -87,21 +83,6 @@ describe("a removed node", () => {
     assert.ok((await region.until(() => region.fatal[0])) instanceof NodeRemovedError);
     await region.stopNode(removed);
     await write(region, "alone");
-  });
-
-  it("stops among voters that say nothing to its reports, as those of an earlier release", async () => {
-    PeerLink.prototype.send = function (this: PeerLink, frame, sizeBytes) {
-      if (!frame.report) send.call(this, frame, sizeBytes);
-    };
-    region = await RunningRegion.start(["n1", "n2", "n3"]);
-    const { id, node } = await region.leader();
-    const removed = [...region.running.keys()].find((other) => other !== id);
-    assert.ok(removed);
-    await write(region, "all are up");
-
-    await node.membership.remove(removed, { ...soon(), safety: "forced" });
-
-    assert.ok((await region.until(() => region.fatal[0])) instanceof NodeRemovedError);
   });
 
   it("stays for two voters that forget, when the one that has told it is lost", async () => {

@@ -170,14 +170,12 @@ describe("PeerLink", function () {
     assert.notEqual(second, first);
   });
 
-  it("takes a peer that dismisses it and names no voter for the only one", async () => {
+  it("reports a removal with the voters that the peer names", async () => {
     linkTo(await listen(theirs));
 
-    for (const removed of [{}, { voters: [""] }]) {
-      (await streams.next()).write({ removed });
+    (await streams.next()).write({ removed: { voters: [n2, ""] } });
 
-      assert.deepEqual(await dismissals.next(), { from: n2, voters: new Set([n2]) });
-    }
+    assert.deepEqual(await dismissals.next(), { from: n2, voters: new Set([n2]) });
   });
 
   it("finds its peer again after that was away", async () => {

@@ -3,12 +3,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
-import { namingFeatureLevel } from "../../../src/machine/feature-level.ts";
 import { policyText } from "../../access/example-policy.ts";
-import { SoloRaftGroup } from "../../support/solo-raft-group.ts";
-import { announceAll } from "../announced-members.ts";
-import { administrator, assertRefused, serviceNode, withSecret } from "../service-node.ts";
-import type { ServiceNode } from "../service-node.ts";
+import { administrator, assertRefused, serviceNode, withSecret, type ServiceNode } from "../service-node.ts";
 import { actingAs, addRole } from "./known-role.ts";
 import { addUser } from "./known-user.ts";
 
@@ -132,21 +128,13 @@ describe("a policy that names a role", () => {
 });
 
 describe("whom a policy names", () => {
-  it("is kept once every member of the region keeps it", async () => {
-    const rows = [
-      [namingFeatureLevel - 1, undefined],
-      [namingFeatureLevel, []],
-    ] as const;
-    for (const [level, kept] of rows) {
-      const group = new SoloRaftGroup(node.clock, announceAll(level));
-      const other = await serviceNode({ peer: { ...node, group } });
-      await withSecret(other);
+  it("is kept with the policy", async () => {
+    const other = await serviceNode();
+    await withSecret(other);
 
-      const resourcePolicy = policyText(toReader);
-      await other.call("PutResourcePolicy", { ...secret, resourcePolicy });
+    await other.call("PutResourcePolicy", { ...secret, resourcePolicy: policyText(toReader) });
 
-      assert.deepEqual(other.group.view.secret("db")?.policyPrincipals, kept);
-    }
+    assert.deepEqual(other.group.view.secret("db")?.policyPrincipals, []);
   });
 
   it("is forgotten with the policy", async () => {

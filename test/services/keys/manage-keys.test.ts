@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { nodeId } from "../../../src/base/ids.ts";
-import { votersOnly } from "../../../src/raft/configuration.ts";
 import type { RequestOf } from "../../../src/contract/operations.ts";
 import { assertRefused, serviceNode, stranger, type ServiceNode } from "../service-node.ts";
 import { policyText } from "../../access/example-policy.ts";
@@ -53,13 +51,6 @@ describe("CreateKey", () => {
     await assertRefused(withKey(node, { aliasName: "alias/cards" }), "kms_alias_exists");
     await assertRefused(withKey(node, { aliasName: "cards" }), "kms_alias_invalid");
     assert.equal((await node.call("ListKeys", {})).keys?.length, 2);
-  });
-
-  it("waits until every member knows keys", async () => {
-    // Of whom nothing is known but that it counts.
-    node.group.view.configuration = () => votersOnly([nodeId("old")]);
-
-    await assertRefused(node.call("CreateKey", {}), "upgrade_under_way");
   });
 });
 
