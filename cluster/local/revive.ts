@@ -7,7 +7,7 @@ import { UnsealKeyFileError } from "../../src/crypto/unseal-key-file.ts";
 import { forceCluster } from "../../src/node/offline/force-new-cluster.ts";
 import { OfflineRefusal, reportText } from "../../src/node/offline/report.ts";
 import { restoreBackup } from "../../src/node/offline/restore-backup.ts";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import { DataAtRestError, summarizeData } from "../../src/storage/data-at-rest.ts";
 import {
   presentNodes,

@@ -8,15 +8,18 @@ import { assert } from "../base/assert.ts";
 import { ownBytes } from "../base/bytes.ts";
 import type { Clock } from "../base/clock.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import type { AuditEvent, AuditFields } from "./audit-event.ts";
-import type { AuditSink } from "./audit-sink.ts";
+import {
+  type AuditEvent,
+  type AuditFields,
+  serviceEvent,
+  type ServiceEventName,
+  type ServiceEventParts,
+} from "./audit-event.ts";
+import type { AuditSink } from "./audit-sinks.ts";
 import { ChainedLines, eventText, type ChainHead } from "./chain.ts";
-import type { RecalledHead } from "./recalled-heads.ts";
-import { serviceEvent, type ServiceEventName, type ServiceEventParts } from "./service-event.ts";
-import { surplusFiles } from "./surplus-files.ts";
-import { takeUpTrail, type TrailEnd } from "./take-up-trail.ts";
+import { type RecalledHead, signatureOn, type TrailSigner } from "./trail-signature.ts";
+import { surplusFiles, takeUpTrail, type TrailEnd } from "./trail-files.ts";
 import { TrailWriter, type TrailFolder } from "./trail-writer.ts";
-import { signatureOn, type TrailSigner } from "./trail-signature.ts";
 
 export interface AuditTrailParts extends ServiceEventParts {
   readonly clock: Pick<Clock, "now" | "monotonicMs">;

@@ -1,7 +1,9 @@
-// Signatures in a trail: a record that signs the one right before it, and with that all that came
-// before. Whoever writes a chain anew needs the key to sign it.
+// The two records that anchor an audit log against being rewritten. A signature signs the record
+// before it, and so all earlier ones. A recalled head is the head that the region had committed
+// before the node started: the region keeps one head for each chain, so the next would otherwise
+// overwrite the evidence of a truncation.
 import { utf8 } from "../base/bytes.ts";
-import type { ChainedRecord, ChainHead } from "./chain.ts";
+import { type ChainedRecord, type ChainHead, readLink, recordLines } from "./chain.ts";
 
 export interface TrailSigner {
   sign(message: Uint8Array): Uint8Array;
@@ -47,4 +49,25 @@ export function isSignature(text: string): boolean {
 
 function messageOn({ chainId, seq, hash }: ChainHead, appliedIndex: number): Uint8Array {
   return utf8(["holdfast/audit/signature/v1", chainId, seq, hash, appliedIndex].join("\n"));
+}
+
+/** What a record of the name `RecallAuditHead` tells: the head that the region had at a start. */
+export interface RecalledHead extends ChainHead {
+  /** The last whole record that the node found in its files then. */
+  readonly foundSeq: number;
+}
+
+// A quotation mark inside a text has a backslash before it: no request can write this.
+const mark = '"eventName":"RecallAuditHead"';
+
+/** Those that the whole records of a file tell of. */
+export function recalledHeads(file: Uint8Array): readonly RecalledHead[] {
+  if (!Buffer.from(file.buffer, file.byteOffset, file.length).includes(mark)) return [];
+  const heads: RecalledHead[] = [];
+  for (const { text } of recordLines(file)) {
+    if (!text.includes(mark) || readLink(text) === undefined) continue;
+    const told = JSON.parse(text) as { readonly additionalEventData?: RecalledHead };
+    if (told.additionalEventData !== undefined) heads.push(told.additionalEventData);
+  }
+  return heads;
 }

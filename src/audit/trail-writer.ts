@@ -3,8 +3,7 @@
 import { constants, type Stats } from "node:fs";
 import { mkdir, open, readdir, readFile, rm, stat, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
-import { filesOfNode, parseTrailFileName, trailFileName } from "./trail-file-name.ts";
-import type { TrailEnd } from "./take-up-trail.ts";
+import { filesOfNode, parseTrailFileName, trailFileName, type TrailEnd } from "./trail-files.ts";
 
 // The folder that a trail is written to, as little of a file system as the trail needs: a test can
 // stand in for a disk that is full, slow or broken.

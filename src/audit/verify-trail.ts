@@ -4,10 +4,22 @@
 //
 // Whoever can write to the files can also make a chain anew that holds together. Only the heads
 // that the region has committed tell that it is another: see `CommittedHead` and `RecalledHead`.
-import { emptyChain, follows, readLink, type ChainedRecord, type ChainHead } from "./chain.ts";
-import { recalledHeads, type RecalledHead } from "./recalled-heads.ts";
-import { recordLines, type RecordLine } from "./record-lines.ts";
-import { isRightlySigned, isSignature, type IsSigned } from "./trail-signature.ts";
+import {
+  emptyChain,
+  follows,
+  readLink,
+  type ChainedRecord,
+  type ChainHead,
+  recordLines,
+  type RecordLine,
+} from "./chain.ts";
+import {
+  recalledHeads,
+  type RecalledHead,
+  isRightlySigned,
+  isSignature,
+  type IsSigned,
+} from "./trail-signature.ts";
 
 export interface TrailText {
   readonly name: string;

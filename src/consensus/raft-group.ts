@@ -1,10 +1,12 @@
-// What the rest of a node sees of consensus: propose, wait until a read is safe, hand a request to
-// the leader. Everything ends in success, a definite refusal, or an honest "outcome unknown".
+// The interface of consensus to the rest of the node: propose, wait until a read is safe, forward a
+// request to the leader. Each call ends in success, a definite error, or `outcome_unknown`.
 import type { EndSignal } from "../base/call-end.ts";
 import type { Refusal } from "../contract/errors/errors.ts";
 import type { EpochMs, LogIndex, NodeId, Term } from "../base/ids.ts";
 import type { Command, CommandOutcome, Reply, ReplyTo } from "../machine/command.ts";
 import type { QueryView } from "../machine/state-view.ts";
+import type { RaftState } from "../raft/state.ts";
+import type { Space } from "../storage/disk-space.ts";
 
 export interface RaftGroup {
   /** The replicated state as this node has applied it. Read it only behind `readBarrier`. */
@@ -105,3 +107,12 @@ export type ForwardedAnswer =
       readonly allowedBy?: string | undefined;
     }
   | { readonly ok: false; readonly refusal: Refusal };
+
+export interface NodeStatus {
+  readonly role: RaftState["role"]["kind"];
+  readonly term: number;
+  readonly leader: NodeId | undefined;
+  readonly commitIndex: number;
+  readonly applied: number;
+  readonly space: Space;
+}

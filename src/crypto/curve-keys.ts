@@ -1,9 +1,19 @@
-// Key pairs on the two curves that we have, made from 32 bytes and told by 32 bytes.
-import { createPrivateKey, createPublicKey, hkdfSync, verify, type KeyObject } from "node:crypto";
+// X25519 and Ed25519 key pairs, derived from 32-byte seeds: the key that signs a region's audit
+// logs, and the pair of keys by which regions authenticate each other.
+import {
+  createPrivateKey,
+  createPublicKey,
+  hkdfSync,
+  verify,
+  type KeyObject,
+  sign,
+  diffieHellman,
+} from "node:crypto";
+import { inspect } from "node:util";
 import { concat } from "../base/bytes.ts";
-import { contextOf } from "./context.ts";
-import type { Purpose } from "./purpose.ts";
+import { contextOf, type Purpose, purposes } from "./purpose.ts";
 import { keyBytes, type SecretKey } from "./secret-key.ts";
+import { OpenError } from "./open-error.ts";
 
 const signatureBytes = 64;
 
@@ -21,7 +31,7 @@ export function isSignedBy(
 }
 
 /** A seed for one purpose. The key that it comes from stays the caller's. */
-export function derivedSeed(seed: SecretKey, purpose: Purpose): Uint8Array {
+function derivedSeed(seed: SecretKey, purpose: Purpose): Uint8Array {
   const context = contextOf(purpose, []);
   return new Uint8Array(hkdfSync("sha256", seed.reveal(), new Uint8Array(0), context, keyBytes));
 }
@@ -44,7 +54,90 @@ export function publicKey(curve: Curve, bytes: Uint8Array): KeyObject {
   return createPublicKey({ key: { kty: "OKP", crv, x }, format: "jwk" });
 }
 
-export function publicBytes(pair: KeyObject): Uint8Array {
+function publicBytes(pair: KeyObject): Uint8Array {
   const der = createPublicKey(pair).export({ format: "der", type: "spki" });
   return Uint8Array.from(der.subarray(-keyBytes));
+}
+
+export class AuditSigner {
+  /** 32 bytes; the same for as long as the region has its root key. */
+  readonly publicKey: Uint8Array;
+  readonly #key: KeyObject;
+
+  /** The root key stays the caller's. */
+  constructor(rootKey: SecretKey) {
+    this.#key = privateKey("ed25519", derivedSeed(rootKey, purposes.auditSigning));
+    this.publicKey = publicBytes(this.#key);
+  }
+
+  sign(message: Uint8Array): Uint8Array {
+    return Uint8Array.from(sign(null, message, this.#key));
+  }
+
+  toJSON(): string {
+    return "[audit signer]";
+  }
+
+  [inspect.custom](): string {
+    return "[audit signer]";
+  }
+}
+
+/** What other regions are told, 32 bytes each. */
+export interface LinkPublicKeys {
+  readonly agreement: Uint8Array;
+  readonly signing: Uint8Array;
+}
+
+export class LinkKeys {
+  readonly publicKeys: LinkPublicKeys;
+  readonly #agreement: KeyObject;
+  readonly #signing: KeyObject;
+
+  /** The seed stays the caller's. */
+  constructor(seed: SecretKey) {
+    this.#agreement = privateKey("x25519", derivedSeed(seed, purposes.regionAgreement));
+    this.#signing = privateKey("ed25519", derivedSeed(seed, purposes.regionSigning));
+    this.publicKeys = {
+      agreement: publicBytes(this.#agreement),
+      signing: publicBytes(this.#signing),
+    };
+  }
+
+  /** Throws `OpenError` for a public key that gives everybody the same secret. */
+  agree(other: Uint8Array): Uint8Array {
+    return agreed(this.#agreement, other);
+  }
+
+  sign(message: Uint8Array): Uint8Array {
+    return Uint8Array.from(sign(null, message, this.#signing));
+  }
+
+  toJSON(): string {
+    return "[region keys]";
+  }
+
+  [inspect.custom](): string {
+    return "[region keys]";
+  }
+}
+
+/** A pair that is used once. The seed is wiped. */
+export function agreeOnce(
+  seed: Uint8Array,
+  other: Uint8Array,
+): { readonly publicKey: Uint8Array; readonly shared: Uint8Array } {
+  const pair = privateKey("x25519", seed);
+  return { publicKey: publicBytes(pair), shared: agreed(pair, other) };
+}
+
+function agreed(own: KeyObject, other: Uint8Array): Uint8Array {
+  if (other.length !== keyBytes) throw new OpenError("malformed");
+  try {
+    const shared = diffieHellman({ privateKey: own, publicKey: publicKey("x25519", other) });
+    return Uint8Array.from(shared);
+  } catch {
+    // OpenSSL refuses the points of small order, whose result would be zero for every key.
+    throw new OpenError("not_authentic");
+  }
 }

@@ -1,10 +1,9 @@
 // The material of KMS keys that a region made for itself. It is opened when it is used and wiped
 // right after: whether a key may be used is asked each time, and nothing outlives the answer.
 import type { Entropy } from "../base/entropy.ts";
-import { contextOf } from "./context.ts";
+import { contextOf, purposes } from "./purpose.ts";
 import type { KeyringHome } from "./keyring-fields.ts";
 import { openKey } from "./keyring.ts";
-import { purposes } from "./purpose.ts";
 import { seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 

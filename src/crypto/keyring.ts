@@ -8,12 +8,11 @@ import { hasSameBytes } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { Plaintext } from "../base/plaintext.ts";
 import { LruCache } from "../base/lru-cache.ts";
-import type { AuditSigner } from "./audit-signer.ts";
-import { contextOf, u32be } from "./context.ts";
+import type { AuditSigner } from "./curve-keys.ts";
+import { contextOf, u32be, purposes, type Purpose } from "./purpose.ts";
 import type { KeyMaterials, SealedMaterial } from "./key-material.ts";
 import type { KeyringHome } from "./keyring-fields.ts";
 import { OpenError } from "./open-error.ts";
-import { purposes, type Purpose } from "./purpose.ts";
 import { BlobOpener, keyRefOf, open, seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 import { pad, valueIn } from "./value-padding.ts";
@@ -125,11 +124,7 @@ export class Keyring implements Disposable {
    * Seals a value under a fresh data key of its own, and that under the KMS key version that is
    * given: without one, under the default key as the region began with it.
    */
-  sealValue(
-    home: ValueHome,
-    plaintext: Plaintext,
-    under?: SealedMaterial,
-  ): SealedVersion {
+  sealValue(home: ValueHome, plaintext: Plaintext, under?: SealedMaterial): SealedVersion {
     const keyRef =
       under === undefined ? [...this.#keys.material.keys()].at(-1) : keyRefOfKey(under);
     assert(keyRef !== undefined, "a key has a version");

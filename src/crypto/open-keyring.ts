@@ -1,21 +1,25 @@
-// Making a region's keys and opening them: unseal key, root key, and what the root key seals.
+// Creates and unwraps a region's keys: the unseal key wraps the root key, which wraps the rest. The
+// unseal key can be replaced without changing any other key, but only with the current one.
+import { createHmac, hkdfSync } from "node:crypto";
 import type { Entropy } from "../base/entropy.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { SealSource } from "../contract/seal-source.ts";
-import { AuditSigner } from "./audit-signer.ts";
+import { utf8 } from "../base/bytes.ts";
+import { AuditSigner } from "./curve-keys.ts";
 import {
   KeyringError,
   type KeyringFields,
   type KeyringHome,
   type KeyVersionFields,
+  type RootSealFields,
 } from "./keyring-fields.ts";
 import { KeyMaterials, materialContext, rootKeyRef } from "./key-material.ts";
 import { Keyring, keyRefFor, openKey } from "./keyring.ts";
 import { OpenError } from "./open-error.ts";
-import { purposes } from "./purpose.ts";
-import { homeContext, openRootKey, sealRootKey } from "./root-seal.ts";
+import { purposes, contextOf, type Purpose } from "./purpose.ts";
 import { seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
+import { isSameSecret } from "./same-secret.ts";
 
 const firstVersion = 1;
 
@@ -112,4 +116,90 @@ function openAll(stored: StoredKeyring, rootKey: SecretKey, opened: SecretKey[])
     },
     entropy,
   );
+}
+
+const unsealKeyRef = "unseal";
+const commitmentBytes = 32;
+
+export interface NewRootSeal extends KeyringHome {
+  readonly sealId: string;
+  /** Stays the caller's. */
+  readonly unsealKey: SecretKey;
+  /** How the unseal key is had again. Absent: from a key file. */
+  readonly source?: SealSource | undefined;
+  readonly entropy: Entropy;
+}
+
+function sealRootKey(rootKey: SecretKey, options: NewRootSeal): RootSealFields {
+  const { sealId, unsealKey, source, entropy } = options;
+  return {
+    sealId,
+    unsealCommitment: commitTo(unsealKey, sealId),
+    sealedRootKey: seal(
+      {
+        key: unsealKey,
+        keyRef: unsealKeyRef,
+        context: homeContext(purposes.rootKey, options, [sealId]),
+        plaintext: rootKey.reveal(),
+      },
+      entropy,
+    ),
+    ...(source === undefined ? {} : { source }),
+  };
+}
+
+/** Throws `KeyringError`: a wrong unseal key is told apart from a damaged record. */
+export function openRootKey(
+  { sealId, unsealCommitment, sealedRootKey }: Omit<RootSealFields, "source">,
+  { home, unsealKey }: { readonly home: KeyringHome; readonly unsealKey: SecretKey },
+): SecretKey {
+  if (unsealCommitment.length !== commitmentBytes) throw new KeyringError("damaged_record");
+  // Checked before anything is opened: a wrong key is common and must not look like damage.
+  if (!isSameSecret(commitTo(unsealKey, sealId), unsealCommitment)) {
+    throw new KeyringError("wrong_unseal_key");
+  }
+  try {
+    return openKey(unsealKey, homeContext(purposes.rootKey, home, [sealId]), sealedRootKey);
+  } catch (cause) {
+    if (cause instanceof OpenError) throw new KeyringError("damaged_record", { cause });
+    throw cause;
+  }
+}
+
+export interface ChangedSeal {
+  readonly home: KeyringHome;
+  readonly record: RootSealFields;
+  /** Both keys stay the caller's. */
+  readonly currentKey: SecretKey;
+  readonly nextKey: SecretKey;
+  readonly source: SealSource | undefined;
+  readonly entropy: Entropy;
+}
+
+/** The same root key under another unseal key. Throws `KeyringError` as `openRootKey`. */
+export function resealRootKey(change: ChangedSeal): RootSealFields {
+  const { home, record, currentKey, nextKey, source, entropy } = change;
+  using rootKey = openRootKey(record, { home, unsealKey: currentKey });
+  const sealId = entropy.uuid();
+  return sealRootKey(rootKey, { ...home, sealId, unsealKey: nextKey, source, entropy });
+}
+
+/** What binds a key to the region it was made in. */
+function homeContext(
+  purpose: Purpose,
+  { clusterId, region }: KeyringHome,
+  more: readonly string[] = [],
+): Uint8Array {
+  return contextOf(purpose, [clusterId, region, ...more]);
+}
+
+/** Proves which unseal key a record was sealed with, without opening anything. */
+function commitTo(unsealKey: SecretKey, sealId: string): Uint8Array {
+  const context = contextOf(purposes.unsealCommitment, []);
+  const key = new Uint8Array(
+    hkdfSync("sha256", unsealKey.reveal(), new Uint8Array(0), context, keyBytes),
+  );
+  const digest = createHmac("sha256", key).update(utf8(sealId)).digest();
+  key.fill(0);
+  return Uint8Array.from(digest);
 }

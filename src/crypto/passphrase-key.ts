@@ -5,9 +5,8 @@ import { scrypt } from "node:crypto";
 import { concat, utf8 } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
 import type { SealSource } from "../contract/seal-source.ts";
-import { contextOf } from "./context.ts";
+import { contextOf, purposes } from "./purpose.ts";
 import { KeyringError } from "./keyring-fields.ts";
-import { purposes } from "./purpose.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 
 type PassphraseSource = Extract<SealSource, { kind: "passphrase" }>;

@@ -1,5 +1,8 @@
-// What a key may be used for: every label that enters a derivation, a seal or a digest, in one
-// list.
+// Key purposes and encryption contexts. Every label that enters a derivation, an encryption or a
+// digest is listed here. A context is the label, a zero byte, then each field prefixed with its
+// length; no field is optional, and DESIGN.md gives their order.
+import { assert } from "../base/assert.ts";
+import { setU32, byteText, shortLivedBytes, writeLatin1 } from "../base/bytes.ts";
 
 /**
  * One key, one purpose, one algorithm, one label. A label is never reused for another meaning, not
@@ -57,4 +60,31 @@ const domain = "holdfast/v1/";
 /** The purpose as it enters a derivation. Nothing else is ever prefixed with our domain. */
 export function labelOf(purpose: Purpose): string {
   return `${domain}${purpose}`;
+}
+
+const lengthBytes = 4;
+
+/**
+ * Lengths make the fields tell-apart: ("ab", "c") and ("a", "bc") are different contexts, which a
+ * separator alone would not promise.
+ */
+export function contextOf(purpose: Purpose, fields: readonly string[]): Uint8Array {
+  const label = labelOf(purpose);
+  assert(!label.includes("\0"), "a label holds no zero byte");
+  const texts = fields.map(byteText);
+  const length = texts.reduce((sum, text) => sum + lengthBytes + text.length, label.length + 1);
+  // A context is no secret.
+  const context = shortLivedBytes(length);
+  let at = writeLatin1(context, label, 0) + 1;
+  for (const text of texts) {
+    setU32(context, at, text.length);
+    at = writeLatin1(context, text, at + lengthBytes);
+  }
+  return context;
+}
+
+/** Four bytes, most significant first. */
+export function u32be(count: number): Uint8Array {
+  assert(Number.isInteger(count) && count >= 0 && count <= 0xff_ff_ff_ff, "a length is a u32");
+  return Uint8Array.of(count >>> 24, count >>> 16, count >>> 8, count);
 }

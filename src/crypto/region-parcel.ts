@@ -7,11 +7,9 @@
 import { createHash, hkdfSync } from "node:crypto";
 import { concat } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
-import { contextOf } from "./context.ts";
+import { contextOf, purposes } from "./purpose.ts";
 import { OpenError } from "./open-error.ts";
-import { purposes } from "./purpose.ts";
-import { isSignedBy } from "./curve-keys.ts";
-import { agreeOnce, type LinkKeys, type LinkPublicKeys } from "./link-keys.ts";
+import { isSignedBy, agreeOnce, type LinkKeys, type LinkPublicKeys } from "./curve-keys.ts";
 import { open, seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 

@@ -101,7 +101,7 @@ interface Sealing {
   readonly key: SecretKey;
   /** Names the key to whoever opens the blob later. Not secret; authenticated. */
   readonly keyRef: string;
-  /** What the blob belongs to: see context.ts. */
+  /** What the blob belongs to: see purpose.ts. */
   readonly context: Uint8Array;
   /** Stays the caller's, who wipes it. */
   readonly plaintext: Uint8Array;

@@ -1,7 +1,7 @@
 // Hides how long a secret value is: a length, the value, then zeros up to the next step.
 import { assert } from "../base/assert.ts";
 import { Plaintext, valueBytes } from "../base/plaintext.ts";
-import { u32be } from "./context.ts";
+import { u32be } from "./purpose.ts";
 import { OpenError } from "./open-error.ts";
 
 const lengthBytes = 4;

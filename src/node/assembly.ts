@@ -4,9 +4,9 @@
 import { systemClock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import { compactionLimits } from "../consensus/compaction.ts";
+import { compactionLimits } from "../consensus/runtime/compaction.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../consensus/raft-group.ts";
-import { RaftNode } from "../consensus/raft-node.ts";
+import { RaftNode } from "../consensus/runtime/raft-node.ts";
 import { ownFeatureLevel } from "../machine/feature-level.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";

@@ -1,10 +1,10 @@
 // How a node's process ends when it must: one line that says why, and an exit code that tells its
 // supervisor whether starting it again can help (sysexits.h).
 import { ConfigurationError } from "../base/configuration-error.ts";
-import { NodeRemovedError } from "../consensus/membership/node-removed.ts";
+import { NodeRemovedError } from "../consensus/membership/region-membership.ts";
 import { UnsealKeyFileError } from "../crypto/unseal-key-file.ts";
 import { UnsupportedDataError } from "../machine/feature-level.ts";
-import { CorruptionError } from "../storage/corruption.ts";
+import { CorruptionError } from "../storage/codecs/corruption.ts";
 import { DiskError } from "../storage/leveldb/database.ts";
 import { StorageWriteError } from "../storage/node-store.ts";
 import { IdentityMismatchError } from "../storage/recovery.ts";

@@ -6,11 +6,11 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../base/clock.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
 import { joinRegion, type KnownPeers } from "../consensus/membership/join-region.ts";
-import { NodeRemovedError } from "../consensus/membership/node-removed.ts";
+import { NodeRemovedError } from "../consensus/membership/region-membership.ts";
 import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
 import type { Log } from "../observability/log.ts";
 import { votersOnly, type Configuration as Members } from "../raft/configuration.ts";
-import { holdsData } from "../storage/data-presence.ts";
+import { holdsData } from "../storage/floor-file.ts";
 import type { Configuration } from "./config/config.ts";
 
 export interface Beginning {

@@ -1,6 +1,6 @@
 // The parts of a node, as `assembly.ts` builds them and the wires use them.
 import type { Clock } from "../base/clock.ts";
-import { RaftNode } from "../consensus/raft-node.ts";
+import { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
 import { BackupService } from "../services/cluster/create-backup.ts";

@@ -1,7 +1,7 @@
 // The services of one node: what they are given, and what answers each operation.
 import type { Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
-import type { RaftNode } from "../consensus/raft-node.ts";
+import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import { checkHandlers } from "../rotation/check-rotation.ts";
 import { functionAt } from "../rotation/function-at.ts";
 import { accessHandlers } from "../services/access/access-handlers.ts";

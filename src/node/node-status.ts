@@ -2,13 +2,13 @@
 import { epochMs, logIndex, term } from "../base/ids.ts";
 import { packageVersion } from "../base/package-folder.ts";
 import type { Member } from "../consensus/membership/region-membership.ts";
-import type { RaftNode } from "../consensus/raft-node.ts";
+import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
 import type { RotationCounts } from "../rotation/rotation-counts.ts";
 import { shownMember } from "../services/cluster/change-members.ts";
 import type { KeyringHolder } from "../services/parts.ts";
 import { holdOf } from "../services/recovery-hold.ts";
-import { digestBytes } from "../storage/state/state-digest.ts";
+import { digestBytes } from "../storage/codecs/state-digest.ts";
 import { backupStatusOf, type BackupStatusDeps } from "./backups/backup-status.ts";
 import type { NodeCertificates } from "./certificates/node-certificates.ts";
 import type { Configuration } from "./config/config.ts";

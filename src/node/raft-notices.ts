@@ -1,6 +1,6 @@
 // What the log hears of a node's part in its Raft group.
 import { LruCache } from "../base/lru-cache.ts";
-import type { RaftNode } from "../consensus/raft-node.ts";
+import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import type { RecoveryWindowsDeps } from "../services/upkeep/recovery-windows.ts";
 

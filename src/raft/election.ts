@@ -1,5 +1,9 @@
 // How a leader is chosen: asking whether it is worth standing, standing, giving a vote, counting
 // (thesis 3.4, 3.6.1, 4.2.3, 9.6).
+//
+// Two inputs shorten the wait for a failed leader. A refused connection shows that its process has
+// ended. A leader whose disk stalls steps down, since its heartbeats would continue while nothing
+// commits (hashicorp/raft#503, consul#22064); the stall is reported on every tick.
 import { assert, unreachable } from "../base/assert.ts";
 import { term, type NodeId, type Term } from "../base/ids.ts";
 import { appendAndReplicate } from "./replicate.ts";
@@ -14,12 +18,20 @@ import type {
   VoteResponse,
 } from "./input.ts";
 import { isAtLeastAsComplete, lastPosition, positionAt } from "./log-terms.ts";
-import { draw, type Prng } from "./prng.ts";
+import {
+  draw,
+  type Prng,
+  type Electing,
+  type ElectionTimer,
+  type Follower,
+  type Leader,
+  type RaftState,
+  type PreCandidate,
+} from "./state.ts";
 import { newProgress } from "./progress.ts";
 import { countVotes } from "./quorum.ts";
-import type { Electing, ElectionTimer, Follower, Leader, RaftState } from "./state.ts";
 import { nextFollower, nextState, withVote } from "./next-state.ts";
-import { hasCommittedChange } from "./unapplied.ts";
+import { hasCommittedChange } from "./membership-change.ts";
 
 const nothing = new Uint8Array();
 
@@ -46,7 +58,7 @@ export function becomeFollower(
 }
 
 /** A follower that does not stand before another election timeout has passed, from now. */
-export function patientFromNow(state: RaftState): RaftState {
+function patientFromNow(state: RaftState): RaftState {
   const { role } = state;
   assert(role.kind === "follower", "only a follower waits");
   const { timer, prng } = drawTimer(state);
@@ -219,4 +231,51 @@ function drawTimer(state: RaftState): { readonly timer: ElectionTimer; readonly 
   const { electionTicks } = state.settings;
   const { value, prng } = draw(state.prng, electionTicks);
   return { timer: { elapsedTicks: 0, timeoutTicks: electionTicks + value }, prng };
+}
+
+/** From one voter's turn to the next: a tick by which clocks differ, and one to be elected. */
+const turnTicks = 2;
+
+/**
+ * Gives a leader up that has missed a heartbeat and whose address refuses connections: each of the
+ * two alone may be a mistake. Whether there is an election is still for a quorum to say, by
+ * PreVote: those who hear the leader refuse.
+ *
+ * Whoever has asked before the others gave it up, and cannot win without the one that is gone, asks
+ * again soon. It may have the only log that can win.
+ */
+export function onPeerGone(state: RaftState, peer: NodeId): StepResult {
+  const { role, settings } = state;
+  if (role.kind === "follower" && role.leader === peer) {
+    if (role.elapsedTicks <= settings.heartbeatTicks) return { state, effects: [] };
+    return awaitTurn(state, { ...role, leader: undefined }, peer);
+  }
+  if (role.kind === "pre_candidate") {
+    const votes = new Map([[peer, "refused"], ...role.votes] as const);
+    if (countVotes(state.configuration, votes) === "lost") return awaitTurn(state, role, peer);
+  }
+  return { state, effects: [] };
+}
+
+/**
+ * Followers learn of it together, so they stand in the order of their names: waits drawn from a
+ * short range would too often be the same. The first waits for a tick, until the others know it
+ * too. Should votes be split all the same, the next timeouts are drawn as ever (thesis 3.4).
+ */
+function awaitTurn(state: RaftState, role: Follower | PreCandidate, gone: NodeId): StepResult {
+  const ahead = [...state.configuration.voters].filter(
+    (voter) => voter < state.self && voter !== gone,
+  );
+  const timeoutTicks = Math.min(
+    role.timeoutTicks,
+    role.elapsedTicks + 1 + turnTicks * ahead.length,
+  );
+  return { state: nextState(state, { role: { ...role, timeoutTicks } }), effects: [] };
+}
+
+/** Waits for a whole election timeout more; what it has heard of its leader stays true. */
+export function onDiskStalled(state: RaftState): StepResult {
+  const isFollower = state.role.kind === "follower";
+  const follower = isFollower ? state : becomeFollower(state, state.term, undefined);
+  return { state: patientFromNow(follower), effects: [] };
 }

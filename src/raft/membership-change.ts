@@ -2,8 +2,10 @@
 // configuration. Pure arithmetic on sets: the state machine does it at apply, the same on every
 // node, and the core is told the outcome (`membership_applied`).
 import { assert } from "../base/assert.ts";
-import type { NodeId } from "../base/ids.ts";
+import { type NodeId, logIndex, type LogIndex } from "../base/ids.ts";
 import { isVoter, members, type Configuration } from "./configuration.ts";
+import type { Entry } from "./input.ts";
+import type { RaftState } from "./state.ts";
 
 /** All of it takes effect at once; whatever alters who votes goes through a joint configuration. */
 export interface MembershipChange {
@@ -80,4 +82,35 @@ function objectionToNames(
 
 function hasSameMembers(one: ReadonlySet<NodeId>, other: ReadonlySet<NodeId>): boolean {
   return one.size === other.size && [...one].every((node) => other.has(node));
+}
+
+/** Replacing the log from the first of `entries` on takes back the changes that stood there. */
+export function unappliedAfter(
+  unapplied: readonly LogIndex[],
+  entries: readonly Entry[],
+): readonly LogIndex[] {
+  const first = entries[0]?.index ?? Infinity;
+  const added = entries.filter(isMembershipEntry).map(({ index }) => index);
+  const isSame = added.length === 0 && (unapplied.at(-1) ?? 0) < first;
+  return isSame ? unapplied : [...unapplied.filter((index) => index < first), ...added];
+}
+
+/** Whether the entry changes the configuration when it is applied. */
+export function isMembershipEntry({ kind }: Pick<Entry, "kind">): boolean {
+  return kind === "membership" || kind === "leave_joint";
+}
+
+/**
+ * How far the log is known to be committed because of what is in it: a change is proposed only when
+ * the one before it is applied, so all but the last are committed. A node that has forgotten its
+ * commit index would otherwise stand by a configuration two changes old, and two such
+ * configurations need not have a voter in common.
+ */
+export function provenCommitted(unapplied: readonly LogIndex[]): LogIndex {
+  return unapplied.at(-2) ?? logIndex(0);
+}
+
+/** Whether a change is known to be committed that the configuration does not reflect yet. */
+export function hasCommittedChange({ unappliedMemberships, commitIndex }: RaftState): boolean {
+  return (unappliedMemberships[0] ?? Infinity) <= commitIndex;
 }

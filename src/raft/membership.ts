@@ -12,13 +12,12 @@ import { advanceCommit } from "./commit.ts";
 import { isVoter, members, type Configuration } from "./configuration.ts";
 import type { StepResult } from "./effect.ts";
 import { becomeFollower } from "./election.ts";
-import { isJoint } from "./membership-change.ts";
+import { isJoint, hasCommittedChange } from "./membership-change.ts";
 import { newProgress } from "./progress.ts";
 import { releaseReads } from "./read-index.ts";
 import { appendAndReplicate, replicateToAll } from "./replicate.ts";
 import type { Leader, RaftState } from "./state.ts";
 import { nextState } from "./next-state.ts";
-import { hasCommittedChange } from "./unapplied.ts";
 
 const nothing = new Uint8Array();
 

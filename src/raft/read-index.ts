@@ -14,7 +14,7 @@
 // heartbeat takes the round to everybody.
 import type { LogIndex, NodeId } from "../base/ids.ts";
 import type { Effect, StepResult } from "./effect.ts";
-import { sendHeartbeats } from "./heartbeat.ts";
+import { sendHeartbeats } from "./replicate.ts";
 import type { ReadIndexRequest, ReadIndexResponse } from "./input.ts";
 import { reachedByQuorum } from "./quorum.ts";
 import type { AskedRead, Leader, ProvingRead, RaftState } from "./state.ts";

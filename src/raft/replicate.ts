@@ -9,7 +9,7 @@ import { extend, holds, positionAt, truncateFrom } from "./log-terms.ts";
 import { canSend, sent, type Progress } from "./progress.ts";
 import type { Leader, RaftState } from "./state.ts";
 import { nextLeader, nextProgress, nextState } from "./next-state.ts";
-import { unappliedAfter } from "./unapplied.ts";
+import { unappliedAfter } from "./membership-change.ts";
 
 type Content = Pick<Entry, "kind" | "payload">;
 
@@ -166,4 +166,25 @@ export function withProgress(
   return nextState(state, {
     role: nextLeader(role, { progress: new Map(role.progress).set(peer, progress) }),
   });
+}
+
+/** To all followers, or to `only` some. */
+export function sendHeartbeats(state: RaftState, only?: readonly NodeId[]): StepResult {
+  const { role } = state;
+  if (role.kind !== "leader") return { state, effects: [] };
+  const asked = [...role.progress].filter(([to]) => only?.includes(to) ?? true);
+  const effects = asked.map(
+    ([to, progress]) =>
+      ({
+        kind: "send",
+        to,
+        message: {
+          kind: "heartbeat",
+          term: state.term,
+          commitIndex: logIndex(Math.min(progress.matchIndex, state.commitIndex)),
+          readRound: role.reads.round,
+        },
+      }) as const,
+  );
+  return { state, effects };
 }

@@ -4,9 +4,8 @@ import type { Configuration } from "./configuration.ts";
 import { durableUpTo, type Durability } from "./durability.ts";
 import type { HardState } from "./effect.ts";
 import type { LogTerms } from "./log-terms.ts";
-import { draw, type Prng } from "./prng.ts";
 import type { FlowLimits, Progress } from "./progress.ts";
-import { provenCommitted } from "./unapplied.ts";
+import { provenCommitted } from "./membership-change.ts";
 
 export interface RaftState {
   readonly self: NodeId;
@@ -157,4 +156,15 @@ export function startAsFollower(recovered: Recovered): RaftState {
 export function knownLeader(state: RaftState): NodeId | undefined {
   if (state.role.kind === "leader") return state.self;
   return state.role.kind === "follower" ? state.role.leader : undefined;
+}
+
+export type Prng = number;
+
+/** A whole number in `[0, below)` and the seed to use next (mulberry32). */
+export function draw(seed: Prng, below: number): { readonly value: number; readonly prng: Prng } {
+  const prng = (seed + 0x6d2b79f5) | 0;
+  let mixed = Math.imul(prng ^ (prng >>> 15), 1 | prng);
+  mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
+  const fraction = ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
+  return { value: Math.floor(fraction * below), prng };
 }

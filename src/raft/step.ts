@@ -5,10 +5,8 @@ import { assert, unreachable } from "../base/assert.ts";
 import type { NodeId } from "../base/ids.ts";
 import { onAppendResponse, onHeartbeatResponse } from "./answers.ts";
 import { advanceCommit } from "./commit.ts";
-import { onDiskStalled } from "./disk-stall.ts";
-import { issuedWithoutEntries, landed } from "./durability.ts";
-import type { Effect, Persist, StepResult } from "./effect.ts";
 import {
+  onDiskStalled,
   becomeFollower,
   hearsLeader,
   onPreVoteRequest,
@@ -16,16 +14,23 @@ import {
   onVoteRequest,
   onVoteResponse,
   startPreVote,
+  onPeerGone,
 } from "./election.ts";
+import { issuedWithoutEntries, landed } from "./durability.ts";
+import type { Effect, Persist, StepResult } from "./effect.ts";
 import { onAppendRequest, onHeartbeat } from "./follow.ts";
-import { sendHeartbeats } from "./heartbeat.ts";
+import {
+  sendHeartbeats,
+  askWhatArrived,
+  onEntriesSent,
+  onPropose,
+  withProgress,
+} from "./replicate.ts";
 import type { Input, Message } from "./input.ts";
-import { onPeerGone } from "./leader-gone.ts";
 import { leaveIfDue, mayStand, onMembershipApplied, onProposeMembership } from "./membership.ts";
 import { probeFrom } from "./progress.ts";
 import { onRead, onReadIndexRequest, onReadIndexResponse, refusalOf } from "./read-index.ts";
 import { quorumSize } from "./quorum.ts";
-import { askWhatArrived, onEntriesSent, onPropose, withProgress } from "./replicate.ts";
 import { onCompacted, onSnapshotEnded, onSnapshotInstalled } from "./snapshot.ts";
 import type { Leader, RaftState, Role } from "./state.ts";
 import { nextFollower, nextLeader, nextProgress, nextReads, nextState } from "./next-state.ts";

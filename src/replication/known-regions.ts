@@ -4,7 +4,7 @@ import type { EndSignal } from "../base/call-end.ts";
 import { nodeId, type EpochMs, type ClusterId } from "../base/ids.ts";
 import type { WaitOptions } from "../consensus/raft-group.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import type { LinkPublicKeys, LinkKeys } from "../crypto/link-keys.ts";
+import type { LinkPublicKeys, LinkKeys } from "../crypto/curve-keys.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { members } from "../raft/configuration.ts";

@@ -1,6 +1,5 @@
 // The dependencies of the services. A node passes the real ones, and tests their own.
-import type { AuditFields } from "../audit/audit-event.ts";
-import type { ServiceEventMembers, ServiceEventName } from "../audit/service-event.ts";
+import type { AuditFields, ServiceEventMembers, ServiceEventName } from "../audit/audit-event.ts";
 import type { RegionIdentity } from "../base/arn.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";

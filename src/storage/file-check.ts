@@ -1,12 +1,12 @@
 // LevelDB's files, all of them checked before LevelDB opens them. What it does with damage cannot
 // be undone: it drops parts of a log and removes the file, or aborts the process. As long as
 // nothing but this has looked at them, a good copy of the damaged one makes the node whole again.
-import { damagedFile } from "./corruption.ts";
-import { UnexpectedEndError } from "./leveldb/byte-reader.ts";
+import { damagedFile } from "./codecs/corruption.ts";
+import { UnexpectedEndError } from "./leveldb/encoding.ts";
 import { unframe } from "./codecs/frame.ts";
-import { decodeHead } from "./codecs/head-row.ts";
+import { decodeHead } from "./codecs/meta-rows.ts";
 import { MalformedBytesError } from "./codecs/internal-codec.ts";
-import { headKey } from "./keys.ts";
+import { headKey } from "./codecs/keys.ts";
 import { readManifest, type Manifest } from "./leveldb/manifest.ts";
 import { checkTables, newestInTable, type TableRow } from "./leveldb/table-files.ts";
 import { lastWritten, readLogs, type WrittenAhead } from "./leveldb/write-ahead-log.ts";

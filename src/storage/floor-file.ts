@@ -1,10 +1,13 @@
-// A few bytes beside the database that say how far it had come: the least it must hold when it is
-// opened again. LevelDB drops a damaged tail without a word; a node that lost what it acknowledged,
-// or a vote it gave, must not go on as if it never had.
+// The two marker files beside the database.
 //
-// Rewritten after every batch that landed, so it is never ahead of the database. It reaches the
-// disk every few seconds and on closing: after a crash of the process it is exact, after a power
-// cut it may be behind, and then it catches a little less.
+// `floor` is the durability watermark: the number of batches that the database must hold when it is
+// opened again. LevelDB silently drops a damaged tail, and a node that lost an acknowledged entry
+// or a vote must not continue. The file is rewritten after each durable batch, so it is never
+// ahead, and synced every few seconds: exact after a process crash, possibly behind after a power
+// cut.
+//
+// `distrusted` records why the node must not restart although its rows are intact, for example
+// because its state differs from that of its peers.
 import {
   closeSync,
   existsSync,
@@ -16,10 +19,10 @@ import {
   renameSync,
   writeSync,
 } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
-import { damagedFile } from "./corruption.ts";
+import { damagedFile, CorruptionError } from "./codecs/corruption.ts";
 
 const datasync = promisify(fdatasync);
 
@@ -104,4 +107,34 @@ export class FloorFile implements Floor {
     // Another thread may be at it: a descriptor that is closed may be another file's at once.
     if (this.#syncing === undefined) closeSync(this.#descriptor);
   }
+}
+
+/** Not whether it is whole: that is recovery's to say. */
+export function holdsData(directory: string): boolean {
+  return ["floor", "db"].some((name) => existsSync(join(directory, name)));
+}
+
+function pathIn(directory: string): string {
+  return join(directory, "distrusted");
+}
+
+/** Outlasts the process and a power cut. What was found first stays. */
+export function distrust(directory: string, found: string): void {
+  const path = pathIn(directory);
+  if (existsSync(path)) return;
+  const file = openSync(path, "wx", 0o600);
+  writeSync(file, `${found}\n`);
+  fsyncSync(file);
+  closeSync(file);
+  const folder = openSync(dirname(path), "r");
+  fsyncSync(folder);
+  closeSync(folder);
+}
+
+/** Throws a `CorruptionError` if the data was found to be another state than that of the others. */
+export function requireTrusted(directory: string): void {
+  const path = pathIn(directory);
+  if (!existsSync(path)) return;
+  const found = readFileSync(path, "utf8").trim();
+  throw new CorruptionError(path, found === "" ? "its state differs from that of others" : found);
 }

@@ -5,12 +5,11 @@ import { logIndex, term, type ClusterId, type EpochMs } from "../base/ids.ts";
 import { applyCommand } from "../machine/apply.ts";
 import { votersOnly } from "../raft/configuration.ts";
 import type { LogPosition } from "../raft/log-terms.ts";
-import { encodeApplied } from "./codecs/applied-row.ts";
+import { encodeApplied, encodeHead } from "./codecs/meta-rows.ts";
 import { decodeEnvelope } from "./codecs/command-codec.ts";
 import { closeAtRest, openAtRest, type DataAtRest } from "./data-at-rest.ts";
-import type { Database } from "./leveldb/database.ts";
+import { type Database, PendingBatch } from "./leveldb/database.ts";
 import { frame, unframe } from "./codecs/frame.ts";
-import { encodeHead } from "./codecs/head-row.ts";
 import { encodeAs, internal } from "./codecs/internal-codec.ts";
 import {
   addressBookKey,
@@ -23,7 +22,8 @@ import {
   rowOfStateKey,
   stateKey,
   stateRowsOfKind,
-} from "./keys.ts";
+  keyText,
+} from "./codecs/keys.ts";
 import type { LineageStep } from "./codecs/lineage-row.ts";
 import { LogStore } from "./log-store.ts";
 import {
@@ -34,11 +34,9 @@ import {
   positionInNewCluster,
   rowInNewCluster,
 } from "./new-cluster.ts";
-import { keyText } from "./codecs/key-text.ts";
-import { PendingBatch } from "./leveldb/pending-batch.ts";
 import type { NodeIdentity, RecoveredData } from "./recovery.ts";
 import type { SnapshotRow } from "./snapshots/snapshot-rows.ts";
-import { withoutRow, withRow } from "./state/state-digest.ts";
+import { withoutRow, withRow } from "./codecs/state-digest.ts";
 import { StateStore } from "./state/state-store.ts";
 
 /** What a survivor became. */

@@ -3,13 +3,12 @@
 import { assert } from "../base/assert.ts";
 import { logIndex, type LogIndex } from "../base/ids.ts";
 import type { Entry } from "../raft/input.ts";
-import { CorruptionError } from "./corruption.ts";
-import type { Database } from "./leveldb/database.ts";
+import { CorruptionError } from "./codecs/corruption.ts";
+import type { Database, PendingBatch } from "./leveldb/database.ts";
 import { decodeEntry, isChained, storeEntry, type StoredEntry } from "./codecs/entry-codec.ts";
 import { frame, unframe } from "./codecs/frame.ts";
-import type { LogEnd } from "./codecs/head-row.ts";
-import { entryKey } from "./keys.ts";
-import type { PendingBatch } from "./leveldb/pending-batch.ts";
+import type { LogEnd } from "./codecs/meta-rows.ts";
+import { entryKey } from "./codecs/keys.ts";
 
 /**
  * Of applied entries so many bytes stay in memory, for followers near the end. Those further behind

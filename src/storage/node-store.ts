@@ -5,12 +5,11 @@ import { assert } from "../base/assert.ts";
 import { logIndex, type LogIndex } from "../base/ids.ts";
 import type { HardState } from "../raft/effect.ts";
 import type { LogTerms } from "../raft/log-terms.ts";
-import { encodeApplied } from "./codecs/applied-row.ts";
-import { CorruptionError } from "./corruption.ts";
-import type { Database } from "./leveldb/database.ts";
+import { encodeApplied, encodeHead, encodeGeneration } from "./codecs/meta-rows.ts";
+import { CorruptionError } from "./codecs/corruption.ts";
+import { type Database, PendingBatch } from "./leveldb/database.ts";
 import type { Floor } from "./floor-file.ts";
 import { frame } from "./codecs/frame.ts";
-import { encodeHead } from "./codecs/head-row.ts";
 import {
   addressBookKey,
   appliedKey,
@@ -22,18 +21,15 @@ import {
   progressRowsBefore,
   stagingKey,
   stateRowsOf,
-} from "./keys.ts";
+} from "./codecs/keys.ts";
 import { LogStore } from "./log-store.ts";
-import { encodeAddressBook, type AddressBook } from "./state/member-rows.ts";
-import type { Pace } from "./pace.ts";
-import { PendingBatch } from "./leveldb/pending-batch.ts";
-import { forgetRemains, noteRemains, remainsUpTo, type Remains } from "./remains.ts";
+import { encodeAddressBook, type AddressBook } from "./codecs/member-fields.ts";
+import { type Pace, scrubRows, type Scrubbed } from "./scrub.ts";
+import { forgetRemains, noteRemains, remainsUpTo, type Remains } from "./state/remains.ts";
 import { recoverData, type OpenOptions, type RecoveredData } from "./recovery.ts";
-import { scrubRows, type Scrubbed } from "./scrub.ts";
-import type { SnapshotMeta } from "./snapshots/snapshot-meta.ts";
+import type { SnapshotMeta } from "./snapshots/snapshot-rows.ts";
 import { SnapshotSource } from "./snapshots/snapshot-source.ts";
 import { dropRows, SnapshotStage } from "./snapshots/snapshot-stage.ts";
-import { encodeGeneration } from "./codecs/staging-row.ts";
 import { StateStore } from "./state/state-store.ts";
 
 /** A write failed. Whether it is on the disk cannot be known: only a restart can tell. */

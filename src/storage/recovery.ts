@@ -19,26 +19,36 @@ import {
   type LogIndex,
   type NodeId,
 } from "../base/ids.ts";
-import { requireSupportedData, announcedLevels, preReleaseReason, UnsupportedDataError } from "../machine/feature-level.ts";
+import {
+  requireSupportedData,
+  announcedLevels,
+  preReleaseReason,
+  UnsupportedDataError,
+} from "../machine/feature-level.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import { beforeLog, emptyLog, type LogTerms, type TermRun } from "../raft/log-terms.ts";
-import { decodeApplied, encodeApplied, type Applied } from "./codecs/applied-row.ts";
-import { CorruptionError, damagedFile } from "./corruption.ts";
-import { openDatabase, type Database } from "./leveldb/database.ts";
-import { checkedDerivedRows } from "./checked-derived.ts";
 import {
+  decodeApplied,
+  encodeApplied,
+  type Applied,
+  decodeHead,
+  encodeHead,
+  type Head,
+} from "./codecs/meta-rows.ts";
+import { CorruptionError, damagedFile } from "./codecs/corruption.ts";
+import { openDatabase, type Database } from "./leveldb/database.ts";
+import {
+  checkedDerivedRows,
   checkedEntries,
   checkedStateRows,
   needRow,
   readGeneration,
   readRow,
-} from "./checked-rows.ts";
+} from "./state/checked-rows.ts";
 import { rootChain } from "./codecs/entry-codec.ts";
-import { requireTrusted } from "./distrust-file.ts";
+import { requireTrusted, FloorFile, type Floor } from "./floor-file.ts";
 import { checkFiles } from "./file-check.ts";
-import { FloorFile, type Floor } from "./floor-file.ts";
 import { frame } from "./codecs/frame.ts";
-import { decodeHead, encodeHead, type Head } from "./codecs/head-row.ts";
 import {
   decodeAs,
   encodeAs,
@@ -46,10 +56,16 @@ import {
   internal,
   MalformedBytesError,
 } from "./codecs/internal-codec.ts";
-import { addressBookKey, appliedKey, firstGeneration, headKey, identityKey } from "./keys.ts";
-import { decodeAddressBook, type AddressBook } from "./state/member-rows.ts";
-import { checkRemains } from "./remains.ts";
-import { emptyDigest } from "./state/state-digest.ts";
+import {
+  addressBookKey,
+  appliedKey,
+  firstGeneration,
+  headKey,
+  identityKey,
+} from "./codecs/keys.ts";
+import { decodeAddressBook, type AddressBook } from "./codecs/member-fields.ts";
+import { checkRemains } from "./state/remains.ts";
+import { emptyDigest } from "./codecs/state-digest.ts";
 import { StateStore } from "./state/state-store.ts";
 
 /** Whose data it is. */

@@ -1,17 +1,21 @@
-// Everything that is at rest, read again while the node runs: damage to what nobody asks for would
-// otherwise be found on the day it is needed, and perhaps on two nodes at once.
+// The scrub: rereads all stored data while the node runs, in short slices that leave disk and CPU
+// to requests. Otherwise, damage to rarely read data would be found only when it is needed,
+// possibly on two nodes.
 import { join } from "node:path";
-import { decodeApplied, type Applied } from "./codecs/applied-row.ts";
-import { checkedDerivedRows } from "./checked-derived.ts";
-import { checkedEntries, checkedStateRows, needRow, readGeneration } from "./checked-rows.ts";
-import { CorruptionError } from "./corruption.ts";
+import { decodeApplied, type Applied, decodeHead } from "./codecs/meta-rows.ts";
+import {
+  checkedDerivedRows,
+  checkedEntries,
+  checkedStateRows,
+  needRow,
+  readGeneration,
+} from "./state/checked-rows.ts";
+import { CorruptionError } from "./codecs/corruption.ts";
 import type { Database, DatabaseView, Row } from "./leveldb/database.ts";
-import { decodeHead } from "./codecs/head-row.ts";
 import { MalformedBytesError } from "./codecs/internal-codec.ts";
-import { OutrunError } from "./state/kept-view.ts";
-import { allDerived, allStateRows, appliedKey, entriesFrom, headKey } from "./keys.ts";
+import { OutrunError } from "./leveldb/kept-view.ts";
+import { allDerived, allStateRows, appliedKey, entriesFrom, headKey } from "./codecs/keys.ts";
 import { readManifest, type LiveTable } from "./leveldb/manifest.ts";
-import type { Pace } from "./pace.ts";
 import { recordFileSteps } from "./leveldb/record-file.ts";
 import { bytesOf, tableSteps } from "./leveldb/table-files.ts";
 import { liveLogs } from "./leveldb/write-ahead-log.ts";
@@ -134,5 +138,42 @@ async function paced<Result>(steps: Generator<number, Result>, pace: Pace): Prom
     const { done, value } = steps.next();
     if (done === true) return value;
     await pace.step(value);
+  }
+}
+
+export interface PaceDeps {
+  readonly bytesPerSecond: number;
+  /** Of one processor, at most. */
+  readonly share?: number;
+  readonly monotonicMs: () => number;
+  /** Rejects when the work is to end. */
+  readonly pause: (ms: number) => Promise<void>;
+}
+
+/** Work for this long at a time. */
+const sliceMs = 1.5;
+const usualShare = 0.05;
+
+export class Pace {
+  readonly #deps: PaceDeps;
+  #begunMs: number;
+  #bytes = 0;
+
+  constructor(deps: PaceDeps) {
+    this.#deps = deps;
+    this.#begunMs = deps.monotonicMs();
+  }
+
+  /** Call after each small step, with the bytes it has read. Pauses when the slice is over. */
+  async step(bytes: number): Promise<void> {
+    this.#bytes += bytes;
+    const workedMs = this.#deps.monotonicMs() - this.#begunMs;
+    const forBytesMs = (this.#bytes / this.#deps.bytesPerSecond) * 1000;
+    // As few pauses as possible for the bytes' sake, and one for each slice of work.
+    if (workedMs < sliceMs && forBytesMs < 10) return;
+    const { share = usualShare } = this.#deps;
+    await this.#deps.pause(Math.ceil(Math.max(forBytesMs, workedMs / share) - workedMs));
+    this.#begunMs = this.#deps.monotonicMs();
+    this.#bytes = 0;
   }
 }

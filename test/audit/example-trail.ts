@@ -1,7 +1,6 @@
 // A trail in a folder that does what the test wants: it can be full, slow or broken.
-import type { AuditEvent } from "../../src/audit/audit-event.ts";
+import { type AuditEvent, serviceEvent } from "../../src/audit/audit-event.ts";
 import { AuditTrail, type AuditTrailParts } from "../../src/audit/audit-trail.ts";
-import { serviceEvent } from "../../src/audit/service-event.ts";
 import type { TrailFolder } from "../../src/audit/trail-writer.ts";
 import type { IsSigned } from "../../src/audit/trail-signature.ts";
 import {
@@ -12,8 +11,7 @@ import {
 import { concat, hex } from "../../src/base/bytes.ts";
 import { nodeId } from "../../src/base/ids.ts";
 import { later } from "../../src/base/clock.ts";
-import { AuditSigner } from "../../src/crypto/audit-signer.ts";
-import { isSignedBy } from "../../src/crypto/curve-keys.ts";
+import { AuditSigner, isSignedBy } from "../../src/crypto/curve-keys.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { SetClock } from "../support/set-clock.ts";
 

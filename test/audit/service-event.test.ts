@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { eventText } from "../../src/audit/chain.ts";
-import { serviceEvent } from "../../src/audit/service-event.ts";
+import { serviceEvent } from "../../src/audit/audit-event.ts";
 import { nodeId } from "../../src/base/ids.ts";
 import { SetClock } from "../support/set-clock.ts";
 

@@ -3,9 +3,12 @@ import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { PassThrough } from "node:stream";
 import { describe, it } from "mocha";
-import { CollectorSink, type CollectorParts } from "../../src/audit/collector-sink.ts";
-import { httpsPost } from "../../src/audit/https-post.ts";
-import { streamSink } from "../../src/audit/stream-sink.ts";
+import {
+  CollectorSink,
+  type CollectorDeps,
+  httpsPost,
+  streamSink,
+} from "../../src/audit/audit-sinks.ts";
 import { textOf, utf8 } from "../../src/base/bytes.ts";
 import { warnOfDrops } from "../../src/node/audit/drop-warnings.ts";
 import { SetClock } from "../support/set-clock.ts";
@@ -13,10 +16,10 @@ import { SetTimers } from "../support/set-timers.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 
 /** A collector that answers as it is told, and what it took. */
-function collector(choices: Partial<CollectorParts> = {}) {
+function collector(choices: Partial<CollectorDeps> = {}) {
   const timers = new SetTimers();
   const taken: string[] = [];
-  const answers: Awaited<ReturnType<CollectorParts["post"]>>[] = [];
+  const answers: Awaited<ReturnType<CollectorDeps["post"]>>[] = [];
   const sink = new CollectorSink({
     post: async (lines) => {
       const answer = answers.shift() ?? "taken";

@@ -1,8 +1,16 @@
 // The backup commands against a whole node: every kind of path, every kind of seal, single secrets.
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, lstatSync, mkdirSync, readdirSync } from "node:fs";
-import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
@@ -21,10 +29,9 @@ import { readWholeBackup } from "../../src/node/offline/backup-facts.ts";
 import { proveUnsealKey } from "../../src/node/offline/backup-keys.ts";
 import { extractSecret } from "../../src/node/offline/read-secrets.ts";
 import { restoreBackup } from "../../src/node/offline/restore-backup.ts";
-import { keyBytes } from "../../src/storage/codecs/key-text.ts";
+import { keyBytes, keyringRowKey } from "../../src/storage/codecs/keys.ts";
 import { encodeKeyring } from "../../src/storage/codecs/row-codec.ts";
 import { summarizeData } from "../../src/storage/data-at-rest.ts";
-import { keyringRowKey } from "../../src/storage/keys.ts";
 import { policyText } from "../access/example-policy.ts";
 import { grpcFace } from "../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../conformance/one-node-region.ts";

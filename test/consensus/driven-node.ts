@@ -1,8 +1,8 @@
 // A driver over a real store, with a disk that lands when it is told to and a transport that only
 // writes down: what left, and what was on the disk by then.
 import { logIndex, nodeId, term, type LogIndex, type NodeId } from "../../src/base/ids.ts";
-import { compactionLimits } from "../../src/consensus/compaction.ts";
-import { RaftDriver } from "../../src/consensus/driver.ts";
+import { compactionLimits } from "../../src/consensus/runtime/compaction.ts";
+import { RaftDriver } from "../../src/consensus/runtime/driver.ts";
 import type { CommandOutcome } from "../../src/machine/command.ts";
 import type { Entry, Message } from "../../src/raft/input.ts";
 import { startAsFollower } from "../../src/raft/state.ts";

@@ -2,8 +2,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { nodeId, epochMs, logIndex } from "../../src/base/ids.ts";
-import { compactionLimits } from "../../src/consensus/compaction.ts";
-import { dataFeatureLevel, featureLevel, UnsupportedDataError, ownFeatureLevel, selfCheckingFeatureLevel, firstFeatureLevel } from "../../src/machine/feature-level.ts";
+import { compactionLimits } from "../../src/consensus/runtime/compaction.ts";
+import {
+  dataFeatureLevel,
+  featureLevel,
+  UnsupportedDataError,
+  ownFeatureLevel,
+  selfCheckingFeatureLevel,
+  firstFeatureLevel,
+} from "../../src/machine/feature-level.ts";
 import { exitCodeFor } from "../../src/node/exit.ts";
 import { checkBackup } from "../../src/storage/backups/backup-reader.ts";
 import { summarizeData } from "../../src/storage/data-at-rest.ts";
@@ -73,7 +80,12 @@ describe("the feature level of a region", () => {
     await untilLevel(region, ownFeatureLevel);
     await region.stopNode(n1);
     const directory = region.folderOf(n1);
-    const options = { directory, identity: identityOf(n1), founders: votersOnly([n1]), now: epochMs(0) };
+    const options = {
+      directory,
+      identity: identityOf(n1),
+      founders: votersOnly([n1]),
+      now: epochMs(0),
+    };
     let backup: Uint8Array;
     {
       await using store = await NodeStore.open(options, assert.ifError);

@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, describe, it } from "mocha";
 import type { NodeId } from "../../src/base/ids.ts";
-import { LeaderNews } from "../../src/consensus/leader-news.ts";
-import { forwardToLeader, type ForwardParts } from "../../src/consensus/peers/forward.ts";
+import {
+  LeaderNews,
+  forwardToLeader,
+  type ForwardDeps,
+} from "../../src/consensus/peers/forward.ts";
 import { n1, n2, n3 } from "./driven-node.ts";
 
 const body = new Uint8Array();
@@ -16,7 +19,7 @@ describe("LeaderNews", () => {
   let asked: NodeId[];
 
   /** n2 is handing over to n3. */
-  const parts: ForwardParts = {
+  const parts: ForwardDeps = {
     clusterId: "any",
     self: n1,
     answerHere: () => assert.fail("n1 does not lead"),

@@ -7,17 +7,17 @@ import { storedSecretArn } from "../../src/base/arn.ts";
 import { systemClock, type Clock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { clusterId, nodeId, type NodeId } from "../../src/base/ids.ts";
-import { compactionLimits, type CompactionLimits } from "../../src/consensus/compaction.ts";
+import { compactionLimits, type CompactionLimits } from "../../src/consensus/runtime/compaction.ts";
 import {
   joinRegion,
   type JoinOptions,
   type KnownPeers,
 } from "../../src/consensus/membership/join-region.ts";
 import { nodeUri, type PeerCertificates } from "../../src/consensus/peers/peer-identity.ts";
-import type { PromotionSettings } from "../../src/consensus/membership/promotion.ts";
+import type { PromotionSettings } from "../../src/consensus/membership/membership-upkeep.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../../src/consensus/raft-group.ts";
-import { RaftNode, type RaftNodeParts } from "../../src/consensus/raft-node.ts";
-import { usualWatch, type WatchSettings } from "../../src/consensus/self-watch.ts";
+import { RaftNode, type RaftNodeParts } from "../../src/consensus/runtime/raft-node.ts";
+import { usualWatch, type WatchSettings } from "../../src/consensus/runtime/self-watch.ts";
 import type { MemberAddresses } from "../../src/machine/member-record.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 import type { NodeIdentity } from "../../src/storage/recovery.ts";

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { hex, utf8 } from "../../src/base/bytes.ts";
-import { contextOf } from "../../src/crypto/context.ts";
-import { purposes } from "../../src/crypto/purpose.ts";
+import { contextOf, purposes } from "../../src/crypto/purpose.ts";
 
 describe("contextOf", () => {
   it("writes the label, a zero byte, and each field behind its length", () => {

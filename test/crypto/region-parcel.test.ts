@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { utf8 } from "../../src/base/bytes.ts";
 import { OpenError } from "../../src/crypto/open-error.ts";
-import { LinkKeys } from "../../src/crypto/link-keys.ts";
+import { LinkKeys } from "../../src/crypto/curve-keys.ts";
 import {
   openParcel,
   parcelDigest,

@@ -3,8 +3,12 @@ import { describe, it } from "mocha";
 import { hex, utf8 } from "../../src/base/bytes.ts";
 import { clusterId, epochMs } from "../../src/base/ids.ts";
 import { KeyringError, type KeyringFailure } from "../../src/crypto/keyring-fields.ts";
-import { createKeyring, openKeyring } from "../../src/crypto/open-keyring.ts";
-import { openRootKey, resealRootKey } from "../../src/crypto/root-seal.ts";
+import {
+  createKeyring,
+  openKeyring,
+  openRootKey,
+  resealRootKey,
+} from "../../src/crypto/open-keyring.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { numberedEntropy } from "../support/numbered-entropy.ts";
 

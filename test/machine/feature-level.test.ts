@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs, nodeId, type NodeId } from "../../src/base/ids.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
-import { featureLevel, ownFeatureLevel, preReleaseReason } from "../../src/machine/feature-level.ts";
+import {
+  featureLevel,
+  ownFeatureLevel,
+  preReleaseReason,
+} from "../../src/machine/feature-level.ts";
 import { MemoryState } from "../support/memory-state.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 

@@ -1,7 +1,7 @@
 // Three nodes in one thread and in virtual time: the production driver, store, forwarding and
 // services over the disks and ways of the simulator. As threeNodes, but no machine is too busy.
 import { nodeId, type NodeId } from "../../src/base/ids.ts";
-import { compactionLimits } from "../../src/consensus/compaction.ts";
+import { compactionLimits } from "../../src/consensus/runtime/compaction.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../../src/consensus/raft-group.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";

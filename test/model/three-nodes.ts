@@ -3,8 +3,8 @@
 import { systemClock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { nodeId, type NodeId } from "../../src/base/ids.ts";
-import { compactionLimits } from "../../src/consensus/compaction.ts";
-import type { RaftNode } from "../../src/consensus/raft-node.ts";
+import { compactionLimits } from "../../src/consensus/runtime/compaction.ts";
+import type { RaftNode } from "../../src/consensus/runtime/raft-node.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";

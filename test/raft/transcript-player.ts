@@ -5,12 +5,11 @@ import { logIndex, nodeId, term, type NodeId } from "../../src/base/ids.ts";
 import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
 import type { Effect, SendEntries } from "../../src/raft/effect.ts";
 import type { Entry, Input, Message } from "../../src/raft/input.ts";
-import type { MembershipChange } from "../../src/raft/membership-change.ts";
+import { type MembershipChange, isMembershipEntry } from "../../src/raft/membership-change.ts";
 import { mayChangeMembership } from "../../src/raft/membership.ts";
 import { positionAt } from "../../src/raft/log-terms.ts";
 import { startAsFollower, type RaftState } from "../../src/raft/state.ts";
 import { step } from "../../src/raft/step.ts";
-import { isMembershipEntry } from "../../src/raft/unapplied.ts";
 import {
   configurationAfter,
   describeConfiguration,

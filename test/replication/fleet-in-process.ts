@@ -5,7 +5,7 @@ import type { Principal } from "../../src/access/principal.ts";
 import type { Clock } from "../../src/base/clock.ts";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { clusterId, epochMs, nodeId } from "../../src/base/ids.ts";
-import { RegionClock } from "../../src/consensus/region-clock.ts";
+import { RegionClock } from "../../src/consensus/runtime/region-clock.ts";
 import type { KnownRegion } from "../../src/generated/record-types.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { MemoryState } from "../support/memory-state.ts";

@@ -5,7 +5,7 @@ import { systemClock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
 import type { NodeId } from "../../src/base/ids.ts";
-import type { RaftNode } from "../../src/consensus/raft-node.ts";
+import type { RaftNode } from "../../src/consensus/runtime/raft-node.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
 import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";

@@ -1,6 +1,6 @@
 // Chance that repeats itself: the same seed makes the same choices.
 import { assert } from "../../src/base/assert.ts";
-import { draw, type Prng } from "../../src/raft/prng.ts";
+import { draw, type Prng } from "../../src/raft/state.ts";
 
 export class Chance {
   #seed: Prng;

@@ -1,5 +1,5 @@
 // What a group comes to once its faults have ended: one leader, one log, applied by every member.
-import { Dismissals } from "../../src/consensus/membership/dismissals.ts";
+import { Dismissals } from "../../src/consensus/peers/peer-link.ts";
 import { isJoint } from "../../src/raft/membership-change.ts";
 import { knownLeader } from "../../src/raft/state.ts";
 import type { ModelNode } from "./model-node.ts";

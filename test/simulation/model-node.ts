@@ -8,7 +8,7 @@ import type { Entry, Input, Message } from "../../src/raft/input.ts";
 import { extend, positionAt, type LogPosition, type LogTerms } from "../../src/raft/log-terms.ts";
 import { startAsFollower, type RaftSettings, type RaftState } from "../../src/raft/state.ts";
 import { step } from "../../src/raft/step.ts";
-import { isMembershipEntry } from "../../src/raft/unapplied.ts";
+import { isMembershipEntry } from "../../src/raft/membership-change.ts";
 import type { Chance } from "./chance.ts";
 import { ModelDisk, type ModelState } from "./model-disk.ts";
 import { configurationAfter, describeConfiguration } from "./model-membership.ts";

@@ -1,26 +1,24 @@
 // A node's disk: sorted rows in memory, written batch by batch in virtual time. What has landed
 // stays; what is under way when the process dies comes to anything. It fills up, it fails, it
 // stalls, and at times a row is not what was written.
-import type {
-  Change,
-  Database,
-  DatabaseView,
-  KeyRange,
-  Row,
-} from "../../src/storage/leveldb/database.ts";
+import type { Change, Database, DatabaseView, Row } from "../../src/storage/leveldb/database.ts";
 import type { Floor } from "../../src/storage/floor-file.ts";
-import { decodeHead, type Head } from "../../src/storage/codecs/head-row.ts";
+import {
+  decodeHead,
+  type Head,
+  decodeApplied,
+  decodeGeneration,
+} from "../../src/storage/codecs/meta-rows.ts";
 import {
   appliedKey,
   entryKey,
   firstGeneration,
   generationKey,
   headKey,
-} from "../../src/storage/keys.ts";
-import { decodeApplied } from "../../src/storage/codecs/applied-row.ts";
-import { decodeGeneration } from "../../src/storage/codecs/staging-row.ts";
+  type KeyRange,
+  keyText,
+} from "../../src/storage/codecs/keys.ts";
 import type { Configuration } from "../../src/raft/configuration.ts";
-import { keyText } from "../../src/storage/codecs/key-text.ts";
 import { logIndex, type LogIndex } from "../../src/base/ids.ts";
 import type { Random } from "./node-random.ts";
 import { must, type Micros, type World } from "./node-world.ts";

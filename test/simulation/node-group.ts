@@ -1,6 +1,6 @@
 // A simulated node as its services see it.
 import type { EpochMs, LogIndex } from "../../src/base/ids.ts";
-import { AppliedListeners } from "../../src/consensus/applied-listeners.ts";
+import { AppliedListeners } from "../../src/consensus/runtime/applier.ts";
 import type {
   AppliedOutcome,
   BarrierOptions,

@@ -2,7 +2,7 @@
 // raft-node.ts wires them, over a simulated process, disk and network.
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { epochMs, logIndex, type LogIndex, type NodeId, type Term } from "../../src/base/ids.ts";
-import { RaftDriver } from "../../src/consensus/driver.ts";
+import { RaftDriver } from "../../src/consensus/runtime/driver.ts";
 import { forwardToLeader, type ForwardLink } from "../../src/consensus/peers/forward.ts";
 import type { HandOverReply } from "../../src/consensus/peers/peer-service.ts";
 import {
@@ -10,7 +10,7 @@ import {
   leadOf,
   Proposals,
   type ProposalLimits,
-} from "../../src/consensus/proposals.ts";
+} from "../../src/consensus/runtime/proposals.ts";
 import type {
   AppliedOutcome,
   BarrierOptions,
@@ -19,9 +19,9 @@ import type {
   Leadership,
   ProposalOptions,
 } from "../../src/consensus/raft-group.ts";
-import { ReadRounds } from "../../src/consensus/read-rounds.ts";
-import { SnapshotReceiver } from "../../src/consensus/snapshots/snapshot-receiver.ts";
-import { SnapshotSender } from "../../src/consensus/snapshots/snapshot-sender.ts";
+import { ReadRounds } from "../../src/consensus/runtime/read-rounds.ts";
+import { SnapshotReceiver } from "../../src/consensus/peers/snapshot-receiver.ts";
+import { SnapshotSender } from "../../src/consensus/peers/snapshot-sender.ts";
 import type { Command } from "../../src/machine/command.ts";
 import type { ChangeMembership } from "../../src/machine/membership.ts";
 import type { Configuration } from "../../src/raft/configuration.ts";

@@ -5,7 +5,7 @@ import { votersOnly, type Configuration } from "../../src/raft/configuration.ts"
 import { RefusedError } from "../../src/contract/errors/errors.ts";
 import type { ForwardedAnswer, ForwardedRequest } from "../../src/consensus/raft-group.ts";
 import type { Message } from "../../src/raft/input.ts";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import { StorageWriteError } from "../../src/storage/node-store.ts";
 import { Calls } from "./node-calls.ts";
 import { drawTemper, SimClient, type Acknowledged } from "./node-client.ts";

@@ -15,7 +15,7 @@ export interface PlantedBug extends PlantedEdit {
   readonly also?: PlantedEdit;
 }
 
-const driver = "src/consensus/driver.ts";
+const driver = "src/consensus/runtime/driver.ts";
 const readIndex = "src/raft/read-index.ts";
 const follow = "src/raft/follow.ts";
 const nodeStore = "src/storage/node-store.ts";
@@ -30,13 +30,13 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "vote sent before it is saved",
-    file: "src/consensus/durable-outbox.ts",
+    file: "src/consensus/runtime/durable-outbox.ts",
     find: "if (hardState !== undefined) this.#hardStateIssued = sequence;",
     replace: "if (hardState === null) this.#hardStateIssued = sequence;",
   },
   {
     name: "vote not persisted",
-    file: "src/storage/codecs/head-row.ts",
+    file: "src/storage/codecs/meta-rows.ts",
     find: "votedFor: hardState.votedFor,",
     replace: "votedFor: undefined,",
   },
@@ -48,7 +48,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "answer speaks of entries that were replaced before they landed",
-    file: "src/consensus/durable-outbox.ts",
+    file: "src/consensus/runtime/durable-outbox.ts",
     find: 'return message.kind === "append_response" && message.term < inTerm;',
     replace: 'return message.kind === "append_response" && message.term < 0 * inTerm;',
   },
@@ -116,7 +116,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "read does not wait until it is applied",
-    file: "src/consensus/read-rounds.ts",
+    file: "src/consensus/runtime/read-rounds.ts",
     find: "this.#applying.push({ index, readers: round.readers });",
     replace: "this.#applying.push({ index: 0 as LogIndex, readers: round.readers });",
   },
@@ -186,7 +186,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "heartbeat tells more than is known to match",
-    file: "src/raft/heartbeat.ts",
+    file: "src/raft/replicate.ts",
     find: "commitIndex: logIndex(Math.min(progress.matchIndex, state.commitIndex)),",
     replace: "commitIndex: logIndex(state.commitIndex + 0 * progress.matchIndex),",
   },
@@ -230,7 +230,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "applied twice after a restart",
-    file: "src/storage/codecs/applied-row.ts",
+    file: "src/storage/codecs/meta-rows.ts",
     find: "    index: position.index,\n    term: position.term,\n    digest",
     replace: "    index: Math.max(0, position.index - 1),\n    term: position.term,\n    digest",
   },
@@ -261,7 +261,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "snapshot acknowledged before it is installed",
-    file: "src/consensus/snapshots/snapshot-receiver.ts",
+    file: "src/consensus/peers/snapshot-receiver.ts",
     find: "await this.#parts.install(stage);",
     replace: "void this.#parts.install(stage).catch(() => undefined);",
   },
@@ -273,7 +273,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "incomplete snapshot installed",
-    file: "src/consensus/snapshots/snapshot-receiver.ts",
+    file: "src/consensus/peers/snapshot-receiver.ts",
     find: 'if ((number ?? 0) !== stage.nextChunk) throw outOfPlace("a chunk is missing");\n      await stage.add(rows ?? new Uint8Array());',
     replace: "if ((number ?? 0) % 7 !== 3) await stage.add(rows ?? new Uint8Array());",
   },
@@ -291,13 +291,13 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "waiter answered with another's outcome",
-    file: "src/consensus/proposals.ts",
+    file: "src/consensus/runtime/proposals.ts",
     find: "if (waiter.term === term && outcome !== undefined)",
     replace: "if (outcome !== undefined)",
   },
   {
     name: "unknown outcome called definite",
-    file: "src/consensus/proposals.ts",
+    file: "src/consensus/runtime/proposals.ts",
     find: 'reject(refuseCall("outcome_unknown", { reason: "timed_out" }));',
     replace: 'reject(refuseCall("no_leader", {}));',
   },
@@ -327,7 +327,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "digest not checked at the start",
-    file: "src/storage/checked-rows.ts",
+    file: "src/storage/state/checked-rows.ts",
     find: "if (rowCount === applied.rowCount && digest === applied.digest) return;",
     replace: "if (rowCount >= 0 || digest === applied.digest) return;",
   },

@@ -6,7 +6,7 @@ import type { AppendResponse, Entry } from "../../src/raft/input.ts";
 import { lastPosition, termAt } from "../../src/raft/log-terms.ts";
 import { reachedByQuorum } from "../../src/raft/quorum.ts";
 import type { Leader, RaftState } from "../../src/raft/state.ts";
-import { isMembershipEntry } from "../../src/raft/unapplied.ts";
+import { isMembershipEntry } from "../../src/raft/membership-change.ts";
 import { configurationAfter, describeConfiguration } from "./model-membership.ts";
 import type { Letter, ModelNode } from "./model-node.ts";
 

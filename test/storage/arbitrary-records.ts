@@ -21,10 +21,9 @@ import {
   type SecretRotation,
 } from "../../src/secrets/rotation.ts";
 import type { SecretEvent, SecretEventKind } from "../../src/secrets/secret-event.ts";
-import type { Applied } from "../../src/storage/codecs/applied-row.ts";
-import type { DerivedProgress } from "../../src/storage/state/derived-progress.ts";
-import type { Head } from "../../src/storage/codecs/head-row.ts";
-import type { AddressBook } from "../../src/storage/state/member-rows.ts";
+import type { Applied, Head } from "../../src/storage/codecs/meta-rows.ts";
+import type { DerivedProgress } from "../../src/storage/state/derived-rows.ts";
+import type { AddressBook } from "../../src/storage/codecs/member-fields.ts";
 
 function maybe<Value>(arbitrary: fc.Arbitrary<Value>): fc.Arbitrary<Value | undefined> {
   return fc.option(arbitrary, { nil: undefined, freq: 2 });

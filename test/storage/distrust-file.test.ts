@@ -2,8 +2,8 @@ import { strict as assert } from "node:assert";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import { CorruptionError } from "../../src/storage/corruption.ts";
-import { distrust } from "../../src/storage/distrust-file.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
+import { distrust } from "../../src/storage/floor-file.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { live, openStore } from "./example-data.ts";
 

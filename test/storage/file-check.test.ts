@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import { FloorFile } from "../../src/storage/floor-file.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { compact, live, openStore, readEverything } from "./example-data.ts";

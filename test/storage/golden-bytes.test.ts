@@ -7,23 +7,8 @@ import { before, describe, it } from "mocha";
 import { concat, hex, utf8 } from "../../src/base/bytes.ts";
 import { epochMs, logIndex, nodeId, term } from "../../src/base/ids.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { keyBytes } from "../../src/storage/codecs/key-text.ts";
-import { decodeApplied, encodeApplied } from "../../src/storage/codecs/applied-row.ts";
-import { decodeEnvelope, encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
-import { eventRowKey, indexRowKey } from "../../src/storage/state/derived-keys.ts";
-import { decodeProgress, encodeProgress } from "../../src/storage/state/derived-progress.ts";
-import { decodeEvents, encodeEvents } from "../../src/storage/codecs/event-codec.ts";
 import {
-  decodeEntry,
-  isChained,
-  rootChain,
-  storeEntry,
-} from "../../src/storage/codecs/entry-codec.ts";
-import { FloorFile } from "../../src/storage/floor-file.ts";
-import { frame, unframe } from "../../src/storage/codecs/frame.ts";
-import { decodeHead, encodeHead } from "../../src/storage/codecs/head-row.ts";
-import { decodeAs, internal } from "../../src/storage/codecs/internal-codec.ts";
-import {
+  keyBytes,
   addressBookKey,
   appliedKey,
   countersRowKey,
@@ -44,7 +29,35 @@ import {
   stagingKey,
   stateKey,
   valueRowKey,
-} from "../../src/storage/keys.ts";
+} from "../../src/storage/codecs/keys.ts";
+import {
+  decodeApplied,
+  encodeApplied,
+  decodeHead,
+  encodeHead,
+  decodeGeneration,
+  decodeStaging,
+  encodeGeneration,
+  encodeStaging,
+  type Staging,
+} from "../../src/storage/codecs/meta-rows.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
+import {
+  eventRowKey,
+  indexRowKey,
+  decodeProgress,
+  encodeProgress,
+} from "../../src/storage/state/derived-rows.ts";
+import { decodeEvents, encodeEvents } from "../../src/storage/codecs/event-codec.ts";
+import {
+  decodeEntry,
+  isChained,
+  rootChain,
+  storeEntry,
+} from "../../src/storage/codecs/entry-codec.ts";
+import { FloorFile } from "../../src/storage/floor-file.ts";
+import { frame, unframe } from "../../src/storage/codecs/frame.ts";
+import { decodeAs, internal } from "../../src/storage/codecs/internal-codec.ts";
 import {
   decodeCounters,
   decodeKeyring,
@@ -68,19 +81,12 @@ import {
   encodeJoinTokens,
   encodeMember,
   encodeRemovedNode,
-} from "../../src/storage/state/member-rows.ts";
+} from "../../src/storage/codecs/member-fields.ts";
 import {
   packRows,
   unpackRows,
   type SnapshotRow,
 } from "../../src/storage/snapshots/snapshot-rows.ts";
-import {
-  decodeGeneration,
-  decodeStaging,
-  encodeGeneration,
-  encodeStaging,
-  type Staging,
-} from "../../src/storage/codecs/staging-row.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import {
   addressBook,

@@ -5,7 +5,7 @@ import { InvariantViolation } from "../../src/base/assert.ts";
 import { hasSameBytes, utf8 } from "../../src/base/bytes.ts";
 import { logIndex, term } from "../../src/base/ids.ts";
 import type { Entry } from "../../src/raft/input.ts";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import { storeEntry } from "../../src/storage/codecs/entry-codec.ts";
 import type { LogStore } from "../../src/storage/log-store.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";

@@ -6,7 +6,7 @@ import { votersOnly } from "../../src/raft/configuration.ts";
 import type { Entry } from "../../src/raft/input.ts";
 import { applyEntry } from "../../src/storage/state/apply-entry.ts";
 import { encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import type { NodeStore } from "../../src/storage/node-store.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { flush, openStore } from "./example-data.ts";

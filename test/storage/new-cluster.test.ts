@@ -7,9 +7,9 @@ import { clusterId, epochMs, logIndex, nodeId, term } from "../../src/base/ids.t
 import { concat } from "../../src/base/bytes.ts";
 import { holdOf } from "../../src/services/recovery-hold.ts";
 import { readBackup } from "../../src/storage/backups/backup-reader.ts";
-import { BackupError } from "../../src/storage/backups/backup-records.ts";
+import { BackupError } from "../../src/storage/backups/backup-format.ts";
 import { BackupWriter } from "../../src/storage/backups/backup-writer.ts";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import { DataAtRestError, summarizeData } from "../../src/storage/data-at-rest.ts";
 import { forceNewCluster } from "../../src/storage/force-new-cluster.ts";
 import {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "mocha";
 import { hex } from "../../src/base/bytes.ts";
 import { logIndex, term } from "../../src/base/ids.ts";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import {
   DiskError,
   openDatabase,
@@ -15,7 +15,7 @@ import {
 import { rootChain, storeEntry } from "../../src/storage/codecs/entry-codec.ts";
 import { FloorFile } from "../../src/storage/floor-file.ts";
 import { frame, unframe } from "../../src/storage/codecs/frame.ts";
-import { decodeHead, encodeHead } from "../../src/storage/codecs/head-row.ts";
+import { decodeHead, encodeHead } from "../../src/storage/codecs/meta-rows.ts";
 import {
   appliedKey,
   entryKey,
@@ -24,9 +24,9 @@ import {
   identityKey,
   secretRowKey,
   stateKey,
-} from "../../src/storage/keys.ts";
+} from "../../src/storage/codecs/keys.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
-import { Pace } from "../../src/storage/pace.ts";
+import { Pace } from "../../src/storage/scrub.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { flush, live, nameOf, openStore, optionsFor } from "./example-data.ts";
 

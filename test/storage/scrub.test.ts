@@ -7,7 +7,7 @@ import { epochMs, logIndex } from "../../src/base/ids.ts";
 import type { Command } from "../../src/machine/command.ts";
 import type { CreateSecret } from "../../src/secrets/commands/create-secret.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
-import { CorruptionError } from "../../src/storage/corruption.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
 import { openDatabase, type Change, type Database } from "../../src/storage/leveldb/database.ts";
 import { frame, unframe } from "../../src/storage/codecs/frame.ts";
 import {
@@ -16,10 +16,9 @@ import {
   headKey,
   secretRowKey,
   stateKey,
-} from "../../src/storage/keys.ts";
+} from "../../src/storage/codecs/keys.ts";
 import { readManifest } from "../../src/storage/leveldb/manifest.ts";
-import { Pace } from "../../src/storage/pace.ts";
-import { scrubFiles, scrubRows } from "../../src/storage/scrub.ts";
+import { Pace, scrubFiles, scrubRows } from "../../src/storage/scrub.ts";
 import { folderInMemory, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { apply, commandAt, compact, flush, live, nameOf, openStore } from "./example-data.ts";
 import { commandTime } from "./example-records.ts";

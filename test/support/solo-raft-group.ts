@@ -2,7 +2,7 @@
 // to, and then hands over to whomever the test names.
 import type { Clock } from "../../src/base/clock.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
-import { AppliedListeners } from "../../src/consensus/applied-listeners.ts";
+import { AppliedListeners } from "../../src/consensus/runtime/applier.ts";
 import { logIndex, nodeId, term, type EpochMs, type LogIndex } from "../../src/base/ids.ts";
 import type {
   AppliedOutcome,
@@ -12,7 +12,7 @@ import type {
   RaftGroup,
   ReceivedRequest,
 } from "../../src/consensus/raft-group.ts";
-import { StateClock } from "../../src/consensus/state-clock.ts";
+import { StateClock } from "../../src/consensus/runtime/region-clock.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command, ReplyTo } from "../../src/machine/command.ts";
 import { MemoryState } from "./memory-state.ts";

@@ -1,6 +1,5 @@
 // A trail that only remembers what it was told.
-import type { AuditFields } from "../../src/audit/audit-event.ts";
-import type { ServiceEventName } from "../../src/audit/service-event.ts";
+import type { AuditFields, ServiceEventName } from "../../src/audit/audit-event.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
 import type { NodeTrail } from "../../src/services/parts.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../../src/contract/operations.ts";

@@ -1,6 +1,7 @@
-// A newcomer's request at a member: the leader lets it in as a learner, anybody else hands it on to
-// the leader. The token is checked and burned where every node does the same: when it is applied.
-import { createHash } from "node:crypto";
+// Join tokens and the admission of new nodes. The leader adds the node as a learner; any other
+// member forwards the request. The token is checked and consumed when the entry is applied. It
+// names the region's CAs, so that the new node presents it to no other server.
+import { createHash, hash } from "node:crypto";
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
@@ -16,18 +17,11 @@ import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { PeerLink } from "../peers/peer-link.ts";
 import type { JoinReply } from "../peers/peer-service.ts";
 import type { WaitOptions } from "../raft-group.ts";
+import type { JoinAttempt } from "../peers/peer-listener.ts";
+import type { Entropy } from "../../base/entropy.ts";
+import { certificatesIn } from "../../crypto/certificate-text.ts";
 
-/** What a newcomer asks for. */
-export interface JoinAttempt {
-  readonly nodeId: NodeId;
-  readonly token: string;
-  readonly addresses: MemberAddresses;
-  readonly deadlineMs: number;
-  /** One that a member forwarded is not forwarded again. */
-  readonly way: "direct" | "forwarded";
-}
-
-export interface AdmissionParts {
+export interface AdmissionDeps {
   readonly identity: NodeIdentity;
   readonly view: StateView;
   readonly state: () => RaftState;
@@ -51,19 +45,19 @@ export function tokenDigest(token: string): Uint8Array {
  * Throws `RefusedError`: `no_leader`, `membership_changing` and `outcome_unknown` are worth another
  * try with the same token, the others are not.
  */
-export async function admit(parts: AdmissionParts, attempt: JoinAttempt): Promise<JoinReply> {
-  if (!parts.isLeading()) {
+export async function admit(deps: AdmissionDeps, attempt: JoinAttempt): Promise<JoinReply> {
+  if (!deps.isLeading()) {
     if (attempt.way === "forwarded") throw refuseCall("no_leader", {});
-    return handOn(parts, attempt);
+    return handOn(deps, attempt);
   }
-  await parts.readBarrier(attempt);
-  if (!isAgain(parts, attempt)) await letIn(parts, attempt);
-  return { admission: { members: knownMembers(parts) } };
+  await deps.readBarrier(attempt);
+  if (!isAgain(deps, attempt)) await letIn(deps, attempt);
+  return { admission: { members: knownMembers(deps) } };
 }
 
-async function letIn(parts: AdmissionParts, attempt: JoinAttempt): Promise<void> {
+async function letIn(deps: AdmissionDeps, attempt: JoinAttempt): Promise<void> {
   const { nodeId, addresses, token } = attempt;
-  if (parts.view.removedNode(nodeId) !== undefined) {
+  if (deps.view.removedNode(nodeId) !== undefined) {
     throw refuseCall("node_removed", { node: nodeId });
   }
   const command: ChangeMembership = {
@@ -71,7 +65,7 @@ async function letIn(parts: AdmissionParts, attempt: JoinAttempt): Promise<void>
     change: { addLearners: [nodeId], promote: [], remove: [] },
     newcomers: [{ nodeId, addresses, tokenDigest: tokenDigest(token) }],
   };
-  const outcome = await parts.proposeChange(command, attempt);
+  const outcome = await deps.proposeChange(command, attempt);
   if (!outcome.ok) throw new RefusedError(outcome.refusal);
 }
 
@@ -79,7 +73,7 @@ async function letIn(parts: AdmissionParts, attempt: JoinAttempt): Promise<void>
  * Whether the node was let in with this very token, and has not come to anything yet: the answer
  * was lost on the way. One that acknowledged entries, or counts, and asks again, has lost its data.
  */
-function isAgain({ view, state }: AdmissionParts, { nodeId, token }: JoinAttempt): boolean {
+function isAgain({ view, state }: AdmissionDeps, { nodeId, token }: JoinAttempt): boolean {
   const { learners } = view.configuration();
   const joinedWith = view.member(nodeId)?.joinedWith;
   const isKnown = joinedWith !== undefined && learners.has(nodeId);
@@ -92,13 +86,13 @@ function isAgain({ view, state }: AdmissionParts, { nodeId, token }: JoinAttempt
   return true;
 }
 
-async function handOn(parts: AdmissionParts, attempt: JoinAttempt): Promise<JoinReply> {
-  const leader = knownLeader(parts.state());
-  const link = leader === undefined ? undefined : parts.linkTo(leader);
+async function handOn(deps: AdmissionDeps, attempt: JoinAttempt): Promise<JoinReply> {
+  const leader = knownLeader(deps.state());
+  const link = leader === undefined ? undefined : deps.linkTo(leader);
   if (link?.isUp !== true) throw refuseCall("no_leader", {});
   const { nodeId, token, addresses, deadlineMs } = attempt;
-  const remainingMs = Math.ceil(Math.max(1, deadlineMs - parts.monotonicMs()));
-  const { clusterId, region } = parts.identity;
+  const remainingMs = Math.ceil(Math.max(1, deadlineMs - deps.monotonicMs()));
+  const { clusterId, region } = deps.identity;
   const request = { clusterId, region, token, remainingMs, onBehalfOf: nodeId };
   try {
     return await link.join({ ...request, addresses: addressesTo(addresses) }, remainingMs);
@@ -108,9 +102,34 @@ async function handOn(parts: AdmissionParts, attempt: JoinAttempt): Promise<Join
   }
 }
 
-function knownMembers({ view, addressesOf }: AdmissionParts) {
+function knownMembers({ view, addressesOf }: AdmissionDeps) {
   return [...members(view.configuration())].flatMap((nodeId) => {
     const addresses = addressesOf(nodeId);
     return addresses === undefined ? [] : [{ nodeId, addresses: addressesTo(addresses) }];
   });
+}
+
+const secretBytes = 32;
+const separator = ".";
+
+/** `hfj_<secret>`, then the SHA-256 of each authority; all in base64url. */
+export function mintJoinToken(entropy: Pick<Entropy, "bytes">, authorities: string): string {
+  // The beginning lets scanners find what somebody has left lying about.
+  const secret = `hfj_${Buffer.from(entropy.bytes(secretBytes)).toString("base64url")}`;
+  return [secret, ...certificatesIn(authorities).map(fingerprintOf)].join(separator);
+}
+
+/**
+ * The CAs that the token names, as PEM; undefined if it names only others. A token that names none
+ * is left for the region to reject.
+ */
+export function namedAuthorities(token: string, authorities: string): string | undefined {
+  const named = token.split(separator).slice(1);
+  if (named.length === 0) return authorities;
+  const found = certificatesIn(authorities).filter((each) => named.includes(fingerprintOf(each)));
+  return found.length === 0 ? undefined : found.join("");
+}
+
+function fingerprintOf({ raw }: { readonly raw: Uint8Array }): string {
+  return hash("sha256", raw, "base64url");
 }

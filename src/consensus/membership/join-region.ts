@@ -14,9 +14,8 @@ import { addressesFrom, addressesTo, nodeFrom } from "../../storage/codecs/membe
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { refusalFrom } from "../peers/forward.ts";
 import { anyNodeCredentials, type PeerCertificates } from "../peers/peer-identity.ts";
-import { answerOf, peerClient } from "../peers/peer-channel.ts";
-import type { JoinReply } from "../peers/peer-service.ts";
-import { namedAuthorities } from "./join-token.ts";
+import { answerOf, peerClient, type JoinReply } from "../peers/peer-service.ts";
+import { namedAuthorities } from "./join-admission.ts";
 
 export interface JoinOptions {
   readonly identity: NodeIdentity;

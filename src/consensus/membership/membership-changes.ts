@@ -16,8 +16,12 @@ import { quorumSize } from "../../raft/quorum.ts";
 import { knownLeader, type RaftState } from "../../raft/state.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { tokenDigest } from "./join-admission.ts";
-import type { PeerActivity } from "../peers/peer-activity.ts";
-import { hasCaughtUp, lagOf, type PromotionSettings } from "./promotion.ts";
+import {
+  type PeerActivity,
+  hasCaughtUp,
+  lagOf,
+  type PromotionSettings,
+} from "./membership-upkeep.ts";
 import type { WaitOptions } from "../raft-group.ts";
 import type {
   JoinTicket,

@@ -1,5 +1,7 @@
-// Everything of a running node that follows from who is in its region: the ways to the others, who
-// may speak to it, what its leader sees to, and that it stops when it was removed.
+// Everything in a running node that follows from the membership: connections to peers, which
+// callers are accepted, the leader's membership work, leadership transfer at shutdown, and stopping
+// after removal.
+import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { logIndex, type LogIndex, type NodeId } from "../../base/ids.ts";
@@ -17,21 +19,19 @@ import type { Input } from "../../raft/input.ts";
 import { knownLeader, type RaftState } from "../../raft/state.ts";
 import type { NodeStore } from "../../storage/node-store.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
-import { Dismissals } from "./dismissals.ts";
-import { admit, type AdmissionParts, type JoinAttempt } from "./join-admission.ts";
-import { mintJoinToken } from "./join-token.ts";
-import { MembershipChanges } from "./membership-changes.ts";
-import { MembershipUpkeep } from "./membership-upkeep.ts";
-import { NodeRemovedError } from "./node-removed.ts";
-import { PeerActivity } from "../peers/peer-activity.ts";
+import { PeerActivity, MembershipUpkeep, type PromotionSettings } from "./membership-upkeep.ts";
 import type { CallerStanding, PeerGreeting } from "../peers/peer-greeting.ts";
 import type { PeerCertificates } from "../peers/peer-identity.ts";
 import { PeerLinks } from "../peers/peer-links.ts";
 import type { JoinReply } from "../peers/peer-service.ts";
-import type { PromotionSettings } from "./promotion.ts";
 import type { WaitOptions } from "../raft-group.ts";
+import type { JoinAttempt } from "../peers/peer-listener.ts";
+import { Dismissals } from "../peers/peer-link.ts";
+import { admit, type AdmissionDeps, mintJoinToken } from "./join-admission.ts";
+import { MembershipChanges } from "./membership-changes.ts";
+import { NodeRemovedError } from "./region-membership.ts";
 
-export interface EngineParts {
+export interface EngineDeps {
   readonly identity: NodeIdentity;
   readonly certificates: PeerCertificates;
   readonly incarnation: string;
@@ -66,52 +66,52 @@ export interface EngineParts {
 export class MembershipEngine {
   readonly links: PeerLinks;
   readonly changes: MembershipChanges;
-  readonly #parts: EngineParts;
+  readonly #deps: EngineDeps;
   readonly #upkeep: MembershipUpkeep;
   readonly #dismissals = new Dismissals();
   #membersVersion = -1;
   /** No entry after this one has changed the members. */
   #membersIndex = logIndex(0);
 
-  constructor(parts: EngineParts) {
-    this.#parts = parts;
-    const { store, clock, entropy } = parts;
+  constructor(deps: EngineDeps) {
+    this.#deps = deps;
+    const { store, clock, entropy } = deps;
     const view = store.state;
     const monotonicMs = (): number => clock.monotonicMs();
-    const activity = new PeerActivity(2 * parts.electionTimeoutMs);
+    const activity = new PeerActivity(2 * deps.electionTimeoutMs);
     this.links = new PeerLinks({
-      ...parts,
+      ...deps,
       view,
       book: store.addressBook,
       onBook: (book) => {
         store.rememberAddresses(book);
       },
       onBroken: (peer) => {
-        parts.give({ kind: "peer_unreachable", peer });
+        deps.give({ kind: "peer_unreachable", peer });
       },
       onRemoved: (dismissal) => {
         if (this.#dismissals.take(dismissal, view.configuration()) === "go") this.#park();
       },
     });
     this.changes = new MembershipChanges({
-      ...parts,
+      ...deps,
       view,
       monotonicMs,
       activity,
-      mintToken: () => mintJoinToken(entropy, parts.certificates.ca),
+      mintToken: () => mintJoinToken(entropy, deps.certificates.ca),
       addressesOf: (node) => this.#addressesOf(node),
       startTransfer: (to) => {
-        parts.give({ kind: "transfer", to });
+        deps.give({ kind: "transfer", to });
       },
-      successor: () => furthestFollower(parts.state()),
+      successor: () => furthestFollower(deps.state()),
     });
     this.#upkeep = new MembershipUpkeep({
-      ...parts,
+      ...deps,
       view,
       monotonicMs,
       activity,
       announcedBy: (node) =>
-        node === parts.identity.nodeId ? ownGreeting(parts) : this.links.greetingOf(node),
+        node === deps.identity.nodeId ? ownGreeting(deps) : this.links.greetingOf(node),
     });
   }
 
@@ -122,16 +122,16 @@ export class MembershipEngine {
 
   /** An entry was applied, or a snapshot has become the state. Throws `UnsupportedDataError`. */
   onApplied(): void {
-    const { membersVersion, appliedIndex } = this.#parts.store.state;
+    const { membersVersion, appliedIndex } = this.#deps.store.state;
     if (membersVersion === this.#membersVersion) return;
-    requireSupportedData(this.#view, this.#parts.featureLevel);
+    requireSupportedData(this.#view, this.#deps.featureLevel);
     this.#membersVersion = membersVersion;
     this.#membersIndex = appliedIndex;
     this.links.refresh();
   }
 
   onTick(): void {
-    for (const peer of this.links.gone()) this.#parts.give({ kind: "peer_gone", peer });
+    for (const peer of this.links.gone()) this.#deps.give({ kind: "peer_gone", peer });
     this.#upkeep.onTick();
   }
 
@@ -152,7 +152,7 @@ export class MembershipEngine {
     if (this.#view.removedNode(node) !== undefined) return "removed";
     if (members(this.#view.configuration()).has(node)) return "member";
     const isLinked = this.links.get(node) !== undefined;
-    const state = this.#parts.state();
+    const state = this.#deps.state();
     // Who follows a leader will hear of every member from it, and need not take anybody's word.
     return isLinked || !hearsLeader(state) || knownLeader(state) === node ? "known" : "stranger";
   }
@@ -163,14 +163,14 @@ export class MembershipEngine {
   }
 
   admit(attempt: JoinAttempt): Promise<JoinReply> {
-    const parts: AdmissionParts = {
-      ...this.#parts,
+    const deps: AdmissionDeps = {
+      ...this.#deps,
       view: this.#view,
       monotonicMs: () => this.#nowMs,
       linkTo: (node) => this.links.get(node),
       addressesOf: (node) => this.#addressesOf(node),
     };
-    return admit(parts, attempt);
+    return admit(deps, attempt);
   }
 
   close(): void {
@@ -179,25 +179,25 @@ export class MembershipEngine {
   }
 
   get #view() {
-    return this.#parts.store.state;
+    return this.#deps.store.state;
   }
 
   get #nowMs(): number {
-    return this.#parts.clock.monotonicMs();
+    return this.#deps.clock.monotonicMs();
   }
 
   #addressesOf(node: NodeId): MemberAddresses | undefined {
-    const { identity, ownAddresses } = this.#parts;
+    const { identity, ownAddresses } = this.#deps;
     const own = node === identity.nodeId ? ownAddresses : undefined;
     return own ?? this.links.addressesOf(node);
   }
 
   #park(): void {
-    this.#parts.onFatal(new NodeRemovedError(this.#parts.identity.nodeId));
+    this.#deps.onFatal(new NodeRemovedError(this.#deps.identity.nodeId));
   }
 }
 
-function ownGreeting({ ownAddresses, featureLevel }: EngineParts): PeerGreeting | undefined {
+function ownGreeting({ ownAddresses, featureLevel }: EngineDeps): PeerGreeting | undefined {
   return ownAddresses && { addresses: ownAddresses, featureLevel };
 }
 
@@ -215,4 +215,28 @@ export function furthestFollower(
       other.matchIndex - one.matchIndex || Number(other.isActive) - Number(one.isActive),
   );
   return fit[0]?.[0];
+}
+
+/** Between two looks whether the successor leads: a hand-over takes a few milliseconds. */
+const resignPollMs = 2;
+
+export interface ResigningNode {
+  readonly state: () => RaftState;
+  readonly give: (input: Input) => void;
+  readonly monotonicMs: () => number;
+  /** What the core itself grants a hand-over; it counts by ticks, and a stopped node has none. */
+  readonly patienceMs: number;
+}
+
+/** As `RaftNode.resign`. */
+export async function resign(node: ResigningNode): Promise<void> {
+  const successor = furthestFollower(node.state());
+  if (successor === undefined) return;
+  node.give({ kind: "transfer", to: successor });
+  const isHandingOver = (): boolean => {
+    const { role } = node.state();
+    return role.kind === "leader" && role.transfer !== undefined;
+  };
+  const untilMs = node.monotonicMs() + node.patienceMs;
+  while (isHandingOver() && node.monotonicMs() < untilMs) await pause(resignPollMs);
 }

@@ -1,6 +1,6 @@
-// What a leader sees to by itself, tick by tick: learners that have caught up become voters, and
-// whoever is reached elsewhere than its row says gets a new row. Whatever does not come about is
-// tried again; nobody waits for it.
+// The leader's automatic membership work, on each tick: it promotes learners that have caught up,
+// and announces members whose address or feature level changed. Failures are retried. Peer activity
+// is tracked here because the core clears its own flags at every quorum check.
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { CommandOutcome } from "../../machine/command.ts";
@@ -15,12 +15,10 @@ import type { StateView } from "../../machine/state-view.ts";
 import { members } from "../../raft/configuration.ts";
 import { mayChangeMembership } from "../../raft/membership.ts";
 import type { RaftState } from "../../raft/state.ts";
-import type { PeerActivity } from "../peers/peer-activity.ts";
 import type { PeerGreeting } from "../peers/peer-greeting.ts";
-import { Promotion, type PromotionSettings } from "./promotion.ts";
 import type { WaitOptions } from "../raft-group.ts";
 
-export interface UpkeepParts {
+export interface UpkeepDeps {
   readonly view: StateView;
   readonly state: () => RaftState;
   readonly monotonicMs: () => number;
@@ -41,19 +39,19 @@ const patienceMs = 5_000;
 const restMs = 500;
 
 export class MembershipUpkeep {
-  readonly #parts: UpkeepParts;
+  readonly #deps: UpkeepDeps;
   readonly #promotion: Promotion;
   #isBusy = false;
   #restUntilMs = 0;
 
-  constructor(parts: UpkeepParts) {
-    this.#parts = parts;
-    this.#promotion = new Promotion(parts.promotion, parts.activity);
+  constructor(deps: UpkeepDeps) {
+    this.#deps = deps;
+    this.#promotion = new Promotion(deps.promotion, deps.activity);
   }
 
   onTick(): void {
-    const { view, monotonicMs, activity } = this.#parts;
-    const state = this.#parts.state();
+    const { view, monotonicMs, activity } = this.#deps;
+    const state = this.#deps.state();
     const nowMs = monotonicMs();
     activity.look(state, nowMs);
     const promote = this.#promotion.ready(state, view, nowMs);
@@ -61,16 +59,16 @@ export class MembershipUpkeep {
     const options = { deadlineMs: nowMs + patienceMs };
     const announcement = this.#announcement(state);
     if (announcement !== undefined) {
-      this.#carryOut(this.#parts.propose(announcement, options));
+      this.#carryOut(this.#deps.propose(announcement, options));
     } else if (promote.length > 0 && mayChangeMembership(state)) {
       const change = { addLearners: [], promote, remove: [] };
       const command = { kind: "change_membership", change, newcomers: [] } as const;
-      this.#carryOut(this.#parts.proposeChange(command, options));
+      this.#carryOut(this.#deps.proposeChange(command, options));
     }
   }
 
   #announcement({ configuration }: RaftState): AnnounceMember | undefined {
-    const { view, announcedBy } = this.#parts;
+    const { view, announcedBy } = this.#deps;
     const levelOf = (node: NodeId): number => announcedBy(node)?.featureLevel ?? 0;
     // Lowest first, so that the data's level never passes that of a member still to be announced.
     const nodes = [...members(configuration)].sort((one, other) => levelOf(one) - levelOf(other));
@@ -92,7 +90,7 @@ export class MembershipUpkeep {
   #carryOut(proposed: Promise<CommandOutcome>): void {
     this.#isBusy = true;
     const rest = (): void => {
-      this.#restUntilMs = this.#parts.monotonicMs() + restMs;
+      this.#restUntilMs = this.#deps.monotonicMs() + restMs;
     };
     proposed
       .then(
@@ -101,7 +99,7 @@ export class MembershipUpkeep {
         },
         (error: unknown) => {
           rest();
-          if (!(error instanceof RefusedError)) this.#parts.onInternalError(error);
+          if (!(error instanceof RefusedError)) this.#deps.onInternalError(error);
         },
       )
       .finally(() => {
@@ -121,4 +119,87 @@ function isAnnounced(
 /** Leads, hands over to nobody, and has committed an entry of its own: what it sees is current. */
 function hasSettled({ role, commitIndex }: RaftState): boolean {
   return role.kind === "leader" && role.transfer === undefined && commitIndex >= role.firstOwnIndex;
+}
+
+export interface PromotionSettings {
+  /** A learner that lacks this many entries of the leader's log has not caught up. */
+  readonly lagEntries: number;
+  /** It must have kept up for so long. */
+  readonly stableMs: number;
+}
+
+export const promotionSettings: PromotionSettings = { lagEntries: 1_000, stableMs: 10_000 };
+
+/** How many entries of the leader's log the node is not known to have; nothing if none is known. */
+export function lagOf({ role, log }: RaftState, node: NodeId): number | undefined {
+  if (role.kind !== "leader") return undefined;
+  const progress = role.progress.get(node);
+  return progress === undefined ? undefined : log.lastIndex - progress.matchIndex;
+}
+
+/** Whether the node has what a voter needs, at this moment. */
+export function hasCaughtUp(
+  state: RaftState,
+  node: NodeId,
+  { lagEntries }: PromotionSettings,
+): boolean {
+  const lag = lagOf(state, node);
+  if (lag === undefined || state.role.kind !== "leader") return false;
+  return state.role.progress.get(node)?.mode === "replicate" && lag < lagEntries;
+}
+
+class Promotion {
+  readonly #settings: PromotionSettings;
+  readonly #activity: PeerActivity;
+  readonly #sinceMs = new Map<NodeId, number>();
+
+  constructor(settings: PromotionSettings, activity: PeerActivity) {
+    this.#settings = settings;
+    this.#activity = activity;
+  }
+
+  /** The learners that are to be voters now. Called with every tick, on whoever it is. */
+  ready(state: RaftState, view: StateView, nowMs: number): readonly NodeId[] {
+    const { learners } = state.configuration;
+    const fit = [...learners].filter(
+      (node) =>
+        view.member(node)?.intendedRole === "voter" &&
+        hasCaughtUp(state, node, this.#settings) &&
+        this.#activity.isActive(node, nowMs),
+    );
+    for (const node of this.#sinceMs.keys()) {
+      if (!fit.includes(node)) this.#sinceMs.delete(node);
+    }
+    return fit.filter((node) => {
+      const sinceMs = this.#sinceMs.get(node) ?? nowMs;
+      this.#sinceMs.set(node, sinceMs);
+      return nowMs - sinceMs >= this.#settings.stableMs;
+    });
+  }
+}
+
+export class PeerActivity {
+  readonly #windowMs: number;
+  readonly #heardMs = new Map<NodeId, number>();
+
+  /** `windowMs`: who was silent for longer is not active; two election timeouts are fair. */
+  constructor(windowMs: number) {
+    this.#windowMs = windowMs;
+  }
+
+  /** Called with every tick. */
+  look({ role }: RaftState, nowMs: number): void {
+    if (role.kind !== "leader") {
+      this.#heardMs.clear();
+      return;
+    }
+    for (const [peer, { isActive }] of role.progress) {
+      if (isActive) this.#heardMs.set(peer, nowMs);
+    }
+  }
+
+  isActive(peer: NodeId, nowMs: number): boolean {
+    const heardMs = this.#heardMs.get(peer);
+    return heardMs !== undefined && nowMs - heardMs <= this.#windowMs;
+  }
 }

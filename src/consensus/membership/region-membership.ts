@@ -1,6 +1,5 @@
-// What the rest of a node sees of its region's membership: who is in it, and how that is changed.
-// `RaftNode.membership` is one. One change at a time; whatever alters who counts goes through a
-// joint configuration (thesis 4.3).
+// The interface of membership to the rest of the node (`RaftNode.membership`). One change runs at a
+// time, and a change of voters goes through a joint configuration (thesis 4.3).
 import type { ClusterId, EpochMs, LogIndex, NodeId } from "../../base/ids.ts";
 import type { IntendedRole, MemberAddresses } from "../../machine/member-record.ts";
 import type { WaitOptions } from "../raft-group.ts";
@@ -84,4 +83,19 @@ export interface RegionMembership {
 
   /** Hands the lead to a voter. Refuses `unknown_node`, `not_a_voter`, `transfer_failed`. */
   transfer(node: NodeId, options: WaitOptions): Promise<void>;
+}
+
+/**
+ * The node was removed from its region and its id is burned: it must stop, and if it is started
+ * again it is told the same. Its data can be deleted.
+ */
+export class NodeRemovedError extends Error {
+  override readonly name = "NodeRemovedError";
+
+  constructor(node: string) {
+    super(
+      `Node "${node}" was removed from its region and stops for good. To bring this machine back, ` +
+        "delete its data directory and let it join as a new node, with a new id",
+    );
+  }
 }

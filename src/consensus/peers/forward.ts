@@ -1,18 +1,18 @@
-// A client's request on its way from this node to the leader: whole, never as a proposal, so that
-// the leader authorizes it, stamps it and plans it. Each way it can end is told apart: refused,
-// answered, never arrived, or nobody knows.
+// Forwards a client's request to the leader, which authorizes, timestamps and plans it. The
+// outcomes stay distinct: served, rejected, never sent, or unknown. A request that waits for a
+// leader continues as soon as one is known.
 import { status, type ServiceError } from "@grpc/grpc-js";
 import { RefusedError, refuseCall, type Refusal } from "../../contract/errors/errors.ts";
 import { logIndex, type NodeId } from "../../base/ids.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
+import type { ForwardedAnswer, ForwardedRequest, ReceivedRequest } from "../raft-group.ts";
 import type { PeerLink } from "./peer-link.ts";
 import type { HandOverReply } from "./peer-service.ts";
-import type { ForwardedAnswer, ForwardedRequest, ReceivedRequest } from "../raft-group.ts";
 
 /** The way to another node. */
 export type ForwardLink = Pick<PeerLink, "isUp" | "forward">;
 
-export interface ForwardParts {
+export interface ForwardDeps {
   readonly clusterId: string;
   readonly self: NodeId;
   /** Answers here, when this node has become the leader meanwhile. */
@@ -35,46 +35,46 @@ const pauseMs = 25;
  * its answer was lost.
  */
 export async function forwardToLeader(
-  parts: ForwardParts,
+  deps: ForwardDeps,
   request: ForwardedRequest,
 ): Promise<ForwardedAnswer> {
   for (;;) {
-    const remainingMs = request.deadlineMs - parts.monotonicMs();
-    if (remainingMs <= 0 || parts.isStopping?.() === true) throw refuseCall("no_leader", {});
+    const remainingMs = request.deadlineMs - deps.monotonicMs();
+    if (remainingMs <= 0 || deps.isStopping?.() === true) throw refuseCall("no_leader", {});
     if (request.signal?.aborted === true) throw refuseCall("timed_out", {});
-    const tried = parts.leader();
-    const answer = await tryOnce(parts, request, remainingMs);
+    const tried = deps.leader();
+    const answer = await tryOnce(deps, request, remainingMs);
     if (answer !== undefined) return answer;
-    await parts.pause(pauseMs, tried);
+    await deps.pause(pauseMs, tried);
   }
 }
 
 /** Nothing: the request has certainly not been carried out, and may be tried again. */
 async function tryOnce(
-  parts: ForwardParts,
+  deps: ForwardDeps,
   request: ForwardedRequest,
   remainingMs: number,
 ): Promise<ForwardedAnswer | undefined> {
-  const leader = parts.leader();
+  const leader = deps.leader();
   if (leader === undefined) return undefined;
-  const link = parts.linkTo(leader);
-  if (leader !== parts.self && link?.isUp !== true) return undefined;
+  const link = deps.linkTo(leader);
+  if (leader !== deps.self && link?.isUp !== true) return undefined;
   const answer =
     link === undefined
       ? // Whoever answers wipes the body, and there may be another try.
-        await parts.answerHere({
+        await deps.answerHere({
           ...request,
-          from: parts.self,
+          from: deps.self,
           body: Uint8Array.from(request.body),
         })
-      : answerFrom(await ask(parts, link, { request, remainingMs }));
+      : answerFrom(await ask(deps, link, { request, remainingMs }));
   // The node we took for the leader is not, any more: it did nothing.
   if (!answer.ok && answer.refusal.code === "no_leader") return undefined;
   return answer;
 }
 
 async function ask(
-  parts: ForwardParts,
+  deps: ForwardDeps,
   link: ForwardLink,
   { request, remainingMs }: { readonly request: ForwardedRequest; readonly remainingMs: number },
 ): Promise<HandOverReply> {
@@ -82,7 +82,7 @@ async function ask(
   try {
     return await link.forward(
       {
-        clusterId: parts.clusterId,
+        clusterId: deps.clusterId,
         operation,
         body,
         principal,
@@ -113,4 +113,34 @@ export function refusalFrom({ code, factsJson }: Fields<"Refusal">): Refusal {
   // It is a node of this cluster: what it refuses is one of the refusals we know.
   const facts: unknown = JSON.parse(factsJson ?? "{}");
   return { code, facts } as Refusal;
+}
+
+export class LeaderNews {
+  readonly #waiting = new Set<() => void>();
+  readonly #leader: () => NodeId | undefined;
+
+  constructor(leader: () => NodeId | undefined) {
+    this.#leader = leader;
+  }
+
+  /** Who leads may have changed. */
+  tell(): void {
+    if (this.#leader() !== undefined) for (const wake of this.#waiting) wake();
+  }
+
+  /** As `ForwardDeps.pause`. */
+  pause(ms: number, tried: NodeId | undefined): Promise<void> {
+    const leader = this.#leader();
+    // The news may have overtaken the old leader's refusal.
+    if (leader !== undefined && leader !== tried) return Promise.resolve();
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        clearTimeout(timer);
+        this.#waiting.delete(wake);
+        resolve();
+      };
+      const timer = setTimeout(wake, ms);
+      this.#waiting.add(wake);
+    });
+  }
 }

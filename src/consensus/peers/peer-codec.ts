@@ -1,15 +1,25 @@
-// Raft messages as PeerFrames and back. Entries travel as the bytes they have in the leader's log.
-import { logIndex, term, type LogIndex, type Term } from "../../base/ids.ts";
+// Encodes and decodes what peers exchange: Raft messages, status reports and snapshot offers.
+// Entries travel as the bytes that they have in the leader's log.
+import { logIndex, term, type LogIndex, type Term, nodeId } from "../../base/ids.ts";
 import type { AppendResponse, Message } from "../../raft/input.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
-import { decodeEntry, type StoredEntry } from "../../storage/codecs/entry-codec.ts";
+import { decodeEntry, type StoredEntry, chainLength } from "../../storage/codecs/entry-codec.ts";
 import {
   counterOf,
   internal,
   MalformedBytesError,
   present,
   type Fields,
+  idOf,
 } from "../../storage/codecs/internal-codec.ts";
+import {
+  digestBytes,
+  digestLength,
+  digestOf,
+  type StateDigest,
+} from "../../storage/codecs/state-digest.ts";
+import type { Space } from "../../storage/disk-space.ts";
+import type { SnapshotMeta } from "../../storage/snapshots/snapshot-rows.ts";
 
 type RaftFields = Fields<"RaftMessage">;
 type Decoded = ReturnType<typeof internal.RaftMessage.decode>;
@@ -173,4 +183,128 @@ function positionFrom(fields: Fields<"Position"> | null | undefined): LogPositio
 
 function indexFrom(field: number | null | undefined): LogIndex {
   return logIndex(counterOf(field, "a log index"));
+}
+
+/** What the state added up to once the entry at `index` was applied. */
+export interface Checkpoint {
+  readonly index: LogIndex;
+  readonly digest: StateDigest;
+}
+
+export interface PeerReport {
+  readonly space: Space;
+  /** It is without the region's keys. */
+  readonly isLocked: boolean;
+  readonly checkpoints: readonly Checkpoint[];
+  /** Empty if the node has none to compare. */
+  readonly commonSettings: Uint8Array;
+  /** Absent from a release that does not report it. */
+  readonly wallClockMs?: number;
+  /** Its release; absent from 0.1.0. */
+  readonly version?: string;
+}
+
+/** Nobody tells more than a few; more are somebody's mistake. */
+const checkpointsMax = 16;
+const maxVersionLength = 64;
+
+export function encodeReport(report: PeerReport): Fields<"PeerFrame"> {
+  const { space, isLocked, checkpoints, commonSettings, wallClockMs, version } = report;
+  return {
+    report: {
+      commonSettings,
+      wallClockMs,
+      version,
+      lowSpace: space === "low",
+      locked: isLocked,
+      checkpoints: checkpoints.map(({ index, digest }) => ({ index, digest: digestBytes(digest) })),
+    },
+  };
+}
+
+/** Throws `MalformedBytesError` for anything but a report. */
+export function decodeReport(report: Fields<"PeerReport">): PeerReport {
+  const { lowSpace, locked, checkpoints, commonSettings } = report;
+  const told = checkpoints ?? [];
+  if (told.length > checkpointsMax) {
+    throw new MalformedBytesError("Cannot read a report: it tells too much");
+  }
+  const wallClockMs = counterOf(report.wallClockMs, "a wall clock");
+  const version = report.version?.slice(0, maxVersionLength) ?? "";
+  return {
+    ...(wallClockMs > 0 && { wallClockMs }),
+    ...(version !== "" && { version }),
+    space: lowSpace === true ? "low" : "enough",
+    isLocked: locked === true,
+    checkpoints: told.map(checkpointFrom),
+    commonSettings: Uint8Array.from(commonSettings ?? []),
+  };
+}
+
+function checkpointFrom({ index, digest }: Fields<"Checkpoint">): Checkpoint {
+  if (digest?.length !== digestLength) {
+    throw new MalformedBytesError("Cannot read a checkpoint: its digest has another length");
+  }
+  return { index: logIndex(counterOf(index, "a checkpoint's index")), digest: digestOf(digest) };
+}
+
+export type OfferFields = Fields<"SnapshotOffer">;
+
+export function encodeOffer(hello: Fields<"Hello">, inTerm: Term, meta: SnapshotMeta): OfferFields {
+  const { snapshotId, position, chain, configuration, digest, rowCount } = meta;
+  return {
+    hello,
+    term: inTerm,
+    snapshotId,
+    position,
+    chain,
+    configuration: {
+      voters: [...configuration.voters],
+      outgoingVoters: [...configuration.outgoingVoters],
+      learners: [...configuration.learners],
+    },
+    digest: digestBytes(digest),
+    rowCount,
+  };
+}
+
+/** Throws `MalformedBytesError`. */
+export function decodeOffer(offer: OfferFields): {
+  readonly term: Term;
+  readonly meta: SnapshotMeta;
+} {
+  const position = present(offer.position, "a snapshot's position");
+  const configuration = present(offer.configuration, "a snapshot's configuration");
+  const ids = (names: readonly string[] | null | undefined) =>
+    new Set((names ?? []).map((name) => nodeId(idOf(name, "a snapshot's member"))));
+  return {
+    term: term(counterOf(offer.term, "a snapshot's term")),
+    meta: {
+      snapshotId: idOf(offer.snapshotId, "a snapshot's id"),
+      position: {
+        index: logIndex(counterOf(position.index, "a snapshot's index")),
+        term: term(counterOf(position.term, "a snapshot's last term")),
+      },
+      chain: bytesOf(offer.chain, { length: chainLength, what: "a snapshot's chain" }),
+      configuration: {
+        voters: ids(configuration.voters),
+        outgoingVoters: ids(configuration.outgoingVoters),
+        learners: ids(configuration.learners),
+      },
+      digest: digestOf(
+        bytesOf(offer.digest, { length: digestLength, what: "a snapshot's digest" }),
+      ),
+      rowCount: counterOf(offer.rowCount, "a snapshot's count of rows"),
+    },
+  };
+}
+
+/** One of another length would be found out when it is too late. */
+function bytesOf(
+  field: Uint8Array | null | undefined,
+  { length, what }: { readonly length: number; readonly what: string },
+): Uint8Array {
+  const bytes = present(field, what);
+  if (bytes.length === length) return bytes;
+  throw new MalformedBytesError(`Cannot read ${what}: it has another length`);
 }

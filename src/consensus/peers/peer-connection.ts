@@ -1,7 +1,7 @@
-// Calls to one peer over our own HTTP/2. A call that finds no connection makes one, but no call is
-// made twice: whether that would do harm only its caller knows.
+// Calls to one peer over our own HTTP/2. A call connects if necessary, but is never retried: only
+// the caller knows whether that is safe.
 import { lookup } from "node:dns";
-import { Socket } from "node:net";
+import { Socket, type LookupFunction } from "node:net";
 import { connect } from "node:tls";
 import { status, type MethodDefinition } from "@grpc/grpc-js";
 import type { EndSignal } from "../../base/call-end.ts";
@@ -16,9 +16,8 @@ import {
   type OnHandshakeFailure,
   type PeerTrust,
 } from "./peer-identity.ts";
-import { peerLimits } from "./peer-limits.ts";
-import { isRefusal, oneAtATime } from "./peer-lookup.ts";
 import {
+  peerLimits,
   peerMessageBytesMax,
   peerService,
   type PeerFrame,
@@ -204,4 +203,31 @@ function replyOrNothing<Request, Reply>(
     if (error instanceof MalformedBytesError) return undefined;
     throw error;
   }
+}
+
+type OnFound = Parameters<LookupFunction>[2];
+
+/**
+ * For the connections to one name, which follow each other. A look-up cannot be called off, and
+ * holds one of the threads that also write to the disk: so there is one at a time, and its answer
+ * goes to whoever asked last.
+ */
+export function oneAtATime(lookup: LookupFunction): LookupFunction {
+  let waiting: OnFound | undefined;
+  return (name, options, onFound) => {
+    const isUnderWay = waiting !== undefined;
+    waiting = onFound;
+    if (isUnderWay) return;
+    lookup(name, options, (...found) => {
+      const latest = waiting;
+      waiting = undefined;
+      latest?.(...found);
+    });
+  };
+}
+
+/** Whether nobody listens there. Of a name with several addresses, each has failed in its way. */
+export function isRefusal(error: NodeJS.ErrnoException | undefined): boolean {
+  if (error instanceof AggregateError) return (error.errors as Error[]).some(isRefusal);
+  return error?.code === "ECONNREFUSED";
 }

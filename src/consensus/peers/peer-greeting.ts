@@ -1,4 +1,5 @@
-// Who may speak on a connection between nodes, and what it must say first.
+// The peer handshake: which callers are accepted, and what they must send first. Only one process
+// may speak for a node; two, as from a cloned disk, could vote twice in a term.
 import type { NodeId } from "../../base/ids.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
@@ -65,4 +66,35 @@ export function objectionToGreeting(
     return `node "${caller}" gives an address that is none`;
   }
   return undefined;
+}
+
+interface Speaker {
+  readonly incarnation: string;
+  streams: number;
+}
+
+export class PeerSpeakers {
+  readonly #speakers = new Map<NodeId, Speaker>();
+
+  /**
+   * Whether the process may speak as the node, until `end` of what is given back: nothing while
+   * another one has a stream open. One that died has none: its connections end with it, and those
+   * of a machine that is gone do two seconds later.
+   */
+  begin(node: NodeId, incarnation: string): { readonly end: () => void } | undefined {
+    const known = this.#speakers.get(node);
+    if (known !== undefined && known.incarnation !== incarnation) return undefined;
+    const speaker = known ?? { incarnation, streams: 0 };
+    speaker.streams += 1;
+    this.#speakers.set(node, speaker);
+    let isOver = false;
+    return {
+      end: () => {
+        if (isOver) return;
+        isOver = true;
+        speaker.streams -= 1;
+        if (speaker.streams === 0) this.#speakers.delete(node);
+      },
+    };
+  }
 }

@@ -1,23 +1,18 @@
-// The way to one peer: a connection of its own, one stream for Raft messages, made again whenever
-// it breaks. Messages are dropped rather than kept when it is down or full: Raft sends anew, and
-// what it would send by then is better.
+// The connection to one peer, with one stream for Raft messages that is reopened when it breaks.
+// While it is down or full, messages are dropped, because Raft will send newer ones. A peer can
+// also report this node's removal: see "When a removed node stops" in DESIGN.md.
 import { Metadata, type ClientDuplexStream } from "@grpc/grpc-js";
 import { nodeId, type NodeId, type Term } from "../../base/ids.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { addressesTo } from "../../storage/codecs/member-fields.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
-import type { SnapshotMeta } from "../../storage/snapshots/snapshot-meta.ts";
-import type { Dismissal } from "../membership/dismissals.ts";
-import { peerClient } from "./peer-channel.ts";
+import type { SnapshotMeta } from "../../storage/snapshots/snapshot-rows.ts";
+import { encodeOffer } from "./peer-codec.ts";
+import { members, type Configuration } from "../../raft/configuration.ts";
+import { quorumSize } from "../../raft/quorum.ts";
 import {
-  PeerConnection,
-  type ExchangeEnd,
-  type ExchangeStream,
-  type Patience,
-} from "./peer-connection.ts";
-import { credentialsOf, type OnHandshakeFailure, type PeerTrust } from "./peer-identity.ts";
-import {
+  peerClient,
   peerProtocol,
   peerService,
   type HandOverReply,
@@ -29,7 +24,13 @@ import {
   type SnapshotFrame,
   type SnapshotReply,
 } from "./peer-service.ts";
-import { encodeOffer } from "../snapshots/snapshot-codec.ts";
+import {
+  PeerConnection,
+  type ExchangeEnd,
+  type ExchangeStream,
+  type Patience,
+} from "./peer-connection.ts";
+import { credentialsOf, type OnHandshakeFailure, type PeerTrust } from "./peer-identity.ts";
 
 const queueBytesMax = 16 * 1024 * 1024;
 /** A peer that takes the connection and does not greet is as good as none. */
@@ -39,7 +40,7 @@ const connectingMsMax = 16_000;
 /** A way that was open is tried again soon: if a leader has died, the next tick is to know. */
 const reconnectMs = { afterOpen: 25, again: 100 };
 
-export interface PeerLinkParts {
+export interface PeerLinkDeps {
   readonly identity: NodeIdentity;
   readonly peer: NodeId;
   /** `host:port`. */
@@ -61,7 +62,7 @@ export interface PeerLinkParts {
 }
 
 export class PeerLink {
-  readonly #parts: PeerLinkParts;
+  readonly #deps: PeerLinkDeps;
   #connection: PeerConnection;
   #otherConnection: PeerConnection | undefined;
   readonly #hello: Fields<"Hello">;
@@ -74,18 +75,18 @@ export class PeerLink {
   #tooLate: NodeJS.Timeout | undefined;
   #patienceMs = greetingMs;
 
-  constructor(parts: PeerLinkParts) {
-    this.#parts = parts;
+  constructor(deps: PeerLinkDeps) {
+    this.#deps = deps;
     this.#hello = {
-      clusterId: parts.identity.clusterId,
-      from: parts.identity.nodeId,
-      to: parts.peer,
+      clusterId: deps.identity.clusterId,
+      from: deps.identity.nodeId,
+      to: deps.peer,
       protocol: peerProtocol,
-      incarnation: parts.incarnation,
-      addresses: parts.ownAddresses && addressesTo(parts.ownAddresses),
-      featureLevel: parts.featureLevel,
+      incarnation: deps.incarnation,
+      addresses: deps.ownAddresses && addressesTo(deps.ownAddresses),
+      featureLevel: deps.featureLevel,
     };
-    const { address, otherAddress, trust, onHandshakeFailure } = parts;
+    const { address, otherAddress, trust, onHandshakeFailure } = deps;
     const connectionTo = (to: string): PeerConnection =>
       new PeerConnection(to, trust, onHandshakeFailure);
     this.#connection = connectionTo(address);
@@ -128,7 +129,7 @@ export class PeerLink {
 
   /** A stream for one snapshot, on a connection of its own that ends with it. */
   openSnapshot(term: Term, meta: SnapshotMeta): ClientDuplexStream<SnapshotFrame, SnapshotReply> {
-    const client = peerClient(this.#connection.address, credentialsOf(this.#parts.trust));
+    const client = peerClient(this.#connection.address, credentialsOf(this.#deps.trust));
     const stream = client.SendSnapshot(new Metadata());
     stream.on("close", () => {
       client.close();
@@ -167,7 +168,7 @@ export class PeerLink {
 
   #take(stream: ExchangeStream, { hello: greeting, removed }: PeerReply): void {
     if (removed) {
-      this.#parts.onRemoved?.(dismissalFrom(this.#parts.peer, removed));
+      this.#deps.onRemoved?.(dismissalFrom(this.#deps.peer, removed));
       this.#break(stream);
       return;
     }
@@ -203,7 +204,7 @@ export class PeerLink {
     clearTimeout(this.#tooLate);
     stream.cancel();
     if (this.#isClosed) return;
-    this.#parts.onBroken(this.#parts.peer);
+    this.#deps.onBroken(this.#deps.peer);
     this.#retry = setTimeout(() => {
       this.#connect();
     }, waitMs);
@@ -213,4 +214,27 @@ export class PeerLink {
 function dismissalFrom(from: NodeId, { voters }: Fields<"Removed">): Dismissal {
   const named = (voters ?? []).filter((voter) => voter !== "").map(nodeId);
   return { from, voters: new Set(named) };
+}
+
+/** "You are removed", from a node that has it on its disk. */
+export interface Dismissal {
+  readonly from: NodeId;
+  /** Who votes, by the same disk. */
+  readonly voters: ReadonlySet<NodeId>;
+}
+
+export class Dismissals {
+  readonly #tellers = new Set<NodeId>();
+
+  /**
+   * `go` once every quorum has a voter that has told this node: one alone may be the next to fail.
+   * A voter that is not in its `own` configuration is never called, and so not waited for.
+   */
+  take({ from, voters }: Dismissal, own: Configuration): "go" | "stay" {
+    // Nobody asks a learner for its vote, so nobody would learn anything from it.
+    if (!voters.has(from)) return "stay";
+    this.#tellers.add(from);
+    const silent = [...members(own)].filter((node) => voters.has(node) && !this.#tellers.has(node));
+    return silent.length < quorumSize(voters) ? "go" : "stay";
+  }
 }

@@ -5,12 +5,11 @@ import type { MemberAddresses } from "../../machine/member-record.ts";
 import { hasSameAddresses } from "../../machine/membership.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { members } from "../../raft/configuration.ts";
-import type { AddressBook } from "../../storage/state/member-rows.ts";
+import type { AddressBook } from "../../storage/codecs/member-fields.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
-import type { Dismissal } from "../membership/dismissals.ts";
+import { type Dismissal, PeerLink } from "./peer-link.ts";
 import type { PeerGreeting } from "./peer-greeting.ts";
 import { trustInNode, type OnHandshakeFailure, type PeerCertificates } from "./peer-identity.ts";
-import { PeerLink } from "./peer-link.ts";
 
 export interface PeerLinksParts {
   readonly identity: NodeIdentity;

@@ -11,7 +11,7 @@ import type { Message } from "../../raft/input.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { addressesFrom } from "../../storage/codecs/member-fields.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
-import { decodeMessage } from "./peer-codec.ts";
+import { decodeMessage, decodeReport, type PeerReport } from "./peer-codec.ts";
 import {
   greetingFrom,
   isReachable,
@@ -20,8 +20,8 @@ import {
   objectionToGreeting,
   type CallerStanding,
   type PeerGreeting,
+  PeerSpeakers,
 } from "./peer-greeting.ts";
-import type { JoinAttempt } from "../membership/join-admission.ts";
 import { openPeerPort, type PeerPort, type PeerPortParts } from "./peer-port.ts";
 import {
   peerProtocol,
@@ -35,10 +35,17 @@ import {
   type PeerReply,
 } from "./peer-service.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../raft-group.ts";
-import { decodeReport, type PeerReport } from "./report-codec.ts";
-import { PeerSpeakers } from "./peer-speakers.ts";
-import { receiveSnapshot } from "../snapshots/snapshot-listener.ts";
-import type { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
+import { receiveSnapshot, type SnapshotReceiver } from "./snapshot-receiver.ts";
+
+/** What a newcomer asks for. */
+export interface JoinAttempt {
+  readonly nodeId: NodeId;
+  readonly token: string;
+  readonly addresses: MemberAddresses;
+  readonly deadlineMs: number;
+  /** One that a member forwarded is not forwarded again. */
+  readonly way: "direct" | "forwarded";
+}
 
 export interface PeerListenerParts extends PeerPortParts {
   /** What a node is to this one, now. Its certificate outlives its removal. */

@@ -17,8 +17,7 @@ import {
   type OnHandshakeFailure,
   type PeerCertificates,
 } from "./peer-identity.ts";
-import { peerLimits } from "./peer-limits.ts";
-import { peerMessageBytesMax, peerService, type PeerHandlers } from "./peer-service.ts";
+import { peerLimits, peerMessageBytesMax, peerService, type PeerHandlers } from "./peer-service.ts";
 
 export interface PeerPortParts {
   readonly identity: NodeIdentity;

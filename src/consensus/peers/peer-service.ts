@@ -1,14 +1,20 @@
-// The Peer service of peer.proto as grpc-js wants it, over the static codecs.
-import type {
-  ClientDuplexStream,
-  ClientUnaryCall,
-  handleBidiStreamingCall,
-  handleUnaryCall,
-  MethodDefinition,
-  requestCallback,
-  ServerInterceptingCallInterface,
-  CallOptions,
-  Metadata,
+// The Peer service of peer.proto: its methods, its connection limits, and a grpc-js client for the
+// rare calls that get their own connection (snapshots and join requests). One connection carries
+// all forwarded calls, so the limits bound a faulty node, not a busy one.
+import {
+  type ClientDuplexStream,
+  type ClientUnaryCall,
+  type handleBidiStreamingCall,
+  type handleUnaryCall,
+  type MethodDefinition,
+  type requestCallback,
+  type ServerInterceptingCallInterface,
+  type CallOptions,
+  type Metadata,
+  makeGenericClientConstructor,
+  type ChannelCredentials,
+  type ChannelOptions,
+  type ServiceError,
 } from "@grpc/grpc-js";
 import {
   decodeAs,
@@ -18,6 +24,8 @@ import {
   type Codec,
   type Fields,
 } from "../../storage/codecs/internal-codec.ts";
+import type { PortLimits } from "../../http2/http2-connection.ts";
+import { peerServerName } from "./peer-identity.ts";
 
 /** Bumped when nodes of two releases could misunderstand each other. */
 export const peerProtocol = 1;
@@ -121,4 +129,59 @@ function frameOrNothing(bytes: Uint8Array): PeerFrame {
     if (error instanceof MalformedBytesError) return {};
     throw error;
   }
+}
+
+/** Beyond so many, forwarded calls wait where they come from. */
+const streams = 32_768;
+/** All calls may be given up at once, when a leader stalls: Raft's stream must outlive that. */
+const ofAllCalls = { capacity: 2 * streams, perSecond: streams };
+
+export const peerLimits: PortLimits = {
+  streams,
+  // With less, an append or a chunk of a snapshot takes several round trips. No more: a ping waits
+  // behind it, and has a second. That takes 10 Mbit/s between nodes.
+  windowBytes: 1024 * 1024,
+  heldBytes: 64 * 1024 * 1024,
+  brokenStreams: ofAllCalls,
+  idleFrames: ofAllCalls,
+  // Whoever is frozen or gone is given up after about two seconds.
+  keepAlive: { silentMs: 500, answerMs: 1_000, lookEveryMs: 250 },
+};
+
+const channelOptions: ChannelOptions = {
+  // Far shorter than an election: grpc-js waits up to two minutes by itself.
+  "grpc.initial_reconnect_backoff_ms": 50,
+  "grpc.max_reconnect_backoff_ms": 250,
+  "grpc.keepalive_time_ms": 1_000,
+  "grpc.keepalive_timeout_ms": 1_000,
+  "grpc.keepalive_permit_without_calls": 1,
+  "grpc.use_local_subchannel_pool": 1,
+  "grpc.enable_retries": 0,
+  "grpc.enable_http_proxy": 0,
+  "grpc.ssl_target_name_override": peerServerName,
+  "grpc.service_config_disable_resolution": 1,
+  "grpc.max_receive_message_length": peerMessageBytesMax,
+  "grpc.max_send_message_length": peerMessageBytesMax,
+};
+
+const PeerClientConstructor = makeGenericClientConstructor(peerService, "Peer");
+
+/** A connection to the Peer service of one node. */
+export function peerClient(address: string, credentials: ChannelCredentials): PeerClient {
+  const client = new PeerClientConstructor(address, credentials, channelOptions);
+  return client as unknown as PeerClient;
+}
+
+/** The answer of one call. Rejects with its `ServiceError`. */
+export function answerOf<Reply>(
+  deadlineMs: number,
+  call: (options: CallOptions, answer: requestCallback<Reply>) => void,
+): Promise<Reply> {
+  return new Promise((resolve, reject) => {
+    const answer = (error: ServiceError | null, reply?: Reply): void => {
+      if (error === null && reply !== undefined) resolve(reply);
+      else reject(error ?? new Error("Cannot read the leader's answer: it is empty"));
+    };
+    call({ deadline: Date.now() + deadlineMs }, answer);
+  });
 }

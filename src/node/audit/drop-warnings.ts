@@ -1,5 +1,5 @@
 // Says in the log when a sink drops records: at once, and then once a minute while it goes on.
-import type { AuditSink } from "../../audit/audit-sink.ts";
+import type { AuditSink } from "../../audit/audit-sinks.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Log } from "../../observability/log.ts";
 

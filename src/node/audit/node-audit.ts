@@ -1,13 +1,10 @@
 // The audit trail of a running node, from its configuration: its files, its other sinks, and what
 // the calls of both wires are recorded with.
 import { ConfigurationError } from "../../base/configuration-error.ts";
-import type { AuditSink } from "../../audit/audit-sink.ts";
+import { type AuditSink, CollectorSink, httpsPost, streamSink } from "../../audit/audit-sinks.ts";
 import { AuditTrail, type TrailHealth } from "../../audit/audit-trail.ts";
 import type { ChainHead } from "../../audit/chain.ts";
-import { CollectorSink } from "../../audit/collector-sink.ts";
-import { httpsPost } from "../../audit/https-post.ts";
-import { serviceEvent, type ServiceEventParts } from "../../audit/service-event.ts";
-import { streamSink } from "../../audit/stream-sink.ts";
+import { serviceEvent, type ServiceEventParts } from "../../audit/audit-event.ts";
 import { openTrailFolder } from "../../audit/trail-writer.ts";
 import type { TrailSigner } from "../../audit/trail-signature.ts";
 import { later, type Clock } from "../../base/clock.ts";

@@ -1,7 +1,6 @@
 // The store that a destination names, and a backup read from one and checked.
 import { createHash } from "node:crypto";
-import { ChunkReader } from "../../storage/backups/backup-file.ts";
-import { checkBackup } from "../../storage/backups/backup-reader.ts";
+import { ChunkReader, checkBackup } from "../../storage/backups/backup-reader.ts";
 import { parseS3Url } from "../../storage/backups/s3-url.ts";
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
 import type { BackupStore } from "./backup-store.ts";

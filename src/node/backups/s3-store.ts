@@ -1,6 +1,6 @@
 // Backups under a prefix of an S3 bucket. A large one is a multipart upload, a part at a time.
 import { utf8 } from "../../base/bytes.ts";
-import { ChunkReader } from "../../storage/backups/backup-file.ts";
+import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import type { S3Url } from "../../storage/backups/s3-url.ts";
 import { StoreError, type BackupStore } from "./backup-store.ts";
 import type { S3Access } from "./s3-access.ts";

@@ -62,8 +62,7 @@ export async function bringUp(launch: Launch): Promise<void> {
 async function requestUnsealing({ node, directory, report }: Launch): Promise<void> {
   const { view } = node.services.group;
   const canCreateKeys = (): boolean =>
-    existsSync(directory.pendingAdminEnv) &&
-    hasLeader(node.services);
+    existsSync(directory.pendingAdminEnv) && hasLeader(node.services);
   await until(() => view.keyring() !== undefined || canCreateKeys());
   report({ kind: view.keyring() === undefined ? "needs_seal" : "sealed" });
 }

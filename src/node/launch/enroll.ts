@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Refusal } from "../../contract/errors/errors.ts";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import type { JoinToken } from "../../contract/join-token.ts";
-import { namedAuthorities } from "../../consensus/membership/join-token.ts";
+import { namedAuthorities } from "../../consensus/membership/join-admission.ts";
 import { peerServerName } from "../../consensus/peers/peer-identity.ts";
 import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts";
 import { TemporaryFailure } from "../exit.ts";

@@ -1,6 +1,6 @@
 // What a node tells of itself besides what it counts: read when somebody asks for the metrics.
 import type { Clock } from "../../base/clock.ts";
-import type { RaftNode } from "../../consensus/raft-node.ts";
+import type { RaftNode } from "../../consensus/runtime/raft-node.ts";
 import type { Figure, NodeMetrics, Sample } from "../../observability/node-metrics.ts";
 import type { RotationCounts } from "../../rotation/rotation-counts.ts";
 import type { KeyringHolder } from "../../services/parts.ts";

@@ -4,15 +4,18 @@ import { open } from "node:fs/promises";
 import { hex, textOf } from "../../base/bytes.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import { authorityPlace } from "../../services/region-authority.ts";
-import { ChunkReader } from "../../storage/backups/backup-file.ts";
-import { readBackup, type BackupReading } from "../../storage/backups/backup-reader.ts";
-import { BackupError } from "../../storage/backups/backup-records.ts";
-import { recordRowKey, rowKindOf } from "../../storage/keys.ts";
+import {
+  ChunkReader,
+  readBackup,
+  type BackupReading,
+} from "../../storage/backups/backup-reader.ts";
+import { BackupError } from "../../storage/backups/backup-format.ts";
+import { recordRowKey, rowKindOf } from "../../storage/codecs/keys.ts";
 import { decodeLineage, type LineageStep } from "../../storage/codecs/lineage-row.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { decodeKeyring, decodeRecord, decodeSecret } from "../../storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
-import { digestBytes } from "../../storage/state/state-digest.ts";
+import { digestBytes } from "../../storage/codecs/state-digest.ts";
 import { StoreError } from "../backups/backup-store.ts";
 import { checkChunks, type CheckedBytes } from "../backups/open-store.ts";
 import { loadConfiguration } from "../config/config.ts";

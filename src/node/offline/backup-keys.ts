@@ -17,7 +17,7 @@ import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 import { decodeKey, loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import { ShareCollection } from "../../services/unsealing/share-collection.ts";
 import { commandSource } from "../../services/unsealing/unseal-key-sources.ts";
-import { ChunkReader } from "../../storage/backups/backup-file.ts";
+import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import { loadConfiguration } from "../config/config.ts";
 import type { CheckedBackup } from "./backup-facts.ts";
 import { isStandardInput } from "./backup-source.ts";

@@ -2,7 +2,7 @@
 // an S3 prefix stands for the newest scheduled backup in it.
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
-import { BackupError } from "../../storage/backups/backup-records.ts";
+import { BackupError } from "../../storage/backups/backup-format.ts";
 import { parseS3Url, type S3Url } from "../../storage/backups/s3-url.ts";
 import { parseBackupName, type BackupStore } from "../backups/backup-store.ts";
 import { openStore } from "../backups/open-store.ts";

@@ -1,6 +1,6 @@
 // Whether a state makes sense beyond its checksums: what belongs together is all there.
 import type { OrderedName, StateView } from "../../machine/state-view.ts";
-import type { BackupCounts } from "../../storage/backups/backup-header.ts";
+import type { BackupCounts } from "../../storage/backups/backup-format.ts";
 import type { NodeStore } from "../../storage/node-store.ts";
 import { OfflineRefusal } from "./report.ts";
 

@@ -3,8 +3,8 @@ import { hex } from "../../base/bytes.ts";
 import type { InspectDataOrder } from "../../contract/local/offline-order.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
 import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
-import { holdsData } from "../../storage/data-presence.ts";
-import { digestBytes } from "../../storage/state/state-digest.ts";
+import { holdsData } from "../../storage/floor-file.ts";
+import { digestBytes } from "../../storage/codecs/state-digest.ts";
 import { nodeDirectory } from "../launch/node-directory.ts";
 import { time, type Fact, type Report } from "./report.ts";
 

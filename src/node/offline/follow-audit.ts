@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { filesOfNode, parseTrailFileName, trailFileName } from "../../audit/trail-file-name.ts";
+import { filesOfNode, parseTrailFileName, trailFileName } from "../../audit/trail-files.ts";
 import type { FollowAuditOrder } from "../../contract/local/offline-order.ts";
 import { printOut } from "../../base/terminal.ts";
 import { eventsIn, lineOf, newest, type FoundEvent } from "./search-audit.ts";

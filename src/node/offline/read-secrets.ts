@@ -14,7 +14,15 @@ import { keyIdOf } from "../../secrets/data-keys.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
 import { currentLabel, type SealedValue, type SecretRecord } from "../../secrets/secret.ts";
 import { materialWithRef } from "../../services/keys/key-material-of.ts";
-import { keyBytes, keyText } from "../../storage/codecs/key-text.ts";
+import {
+  keyBytes,
+  keyText,
+  policyRowKey,
+  recordRowKey,
+  rowKindOf,
+  secretRowKey,
+  valueRowKey,
+} from "../../storage/codecs/keys.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import {
   decodePolicy,
@@ -23,13 +31,6 @@ import {
   decodeStoredSecret,
   decodeValue,
 } from "../../storage/codecs/row-codec.ts";
-import {
-  policyRowKey,
-  recordRowKey,
-  rowKindOf,
-  secretRowKey,
-  valueRowKey,
-} from "../../storage/keys.ts";
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
 import { factsOf, readWholeBackup } from "./backup-facts.ts";
 import { openBackupKeys, proveUnsealKey } from "./backup-keys.ts";

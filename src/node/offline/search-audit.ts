@@ -1,6 +1,6 @@
 // Finds records in audit trails: by who asked, for which secret, for what, and when.
 import type { AuditEvent } from "../../audit/audit-event.ts";
-import { recordLines } from "../../audit/record-lines.ts";
+import { recordLines } from "../../audit/chain.ts";
 import type { SearchAuditOrder } from "../../contract/local/offline-order.ts";
 import { closestWord } from "../../base/closest-word.ts";
 import { printErr } from "../../base/terminal.ts";

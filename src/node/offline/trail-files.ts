@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { filesOfNode, parseTrailFileName } from "../../audit/trail-file-name.ts";
+import { filesOfNode, parseTrailFileName } from "../../audit/trail-files.ts";
 import type { TrailText, VerifyOptions } from "../../audit/verify-trail.ts";
 import { OfflineRefusal } from "./report.ts";
 

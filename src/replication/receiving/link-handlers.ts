@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { hasSameBytes, utf8 } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { LinkKeys } from "../../crypto/link-keys.ts";
+import type { LinkKeys } from "../../crypto/curve-keys.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { openParcel, parcelDigest, type ParcelPlace } from "../../crypto/region-parcel.ts";
 import type { KnownRegion, RegionCursor } from "../../generated/record-types.ts";

@@ -3,7 +3,7 @@
 import { storedSecretArn } from "../../base/arn.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring, ValueHome } from "../../crypto/keyring.ts";
-import { LinkKeys } from "../../crypto/link-keys.ts";
+import { LinkKeys } from "../../crypto/curve-keys.ts";
 import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 import type { RegionIdentity } from "../../generated/record-types.ts";
 import { changeRecords } from "../../services/change-records.ts";

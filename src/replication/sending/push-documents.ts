@@ -1,7 +1,7 @@
 // The home's side of a link, one round at a time: see what the other region is owed, ask what it
 // lacks, send that, and write down what it answered. Nothing of a round has to be remembered.
 import type { ClusterId } from "../../base/ids.ts";
-import type { LinkKeys } from "../../crypto/link-keys.ts";
+import type { LinkKeys } from "../../crypto/curve-keys.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexedName, IndexPlace } from "../../machine/state-view.ts";
 import { owedTerm } from "../../secrets/queries/index-entries.ts";

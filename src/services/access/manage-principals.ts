@@ -10,7 +10,13 @@ import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { boundaryOfCaller, changeAccess, requireAccess, denyCall } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
-import { addPrincipal, needPrincipal, removePrincipal, withBoundary, withTrust } from "./plan-entities.ts";
+import {
+  addPrincipal,
+  needPrincipal,
+  removePrincipal,
+  withBoundary,
+  withTrust,
+} from "./plan-entities.ts";
 
 const tagsMost = 50;
 

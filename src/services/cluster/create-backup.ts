@@ -11,10 +11,10 @@ import {
   type BackupSummary,
   type RowSource,
 } from "../../storage/backups/backup-writer.ts";
-import { CorruptionError } from "../../storage/corruption.ts";
-import { OutrunError } from "../../storage/state/kept-view.ts";
+import { CorruptionError } from "../../storage/codecs/corruption.ts";
+import { OutrunError } from "../../storage/leveldb/kept-view.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
-import { digestBytes } from "../../storage/state/state-digest.ts";
+import { digestBytes } from "../../storage/codecs/state-digest.ts";
 import type { Authorize } from "../authorization/authorization.ts";
 import type { Caller } from "../authorization/caller.ts";
 

@@ -27,8 +27,11 @@ export const putResourcePolicy: Handler<"PutResourcePolicy"> = async (call, requ
     throw refuseCall("policy_too_broad", {});
   }
   const { view } = call.parts.group;
-  const principals =
-    principalsNamedIn(new PlannedRecords(view), resourcePolicy, "resource").uniqueIds;
+  const principals = principalsNamedIn(
+    new PlannedRecords(view),
+    resourcePolicy,
+    "resource",
+  ).uniqueIds;
   const command = { kind: "put_resource_policy", name, arn, policy: resourcePolicy } as const;
   return propose(call, { ...command, principals });
 };

@@ -4,7 +4,7 @@
 import { later } from "../../base/clock.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
-import type { AuditSigner } from "../../crypto/audit-signer.ts";
+import type { AuditSigner } from "../../crypto/curve-keys.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { FirstStartUpkeep, type FirstStartParts } from "../access/first-start-upkeep.ts";
 import { AccessReport } from "../access-notes.ts";

@@ -1,8 +1,11 @@
-// A backup file read back: every byte of it accounted for, or refused in a sentence that says what
-// is wrong and where. What was read is not to be believed before the last row has been.
+// Reads a backup from a file, pipe or socket. It accounts for every byte, or reports what is wrong
+// and where. No row may be trusted until the last one has been read.
 import { createHash, type Hash } from "node:crypto";
 import { hasSameBytes } from "../../base/bytes.ts";
 import { dataLevelOf, ownFeatureLevel, preReleaseReason } from "../../machine/feature-level.ts";
+import { unpackRows, type SnapshotRow, StateTally } from "../snapshots/snapshot-rows.ts";
+import { rowKindOf } from "../codecs/keys.ts";
+import { decodeMember } from "../codecs/member-fields.ts";
 import {
   decodeHeader,
   decodeTrailer,
@@ -10,12 +13,11 @@ import {
   type BackupCounts,
   type BackupHeader,
   type BackupTrailer,
-} from "./backup-header.ts";
-import { BackupError, RecordReader, type ByteSource, type ReadRecord } from "./backup-records.ts";
-import { unpackRows, type SnapshotRow } from "../snapshots/snapshot-rows.ts";
-import { rowKindOf } from "../keys.ts";
-import { decodeMember } from "../state/member-rows.ts";
-import { StateTally } from "../state/state-tally.ts";
+  BackupError,
+  RecordReader,
+  type ByteSource,
+  type ReadRecord,
+} from "./backup-format.ts";
 
 /** Throws `BackupError` from both of its parts, and whatever the source throws. */
 export interface BackupReading {
@@ -129,5 +131,37 @@ function checkSums({ header, trailer, tally, sizeBytes, chunkCount, sha256 }: Su
     throw new BackupError(
       `its rows do not add up: there are ${rowCount}, and the state had ${header.rowCount}`,
     );
+  }
+}
+
+export class ChunkReader implements ByteSource, AsyncDisposable {
+  readonly #chunks: AsyncIterator<Uint8Array, unknown>;
+  #buffer: Uint8Array = new Uint8Array(0);
+
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#chunks = chunks[Symbol.asyncIterator]();
+  }
+
+  async read(count: number): Promise<Uint8Array> {
+    const parts: Uint8Array[] = [];
+    let missing = count;
+    while (missing > 0) {
+      if (this.#buffer.length === 0) {
+        const next = await this.#chunks.next();
+        if (next.done === true) break;
+        this.#buffer = next.value;
+      }
+      const part = this.#buffer.subarray(0, missing);
+      this.#buffer = this.#buffer.subarray(part.length);
+      missing -= part.length;
+      parts.push(part);
+    }
+    const [only, ...others] = parts;
+    return others.length === 0 ? (only ?? new Uint8Array(0)) : Buffer.concat(parts);
+  }
+
+  /** Closes the stream. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#chunks.return?.();
   }
 }

@@ -1,12 +1,15 @@
 // A snapshot as a backup file, piece by piece: nothing of it is held but the piece under way.
 import { createHash, type Hash } from "node:crypto";
 import type { EpochMs } from "../../base/ids.ts";
-import { encodeHeader, encodeTrailer, type BackupHeader } from "./backup-header.ts";
-import { backupMagic, encodeRecord } from "./backup-records.ts";
+import {
+  encodeHeader,
+  encodeTrailer,
+  type BackupHeader,
+  backupMagic,
+  encodeRecord,
+} from "./backup-format.ts";
 import type { NodeIdentity } from "../recovery.ts";
-import type { SnapshotMeta } from "../snapshots/snapshot-meta.ts";
-import { unpackRows } from "../snapshots/snapshot-rows.ts";
-import { StateTally } from "../state/state-tally.ts";
+import { type SnapshotMeta, unpackRows, StateTally } from "../snapshots/snapshot-rows.ts";
 
 /** A state in packed rows: a `SnapshotSource`. */
 export interface RowSource {

@@ -13,16 +13,14 @@ import { dirname, join, resolve } from "node:path";
 import type { EpochMs } from "../../base/ids.ts";
 import { votersOnly } from "../../raft/configuration.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
-import { encodeApplied } from "../codecs/applied-row.ts";
-import { BackupError } from "./backup-records.ts";
+import { encodeApplied, encodeHead } from "../codecs/meta-rows.ts";
+import { BackupError } from "./backup-format.ts";
 import type { Change } from "../leveldb/database.ts";
 import { frame } from "../codecs/frame.ts";
-import { encodeHead } from "../codecs/head-row.ts";
-import { appliedKey, headKey, stateKey } from "../keys.ts";
+import { appliedKey, headKey, stateKey } from "../codecs/keys.ts";
 import { NodeStore } from "../node-store.ts";
 import { recoverData, type NodeIdentity, type RecoveredData } from "../recovery.ts";
-import type { SnapshotRow } from "../snapshots/snapshot-rows.ts";
-import { StateTally } from "../state/state-tally.ts";
+import { type SnapshotRow, StateTally } from "../snapshots/snapshot-rows.ts";
 
 /** Data of a node that is the only voter of its cluster. */
 export interface NewData {

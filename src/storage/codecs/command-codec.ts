@@ -13,8 +13,9 @@ import {
   joinTokenFrom,
   joinTokenTo,
 } from "./member-fields.ts";
-import { dataKeysFrom, dataKeysTo } from "./data-key-fields.ts";
 import {
+  dataKeysFrom,
+  dataKeysTo,
   accessesFrom,
   accessesTo,
   keyringFrom,
@@ -32,8 +33,9 @@ import {
   targetFrom,
   targetTo,
   textOr,
+  rootSealFrom,
+  rootSealTo,
 } from "./message-fields.ts";
-import { rootSealFrom, rootSealTo } from "./seal-fields.ts";
 import { rotationFrom, rotationTo } from "./rotation-fields.ts";
 
 import { placedFrom, placedTo } from "./placement-fields.ts";

@@ -2,7 +2,7 @@
 import { hasSameBytes, ownBytes, setU64 } from "../../base/bytes.ts";
 import { logIndex, term } from "../../base/ids.ts";
 import type { Entry } from "../../raft/input.ts";
-import { hashParts } from "./hash-parts.ts";
+import { hashParts } from "./state-digest.ts";
 import { counterOf, decodeAs, encodeAs, internal, MalformedBytesError } from "./internal-codec.ts";
 import { bytesOr } from "./message-fields.ts";
 

@@ -1,11 +1,11 @@
-// The frame around everything on disk: a version, and a checksum over key and value. LevelDB hands
-// out flipped bits without a word (its own checks are off and cannot be switched on from here), so
-// every read is checked by us; the key is covered too, so that no row can stand under another's.
+// The frame around every stored value: a version, and a checksum over key and value. LevelDB's own
+// checks cannot be enabled from Node.js, so every read is verified here. The checksum covers the
+// key, so that a row cannot appear under another key.
 //
 //   u8 version | u32 crc32(key ‖ payload) | payload
+import { crc32 } from "node:zlib";
 import { hex, shortLivedBytes, setU32, u32At } from "../../base/bytes.ts";
-import { checksumOf } from "./checksum.ts";
-import { CorruptionError } from "../corruption.ts";
+import { CorruptionError } from "./corruption.ts";
 
 const frameVersion = 1;
 const headerLength = 5;
@@ -30,4 +30,9 @@ export function unframe(key: Uint8Array, framed: Uint8Array, what: string): Uint
   const stored = u32At(framed, 1);
   if (stored !== checksumOf(key, payload)) throw damaged("a row does not match its checksum");
   return payload;
+}
+
+export function checksumOf(first: Uint8Array, second: Uint8Array): number {
+  // An empty array that has no memory would begin the sum anew (zlib: crc32 of Z_NULL).
+  return second.length === 0 ? crc32(first) : crc32(second, crc32(first));
 }

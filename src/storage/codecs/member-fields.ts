@@ -1,7 +1,13 @@
-// How what concerns the region's nodes is written down and read back, in commands, rows and
-// messages alike.
-import { nodeId, type NodeId } from "../../base/ids.ts";
-import type { IntendedRole, MemberAddresses } from "../../machine/member-record.ts";
+// Encodes and decodes membership: its commands, the replicated rows for members, removed nodes and
+// join tokens, and the node's local address book.
+import { nodeId, type NodeId, epochMs } from "../../base/ids.ts";
+import type {
+  IntendedRole,
+  MemberAddresses,
+  JoinTokenRecord,
+  MemberRecord,
+  RemovedNode,
+} from "../../machine/member-record.ts";
 import type {
   AnnounceMember,
   ChangeMembership,
@@ -14,6 +20,8 @@ import {
   MalformedBytesError,
   present,
   type Fields,
+  decodeAs,
+  encodeAs,
 } from "./internal-codec.ts";
 import { bytesOr, textOr } from "./message-fields.ts";
 
@@ -37,7 +45,7 @@ export function addressesFrom(field: Maybe<Fields<"MemberAddresses">>): MemberAd
 }
 
 /** What a release knows, as the member that a record has only once it was told. */
-export function featureLevelFrom(field: Maybe<number>): { readonly featureLevel?: number } {
+function featureLevelFrom(field: Maybe<number>): { readonly featureLevel?: number } {
   if (field === null || field === undefined) return {};
   return { featureLevel: counterOf(field, "a feature level") };
 }
@@ -49,11 +57,11 @@ const roleCodes: Readonly<Record<IntendedRole, RoleCode>> = {
   learner: internal.IntendedRole.INTENDED_ROLE_LEARNER,
 };
 
-export function roleTo(role: IntendedRole): RoleCode {
+function roleTo(role: IntendedRole): RoleCode {
   return roleCodes[role];
 }
 
-export function roleFrom(field: Maybe<RoleCode>): IntendedRole {
+function roleFrom(field: Maybe<RoleCode>): IntendedRole {
   if (field === roleCodes.voter) return "voter";
   if (field === roleCodes.learner) return "learner";
   throw new MalformedBytesError("Cannot read a node's intended role: it is not known");
@@ -118,4 +126,76 @@ export function announcementFrom(field: Maybe<Fields<"AnnounceMember">>): Announ
     addresses: addressesFrom(addresses),
     ...featureLevelFrom(featureLevel),
   };
+}
+
+export function encodeMember(member: MemberRecord): Uint8Array {
+  return encodeAs(internal.MemberRow, {
+    nodeId: member.nodeId,
+    addresses: addressesTo(member.addresses),
+    joinedAtMs: member.joinedAt,
+    intendedRole: roleTo(member.intendedRole),
+    joinedWith: member.joinedWith,
+    featureLevel: member.featureLevel,
+  });
+}
+
+export function decodeMember(bytes: Uint8Array): MemberRecord {
+  const row = decodeAs(internal.MemberRow, bytes, "a member's row");
+  return {
+    nodeId: nodeFrom(row.nodeId),
+    addresses: addressesFrom(row.addresses),
+    joinedAt: epochMs(counterOf(row.joinedAtMs, "a member's joining")),
+    intendedRole: roleFrom(row.intendedRole),
+    joinedWith: row.joinedWith ?? undefined,
+    ...featureLevelFrom(row.featureLevel),
+  };
+}
+
+export function encodeRemovedNode({ nodeId, removedAt }: RemovedNode): Uint8Array {
+  return encodeAs(internal.RemovedNodeRow, { nodeId, removedAtMs: removedAt });
+}
+
+export function decodeRemovedNode(bytes: Uint8Array): RemovedNode {
+  const row = decodeAs(internal.RemovedNodeRow, bytes, "a removed node's row");
+  return {
+    nodeId: nodeFrom(row.nodeId),
+    removedAt: epochMs(counterOf(row.removedAtMs, "a node's removal")),
+  };
+}
+
+export function encodeJoinTokens(tokens: readonly JoinTokenRecord[]): Uint8Array {
+  return encodeAs(internal.JoinTokensRow, {
+    tokens: tokens.map(({ digest, nodeId, expiresAt, intendedRole }) => ({
+      digest,
+      nodeId,
+      expiresAtMs: expiresAt,
+      intendedRole: roleTo(intendedRole),
+    })),
+  });
+}
+
+export function decodeJoinTokens(bytes: Uint8Array): readonly JoinTokenRecord[] {
+  const row = decodeAs(internal.JoinTokensRow, bytes, "the join tokens' row");
+  return row.tokens.map((token) => ({
+    digest: bytesOr(token.digest),
+    nodeId: nodeFrom(token.nodeId),
+    expiresAt: epochMs(counterOf(token.expiresAtMs, "a token's end")),
+    intendedRole: roleFrom(token.intendedRole),
+  }));
+}
+
+/** Where other nodes were when they were last heard of. */
+export type AddressBook = ReadonlyMap<NodeId, MemberAddresses>;
+
+export function encodeAddressBook(book: AddressBook): Uint8Array {
+  const nodes = [...book].map(([nodeId, addresses]) => ({
+    nodeId,
+    addresses: addressesTo(addresses),
+  }));
+  return encodeAs(internal.AddressBookRow, { nodes });
+}
+
+export function decodeAddressBook(bytes: Uint8Array): AddressBook {
+  const { nodes } = decodeAs(internal.AddressBookRow, bytes, "the address book");
+  return new Map(nodes.map((node) => [nodeFrom(node.nodeId), addressesFrom(node.addresses)]));
 }

@@ -1,8 +1,8 @@
-// How the parts that commands and rows share are written down and read back. Absence is kept apart
-// from emptiness everywhere: a secret never tagged is not one whose last tag was removed.
+// Encodes and decodes the fields that commands and rows share. Absent and empty stay distinct: a
+// secret that was never tagged differs from one whose last tag was removed.
 import { storedSecretArn } from "../../base/arn.ts";
 import { clusterId, epochMs } from "../../base/ids.ts";
-import type { KeyringRecord } from "../../keys/keyring-record.ts";
+import type { KeyringRecord, RootSeal } from "../../keys/keyring-record.ts";
 import type { NoteAccesses } from "../../secrets/commands/note-accesses.ts";
 import type { Labels } from "../../secrets/labels.ts";
 import type {
@@ -13,6 +13,8 @@ import type {
   Tag,
   ValueKind,
 } from "../../secrets/secret.ts";
+import type { SealSource, ShareCheck } from "../../contract/seal-source.ts";
+import type { RewrappedDataKey } from "../../secrets/data-keys.ts";
 import {
   counterOf,
   internal,
@@ -20,7 +22,6 @@ import {
   present,
   type Fields,
 } from "./internal-codec.ts";
-import { rootSealFrom, rootSealTo } from "./seal-fields.ts";
 
 type Maybe<Field> = Field | null | undefined;
 
@@ -206,4 +207,75 @@ function valueKindFrom(field: Fields<"SealedValue">["kind"]): ValueKind {
   if (field === internal.ValueKind.VALUE_KIND_STRING) return "string";
   if (field === internal.ValueKind.VALUE_KIND_BINARY) return "binary";
   throw new MalformedBytesError("Cannot read a sealed value: its kind is not known");
+}
+
+function sealSourceTo(source: SealSource): Fields<"SealSource"> {
+  switch (source.kind) {
+    case "passphrase":
+      return { passphrase: { salt: source.salt, costLog2: source.costLog2 } };
+    case "shares": {
+      const { setId, threshold, checks } = source;
+      return {
+        shares: { setId, threshold, checks: checks.map(({ x, digest }) => ({ x, digest })) },
+      };
+    }
+    case "command":
+      return { command: { wrappedKey: source.wrappedKey } };
+  }
+}
+
+function sealSourceFrom(field: Fields<"SealSource">): SealSource {
+  const { passphrase, shares, command } = field;
+  if (passphrase) {
+    const costLog2 = counterOf(passphrase.costLog2, "the cost of a passphrase");
+    return { kind: "passphrase", salt: passphrase.salt ?? new Uint8Array(), costLog2 };
+  }
+  if (shares) {
+    return {
+      kind: "shares",
+      setId: shares.setId ?? "",
+      threshold: counterOf(shares.threshold, "how many shares are needed"),
+      checks: (shares.checks ?? []).map(checkFrom),
+    };
+  }
+  if (command) return { kind: "command", wrappedKey: command.wrappedKey ?? new Uint8Array() };
+  throw new MalformedBytesError("Cannot read a seal: its kind is not known");
+}
+
+export function rootSealTo({ source, ...fields }: RootSeal): Fields<"RootSeal"> {
+  const { sealId, unsealCommitment, sealedRootKey } = fields;
+  const had = source === undefined ? {} : { source: sealSourceTo(source) };
+  return { sealId, unsealCommitment, sealedRootKey, ...had };
+}
+
+/** Of a `RootSeal`, or of the same fields of a `Keyring`. */
+export function rootSealFrom(field: Fields<"RootSeal"> | null | undefined): RootSeal {
+  const { sealId, unsealCommitment, sealedRootKey, source } = present(field, "a seal");
+  return {
+    sealId: sealId ?? "",
+    unsealCommitment: unsealCommitment ?? new Uint8Array(),
+    sealedRootKey: sealedRootKey ?? new Uint8Array(),
+    ...(source ? { source: sealSourceFrom(source) } : {}),
+  };
+}
+
+function checkFrom({ x, digest }: Fields<"ShareCheck">): ShareCheck {
+  return { x: counterOf(x, "the place of a share"), digest: digest ?? new Uint8Array() };
+}
+
+type DataKeyFields = Fields<"RewrappedDataKey">;
+
+export function dataKeysTo(dataKeys: readonly RewrappedDataKey[]): DataKeyFields[] {
+  return [...dataKeys];
+}
+
+export function dataKeysFrom(
+  fields: readonly DataKeyFields[] | null | undefined,
+): readonly RewrappedDataKey[] {
+  return (fields ?? []).map(({ versionId, keyRef, sealedDataKey, replaces }) => ({
+    versionId: textOr(versionId),
+    keyRef: textOr(keyRef),
+    sealedDataKey: bytesOr(sealedDataKey),
+    replaces: bytesOr(replaces),
+  }));
 }

@@ -1,11 +1,11 @@
-// The one place that knows LevelDB. The rest of storage sees sorted bytes and durable writes, and a
-// simulation can put a disk of its own here.
+// The only file that calls LevelDB. The rest of storage sees sorted bytes and durable batches, so
+// the simulator can substitute its own disk.
 import { Level } from "level";
-import { CorruptionError } from "../corruption.ts";
-import { KeptView } from "../state/kept-view.ts";
+import { CorruptionError } from "../codecs/corruption.ts";
+import { KeptView } from "./kept-view.ts";
+import type { KeyRange } from "../codecs/keys.ts";
 import { CompactionThread } from "./compaction-thread.ts";
 import { HeldFiles } from "./held-files.ts";
-import { ReadWriteLock } from "./read-write-lock.ts";
 
 /** The operating system refused: no space, no permission, a failing device. No word on the data. */
 export class DiskError extends Error {
@@ -61,11 +61,6 @@ export type Row = readonly [key: Uint8Array, value: Uint8Array];
 export type Change =
   | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: "del"; readonly key: Uint8Array };
-
-export interface KeyRange {
-  readonly gte: Uint8Array;
-  readonly lt: Uint8Array;
-}
 
 /** How much of LevelDB's is read in one trip to another thread. */
 const atOnceRows = 1_000;
@@ -316,4 +311,68 @@ async function writeBatch(
 /** A short array lives in V8's heap: a copy costs less than to have it moved out of there. */
 function asBuffer(key: Uint8Array): Buffer {
   return Buffer.isBuffer(key) ? key : Buffer.from(key);
+}
+
+export class PendingBatch {
+  readonly #changes: Change[] = [];
+
+  put(key: Uint8Array, value: Uint8Array): void {
+    this.#changes.push({ type: "put", key, value });
+  }
+
+  del(key: Uint8Array): void {
+    this.#changes.push({ type: "del", key });
+  }
+
+  changes(): readonly Change[] {
+    return this.#changes;
+  }
+}
+
+type Turn = "read" | "write";
+
+export class ReadWriteLock {
+  #readers = 0;
+  #isWriting = false;
+  readonly #waiting: { readonly what: Turn; readonly begin: () => void }[] = [];
+
+  /** `read` begins within this call unless a writer is at work, or came first. */
+  read<Result>(read: () => Promise<Result>): Promise<Result> {
+    return this.#take("read", read);
+  }
+
+  /** `write` begins within this call unless somebody is at work. */
+  write<Result>(write: () => Promise<Result>): Promise<Result> {
+    return this.#take("write", write);
+  }
+
+  async #take<Result>(what: Turn, run: () => Promise<Result>): Promise<Result> {
+    if (this.#waiting.length === 0 && this.#isFreeFor(what)) this.#enter(what);
+    else await new Promise<void>((begin) => this.#waiting.push({ what, begin }));
+    try {
+      return await run();
+    } finally {
+      if (what === "write") this.#isWriting = false;
+      else this.#readers -= 1;
+      this.#letIn();
+    }
+  }
+
+  #isFreeFor(what: Turn): boolean {
+    return !this.#isWriting && (what === "read" || this.#readers === 0);
+  }
+
+  #enter(what: Turn): void {
+    if (what === "write") this.#isWriting = true;
+    else this.#readers += 1;
+  }
+
+  #letIn(): void {
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      if (!this.#isFreeFor(next.what)) return;
+      this.#waiting.shift();
+      this.#enter(next.what);
+      next.begin();
+    }
+  }
 }

@@ -4,8 +4,8 @@
 import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ByteReader, UnexpectedEndError } from "./byte-reader.ts";
-import { damagedFile } from "../corruption.ts";
+import { ByteReader, UnexpectedEndError } from "./encoding.ts";
+import { damagedFile } from "../codecs/corruption.ts";
 import { readRecordFile } from "./record-file.ts";
 
 export interface LiveTable {

@@ -1,7 +1,7 @@
 // LevelDB's log format, in which its write-ahead logs and its manifest are written: blocks of 32
 // KiB, records in one or several fragments, each `u32 crc32c (masked) | u16 length | u8 kind | …`.
 // What is not a record is told with its place, and whether anything was written after it.
-import { maskedCrc32c } from "./crc32c.ts";
+import { maskedCrc32c } from "./encoding.ts";
 
 const blockLength = 32_768;
 const headerLength = 7;

@@ -4,9 +4,8 @@
 import { open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { concat } from "../../base/bytes.ts";
-import { ByteReader, UnexpectedEndError } from "./byte-reader.ts";
-import { damagedFile } from "../corruption.ts";
-import { maskedCrc32c } from "./crc32c.ts";
+import { ByteReader, UnexpectedEndError, maskedCrc32c } from "./encoding.ts";
+import { damagedFile } from "../codecs/corruption.ts";
 import type { LiveTable } from "./manifest.ts";
 
 const footerLength = 48;

@@ -4,8 +4,8 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { hasSameBytes } from "../../base/bytes.ts";
-import { ByteReader, UnexpectedEndError } from "./byte-reader.ts";
-import { damagedFile, type CorruptionError } from "../corruption.ts";
+import { ByteReader, UnexpectedEndError } from "./encoding.ts";
+import { damagedFile, type CorruptionError } from "../codecs/corruption.ts";
 import { readRecordFile, type Damage } from "./record-file.ts";
 import { numberedFile } from "./manifest.ts";
 

@@ -1,8 +1,24 @@
-// The rows of a snapshot on their way: packed into chunks on one side, unpacked on the other. A
-// chunk is `u32 length, key, u32 length, payload` over and over, under a checksum of its own.
+// The contents of a snapshot: metadata, sent first, and rows, which must add up to it before they
+// become the state. Rows travel in checksummed chunks of `u32 length, key, u32 length, payload`.
 import { crc32 } from "node:zlib";
+import type { Configuration } from "../../raft/configuration.ts";
+import type { LogPosition } from "../../raft/log-terms.ts";
+import { type StateDigest, emptyDigest, withRow } from "../codecs/state-digest.ts";
 import { setU32 } from "../../base/bytes.ts";
 import { MalformedBytesError } from "../codecs/internal-codec.ts";
+import { rowKindOf } from "../codecs/keys.ts";
+
+export interface SnapshotMeta {
+  /** Names this snapshot of this sender: a broken transfer goes on only with the same one. */
+  readonly snapshotId: string;
+  /** The state is that after the entry at this position. */
+  readonly position: LogPosition;
+  /** The chain of the log there: the next entry follows on it. */
+  readonly chain: Uint8Array;
+  readonly configuration: Configuration;
+  readonly digest: StateDigest;
+  readonly rowCount: number;
+}
 
 /** A state row without its generation and its frame: the same on every node. */
 export interface SnapshotRow {
@@ -52,4 +68,19 @@ export function unpackRows(chunk: Uint8Array): readonly SnapshotRow[] {
     rows.push({ key, payload: take() });
   }
   return rows;
+}
+
+export class StateTally {
+  digest: StateDigest = emptyDigest;
+  rowCount = 0;
+  secretCount = 0;
+  valueCount = 0;
+
+  add({ key, payload }: SnapshotRow): void {
+    this.digest = withRow(this.digest, key, payload);
+    this.rowCount += 1;
+    const kind = rowKindOf(key);
+    if (kind === "secret") this.secretCount += 1;
+    if (kind === "value") this.valueCount += 1;
+  }
 }

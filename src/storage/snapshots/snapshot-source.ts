@@ -1,14 +1,12 @@
 // The live state as a snapshot: the rows as they are now, read in key order while writes go on. The
 // same view gives the same chunks each time it is read, so a broken transfer can go on.
-import { decodeApplied } from "../codecs/applied-row.ts";
-import { needRow, readGeneration } from "../checked-rows.ts";
+import { decodeApplied, decodeHead } from "../codecs/meta-rows.ts";
+import { needRow, readGeneration } from "../state/checked-rows.ts";
 import type { Database, DatabaseView } from "../leveldb/database.ts";
 import { decodeEntry } from "../codecs/entry-codec.ts";
 import { unframe } from "../codecs/frame.ts";
-import { decodeHead } from "../codecs/head-row.ts";
-import { allStateRows, appliedKey, entryKey, headKey, rowOfStateKey } from "../keys.ts";
-import type { SnapshotMeta } from "./snapshot-meta.ts";
-import { packRows, type SnapshotRow } from "./snapshot-rows.ts";
+import { allStateRows, appliedKey, entryKey, headKey, rowOfStateKey } from "../codecs/keys.ts";
+import { type SnapshotMeta, packRows, type SnapshotRow } from "./snapshot-rows.ts";
 
 const chunkBytesMax = 256 * 1024;
 

@@ -2,15 +2,20 @@
 // live, and are nobody's state until all of them are there and add up. What has arrived outlasts a
 // crash.
 import { assert } from "../../base/assert.ts";
-import type { Change, Database, KeyRange } from "../leveldb/database.ts";
+import type { Change, Database } from "../leveldb/database.ts";
 import { frame, unframe } from "../codecs/frame.ts";
-import { CorruptionError } from "../corruption.ts";
-import { allStateRows, keyAfter, rowOfStateKey, stagingKey, stateKey } from "../keys.ts";
-import type { SnapshotMeta } from "./snapshot-meta.ts";
-import { unpackRows } from "./snapshot-rows.ts";
-import { decodeStaging, encodeStaging, type Staging } from "../codecs/staging-row.ts";
-import { emptyDigest, withRow } from "../state/state-digest.ts";
-import { StateTally } from "../state/state-tally.ts";
+import { CorruptionError } from "../codecs/corruption.ts";
+import {
+  allStateRows,
+  keyAfter,
+  rowOfStateKey,
+  stagingKey,
+  stateKey,
+  type KeyRange,
+} from "../codecs/keys.ts";
+import { type SnapshotMeta, unpackRows, StateTally } from "./snapshot-rows.ts";
+import { decodeStaging, encodeStaging, type Staging } from "../codecs/meta-rows.ts";
+import { emptyDigest, withRow } from "../codecs/state-digest.ts";
 
 const dropAtOnce = 1000;
 

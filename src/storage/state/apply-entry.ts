@@ -6,7 +6,7 @@ import type { CommandOutcome } from "../../machine/command.ts";
 import { leaveJointChanges } from "../../machine/membership.ts";
 import type { Entry } from "../../raft/input.ts";
 import { decodeEnvelope } from "../codecs/command-codec.ts";
-import { CorruptionError } from "../corruption.ts";
+import { CorruptionError } from "../codecs/corruption.ts";
 import type { StateStore } from "./state-store.ts";
 
 /**

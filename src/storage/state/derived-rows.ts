@@ -1,7 +1,8 @@
-// What this node derives of the state for queries: the search index, and what became of secrets.
-// It goes with the batch of the rows it is derived of, and is no part of the replicated state: it
-// may be dropped and made anew at any time.
-import { textOf } from "../../base/bytes.ts";
+// Rows that a node derives from the state for queries: the search index and change events. They are
+// written in the same batch as their source rows, are not replicated, and can be rebuilt at any
+// time. A progress row, written with every batch, shows whether they match the state.
+// codecs/keys.ts has the key layout.
+import { textOf, byteText } from "../../base/bytes.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
 import type {
   EventPage,
@@ -9,38 +10,40 @@ import type {
   IndexedName,
   IndexRange,
   RowChange,
+  IndexPlace,
 } from "../../machine/state-view.ts";
-import { indexEntriesOf } from "../../secrets/queries/index-entries.ts";
+import { indexEntriesOf, termIn, type IndexName } from "../../secrets/queries/index-entries.ts";
 import type { SecretEvent } from "../../secrets/secret-event.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { CorruptionError } from "../corruption.ts";
-import type { Database } from "../leveldb/database.ts";
-import {
-  eventRowKey,
-  eventRowsAfter,
-  indexOfEventRow,
-  indexRowKey,
-  indexRowsOf,
-  placeOfIndexRow,
-} from "./derived-keys.ts";
-import {
-  decodeProgress,
-  encodeProgress,
-  progressFor,
-  type DerivedProgress,
-} from "./derived-progress.ts";
+import { CorruptionError } from "../codecs/corruption.ts";
+import type { Database, PendingBatch } from "../leveldb/database.ts";
 import { decodeEvents, encodeEvents } from "../codecs/event-codec.ts";
 import { frame, unframe } from "../codecs/frame.ts";
-import { MalformedBytesError } from "../codecs/internal-codec.ts";
-import { derivedPrefix, progressKey, type DerivedMake } from "../keys.ts";
+import {
+  MalformedBytesError,
+  counterOf,
+  decodeAs,
+  encodeAs,
+  internal,
+} from "../codecs/internal-codec.ts";
+import {
+  derivedPrefix,
+  progressKey,
+  type DerivedMake,
+  afterAllTexts,
+  textInKey,
+  u64AtEnd,
+  u64Text,
+  type KeyText,
+  type KeyTextRange,
+} from "../codecs/keys.ts";
 import { OverlaidRows, type FoundRow } from "./overlaid-rows.ts";
-import type { PendingBatch } from "../leveldb/pending-batch.ts";
 
 type IndexChange = Extract<RowChange, { row: "index" }>;
 type EventChange = Extract<RowChange, { row: "event" }>;
 export type DerivedChange = IndexChange | EventChange;
 
-export interface DerivedParts {
+export interface DerivedDeps {
   readonly database: Database;
   readonly generation: number;
   readonly applied: { readonly appliedIndex: LogIndex; readonly rowCount: number };
@@ -50,21 +53,21 @@ export interface DerivedParts {
 }
 
 export class DerivedRows {
-  readonly #parts: DerivedParts;
+  readonly #deps: DerivedDeps;
   readonly #rows: OverlaidRows;
   #progress: DerivedProgress;
 
-  constructor(parts: DerivedParts) {
-    const { database, generation, onCorruption } = parts;
-    this.#parts = parts;
-    this.#progress = progressFor(readProgress(database, generation), parts.applied);
+  constructor(deps: DerivedDeps) {
+    const { database, generation, onCorruption } = deps;
+    this.#deps = deps;
+    this.#progress = progressFor(readProgress(database, generation), deps.applied);
     const prefix = derivedPrefix(this.live);
     this.#rows = new OverlaidRows({ database, prefix, what: "a derived row", onCorruption });
   }
 
   /** Rows of any earlier make are nobody's. */
   get live(): DerivedMake {
-    return { generation: this.#parts.generation, make: this.#progress.make };
+    return { generation: this.#deps.generation, make: this.#progress.make };
   }
 
   get isComplete(): boolean {
@@ -88,7 +91,7 @@ export class DerivedRows {
     }
     if (events.length > 0) this.#rows.set(eventRowKey(at), encodeEvents(events));
     // Whether it had any: a look would cost more than a removal that finds nothing.
-    const outdated = at - this.#parts.eventsKept;
+    const outdated = at - this.#deps.eventsKept;
     if (outdated > this.#progress.eventsFrom) {
       this.#rows.set(eventRowKey(logIndex(outdated)), undefined);
     }
@@ -124,7 +127,7 @@ export class DerivedRows {
 
   async eventsAfter(after: LogIndex, limit: number): Promise<EventPage | "too_old"> {
     const { appliedIndex, eventsFrom } = this.#progress;
-    if (after < Math.max(eventsFrom, appliedIndex - this.#parts.eventsKept)) return "too_old";
+    if (after < Math.max(eventsFrom, appliedIndex - this.#deps.eventsKept)) return "too_old";
     const rows = await this.#rows.page({ range: eventRowsAfter(after), limit, isReverse: false });
     const events: IndexedEvent[] = [];
     for (const { key, payload } of rows) {
@@ -140,7 +143,7 @@ export class DerivedRows {
 
   /** As `OverlaidRows.writeTo`. */
   writeTo(batch: PendingBatch): () => void {
-    const key = progressKey(this.#parts.generation);
+    const key = progressKey(this.#deps.generation);
     batch.put(key, frame(key, encodeProgress(this.#progress)));
     return this.#rows.writeTo(batch);
   }
@@ -178,4 +181,126 @@ function indexedName({ key, payload }: FoundRow): IndexedName {
   if (name === undefined) throw new CorruptionError("the search index", "a name is no text");
   const { term, order } = placeOfIndexRow(key);
   return { term, order, name };
+}
+
+/** Bumped whenever the rows would be others: the next start makes them anew. */
+export const derivedFormat = 4;
+
+export interface DerivedProgress {
+  readonly format: number;
+  /** Counts how often the rows were begun anew. */
+  readonly make: number;
+  /** What they are derived of: the state after this entry. */
+  readonly appliedIndex: LogIndex;
+  /** The index holds every secret up to this place in the order of creation. */
+  readonly builtThrough: number;
+  readonly isComplete: boolean;
+  /** Events are kept from behind this entry on. */
+  readonly eventsFrom: LogIndex;
+}
+
+export function encodeProgress(progress: DerivedProgress): Uint8Array {
+  return encodeAs(internal.DerivedProgressRow, progress);
+}
+
+/** Throws `MalformedBytesError`. */
+export function decodeProgress(bytes: Uint8Array): DerivedProgress {
+  const row = decodeAs(internal.DerivedProgressRow, bytes, "the progress of derived rows");
+  return {
+    format: counterOf(row.format, "a format of derived rows"),
+    make: counterOf(row.make, "a make of derived rows"),
+    appliedIndex: logIndex(counterOf(row.appliedIndex, "the index of derived rows")),
+    builtThrough: counterOf(row.builtThrough, "the progress of the search index"),
+    isComplete: row.isComplete,
+    eventsFrom: logIndex(counterOf(row.eventsFrom, "the first event")),
+  };
+}
+
+/**
+ * Where to go on: with the rows that are there, if they are of this very state and in this format;
+ * else from the beginning. An older release, for one, applies entries and derives nothing.
+ */
+function progressFor(
+  stored: DerivedProgress | undefined,
+  { appliedIndex, rowCount }: { readonly appliedIndex: LogIndex; readonly rowCount: number },
+): DerivedProgress {
+  if (stored?.format === derivedFormat && stored.appliedIndex === appliedIndex) return stored;
+  return {
+    format: derivedFormat,
+    make: (stored?.make ?? 0) + 1,
+    appliedIndex,
+    builtThrough: 0,
+    // Of a state without a row there is nothing to derive.
+    isComplete: rowCount === 0,
+    eventsFrom: appliedIndex,
+  };
+}
+
+const eventTag = "e";
+const afterEvents = "f";
+
+/** What the keys of each index begin with. */
+const indexes: Readonly<Record<IndexName, KeyText>> = {
+  name: "in",
+  changed: "ic",
+  accessed: "ia",
+  deletion: "id",
+  rotation: "ir",
+  "rotation-failed": "if",
+  description: "it",
+  word: "iw",
+  "tag-key": "ik",
+  "tag-value": "iv",
+  owed: "io",
+  "replica-failed": "ix",
+  key: "is",
+};
+
+/** The tag and the index before a term; the zero byte and the order after it. */
+const headLength = 2;
+const tailLength = 9;
+
+/**
+ * By the bytes of the term, then by order. No term holds a zero byte (`termIn`), so none can be
+ * taken for the beginning of another one with its order.
+ */
+export function indexRowKey(index: IndexName, { term, order }: IndexPlace): KeyText {
+  return `${indexes[index]}${byteText(term)}\0${u64Text(order)}`;
+}
+
+/** Throws `CorruptionError` for a key that `indexRowKey` does not make. */
+function placeOfIndexRow(key: KeyText): IndexPlace {
+  const end = key.length - tailLength;
+  const term = end < headLength ? undefined : textInKey(key.slice(headLength, end));
+  if (term === undefined || key[end] !== "\0") {
+    throw new CorruptionError("the search index", "a row's key is malformed");
+  }
+  return { term, order: u64AtEnd(key) };
+}
+
+/** The keys that a page of an index may be read from. */
+function indexRowsOf({ index, prefix, direction, after }: IndexRange): KeyTextRange {
+  const gte = indexes[index] + byteText(termIn(index, prefix));
+  const lt = gte + afterAllTexts;
+  if (after === undefined) return { gte, lt };
+  const { term, order } = after;
+  // Whoever goes on from a place that the prefix does not reach is given no more for it.
+  if (direction === "descending") {
+    const before = indexRowKey(index, { term, order });
+    return { gte, lt: before < lt ? before : lt };
+  }
+  const next = indexRowKey(index, { term, order: order + 1 });
+  return { gte: next > gte ? next : gte, lt };
+}
+
+export function eventRowKey(index: LogIndex): KeyText {
+  return eventTag + u64Text(index);
+}
+
+function indexOfEventRow(key: KeyText): LogIndex {
+  return logIndex(u64AtEnd(key));
+}
+
+function eventRowsAfter(after: LogIndex): KeyTextRange {
+  return { gte: eventRowKey(logIndex(after + 1)), lt: afterEvents };
 }

@@ -1,10 +1,9 @@
 // Rows of the database, under the rows that are applied and on their way there. All keys of them
 // begin alike, and are named here without that beginning.
-import type { Database } from "../leveldb/database.ts";
+import type { Database, PendingBatch } from "../leveldb/database.ts";
 import { latin1Text } from "../../base/bytes.ts";
 import { frame, unframe } from "../codecs/frame.ts";
-import { keyBytes, type KeyText, type KeyTextRange } from "../codecs/key-text.ts";
-import type { PendingBatch } from "../leveldb/pending-batch.ts";
+import { keyBytes, type KeyText, type KeyTextRange } from "../codecs/keys.ts";
 
 /** A row that is there. */
 export interface FoundRow {

@@ -3,12 +3,11 @@
 // keys that every call needs.
 import { LruCache } from "../../base/lru-cache.ts";
 import type { VersionId } from "../../secrets/secret.ts";
-import type { KeyText } from "../codecs/key-text.ts";
-import { secretRowKey, valueRowKey, rowKindOf } from "../keys.ts";
+import { type KeyText, secretRowKey, valueRowKey, rowKindOf } from "../codecs/keys.ts";
 import type { RowOfState } from "./stored-row.ts";
 import { ownBytes } from "../../base/bytes.ts";
 import { packedSpan } from "../codecs/packed-versions.ts";
-import { rowNumber, type StateDigest } from "./state-digest.ts";
+import { rowNumber, type StateDigest } from "../codecs/state-digest.ts";
 
 // A state row as it was last read or written: its bytes or what they say, and once somebody asked,
 // what it counts in the digest. None of it changes until the row does.

@@ -27,14 +27,16 @@ import {
 import type { Configuration } from "../../raft/configuration.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
-import { encodeApplied, type Applied } from "../codecs/applied-row.ts";
+import { encodeApplied, type Applied } from "../codecs/meta-rows.ts";
 import { decodeLineage } from "../codecs/lineage-row.ts";
-import { CorruptionError } from "../corruption.ts";
-import type { Database } from "../leveldb/database.ts";
+import { CorruptionError } from "../codecs/corruption.ts";
+import type { Database, PendingBatch } from "../leveldb/database.ts";
 import { DerivedRows, type DerivedChange } from "./derived-rows.ts";
 import { frame } from "../codecs/frame.ts";
-import { afterAllTexts, u64AtEnd, type KeyText } from "../codecs/key-text.ts";
 import {
+  afterAllTexts,
+  u64AtEnd,
+  type KeyText,
   appliedKey,
   countersRowKey,
   joinTokensRowKey,
@@ -48,11 +50,10 @@ import {
   removedRowKey,
   stateKey,
   statePrefix,
-} from "../keys.ts";
-import { noteRemains, purgedValues, remainsOf, type Remains } from "../remains.ts";
-import { decodeJoinTokens, decodeMember, decodeRemovedNode } from "./member-rows.ts";
+} from "../codecs/keys.ts";
+import { noteRemains, purgedValues, remainsOf, type Remains } from "./remains.ts";
+import { decodeJoinTokens, decodeMember, decodeRemovedNode } from "../codecs/member-fields.ts";
 import { OverlaidRows, type FoundRow } from "./overlaid-rows.ts";
-import type { PendingBatch } from "../leveldb/pending-batch.ts";
 import {
   decodeCounters,
   decodeKeyring,
@@ -62,7 +63,7 @@ import {
   decodeValue,
 } from "../codecs/row-codec.ts";
 import { RememberedRow, RememberedRows } from "./remembered-rows.ts";
-import { rowNumber, withChange } from "./state-digest.ts";
+import { rowNumber, withChange } from "../codecs/state-digest.ts";
 import { encodeRow, rowKeyOf, type RowOfState } from "./stored-row.ts";
 
 const noCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };

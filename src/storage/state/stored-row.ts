@@ -13,8 +13,9 @@ import {
   removedRowKey,
   secretRowKey,
   valueRowKey,
-} from "../keys.ts";
-import { encodeJoinTokens, encodeMember, encodeRemovedNode } from "./member-rows.ts";
+  type KeyText,
+} from "../codecs/keys.ts";
+import { encodeJoinTokens, encodeMember, encodeRemovedNode } from "../codecs/member-fields.ts";
 import {
   encodeCounters,
   encodeKeyring,
@@ -23,7 +24,6 @@ import {
   encodeSecret,
   encodeValue,
 } from "../codecs/row-codec.ts";
-import type { KeyText } from "../codecs/key-text.ts";
 import { packed } from "../codecs/packed-versions.ts";
 
 /**

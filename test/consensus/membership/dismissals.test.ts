@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { nodeId } from "../../../src/base/ids.ts";
-import { Dismissals } from "../../../src/consensus/membership/dismissals.ts";
+import { Dismissals } from "../../../src/consensus/peers/peer-link.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
 
 const nodes = (letters: string) => Array.from(letters, nodeId);

@@ -2,7 +2,7 @@
 import { strict as assert } from "node:assert";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
-import type { RaftNode } from "../../../src/consensus/raft-node.ts";
+import type { RaftNode } from "../../../src/consensus/runtime/raft-node.ts";
 import { createNamed, RunningRegion, soon } from "../running-region.ts";
 
 export const [n1, n2, n3, n4] = ["n1", "n2", "n3", "n4"].map(nodeId) as [

@@ -3,7 +3,7 @@
 import { strict as assert } from "node:assert";
 import { afterEach, describe, it } from "mocha";
 import type { NodeId } from "../../../src/base/ids.ts";
-import { NodeRemovedError } from "../../../src/consensus/membership/node-removed.ts";
+import { NodeRemovedError } from "../../../src/consensus/membership/region-membership.ts";
 import {
   asLeader,
   assertEverywhere,

@@ -8,18 +8,10 @@ import assert from "node:assert/strict";
 import { CallEnd } from "../../../src/base/call-end.ts";
 import { hostAndPort } from "../../../src/base/host-and-port.ts";
 import { nodeId } from "../../../src/base/ids.ts";
-import { answerOf, peerClient } from "../../../src/consensus/peers/peer-channel.ts";
-import { PeerConnection, type Patience } from "../../../src/consensus/peers/peer-connection.ts";
 import {
-  credentialsOf,
-  nodeUri,
-  trustInNode,
-  type PeerCertificates,
-  type PeerTrust,
-} from "../../../src/consensus/peers/peer-identity.ts";
-import { peerLimits } from "../../../src/consensus/peers/peer-limits.ts";
-import { openPeerPort } from "../../../src/consensus/peers/peer-port.ts";
-import {
+  answerOf,
+  peerClient,
+  peerLimits,
   peerMessageBytesMax,
   peerService,
   type HandOverReply,
@@ -28,6 +20,15 @@ import {
   type PeerHandlers,
   type PeerReply,
 } from "../../../src/consensus/peers/peer-service.ts";
+import { PeerConnection, type Patience } from "../../../src/consensus/peers/peer-connection.ts";
+import {
+  credentialsOf,
+  nodeUri,
+  trustInNode,
+  type PeerCertificates,
+  type PeerTrust,
+} from "../../../src/consensus/peers/peer-identity.ts";
+import { openPeerPort } from "../../../src/consensus/peers/peer-port.ts";
 import { callHead } from "../../../src/http2/client-call.ts";
 import { Http2Client } from "../../../src/http2/http2-client.ts";
 import { messageHeadBytes } from "../../../src/http2/grpc-call.ts";

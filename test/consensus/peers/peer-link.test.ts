@@ -11,13 +11,12 @@ import {
 import { Server, type ServerDuplexStream } from "@grpc/grpc-js";
 import { afterEach, before, beforeEach, describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
-import type { Dismissal } from "../../../src/consensus/membership/dismissals.ts";
+import { type Dismissal, PeerLink } from "../../../src/consensus/peers/peer-link.ts";
 import {
   trustInNode,
   nodeUri,
   type PeerCertificates,
 } from "../../../src/consensus/peers/peer-identity.ts";
-import { PeerLink } from "../../../src/consensus/peers/peer-link.ts";
 import {
   peerService,
   type PeerFrame,

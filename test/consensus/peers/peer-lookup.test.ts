@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { LookupFunction } from "node:net";
 import { describe, it } from "mocha";
-import { isRefusal, oneAtATime } from "../../../src/consensus/peers/peer-lookup.ts";
+import { isRefusal, oneAtATime } from "../../../src/consensus/peers/peer-connection.ts";
 
 describe("the name of a peer", () => {
   it("is looked up once for all who ask meanwhile, and anew afterwards", () => {

@@ -3,8 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import { describe, it } from "mocha";
 import { nodeId } from "../../../src/base/ids.ts";
-import { peerService } from "../../../src/consensus/peers/peer-service.ts";
-import { peerLimits } from "../../../src/consensus/peers/peer-limits.ts";
+import { peerService, peerLimits } from "../../../src/consensus/peers/peer-service.ts";
 import { RunningRegion } from "../running-region.ts";
 
 describe("a peer's connection", () => {

@@ -5,7 +5,7 @@ import {
   decodeReport,
   encodeReport,
   type PeerReport,
-} from "../../../src/consensus/peers/report-codec.ts";
+} from "../../../src/consensus/peers/peer-codec.ts";
 import { internal, MalformedBytesError } from "../../../src/storage/codecs/internal-codec.ts";
 
 const none = new Uint8Array();

@@ -1,12 +1,11 @@
 // A region of one without wires: the production log, storage, consensus and state machine, and a
 // way to propose.
 import { systemClock, later } from "../../../src/base/clock.ts";
-import type { CompactionLimits } from "../../../src/consensus/compaction.ts";
-import { RaftDriver } from "../../../src/consensus/driver.ts";
-import { Proposals } from "../../../src/consensus/proposals.ts";
-import { Proposer } from "../../../src/consensus/proposer.ts";
+import type { CompactionLimits } from "../../../src/consensus/runtime/compaction.ts";
+import { RaftDriver } from "../../../src/consensus/runtime/driver.ts";
+import { Proposals, Proposer } from "../../../src/consensus/runtime/proposals.ts";
 import type { AppliedOutcome } from "../../../src/consensus/raft-group.ts";
-import { recoveredState } from "../../../src/consensus/recovered-state.ts";
+import { recoveredState } from "../../../src/consensus/runtime/recovered-state.ts";
 import type { Command } from "../../../src/machine/command.ts";
 import type { NodeStore } from "../../../src/storage/node-store.ts";
 import type { StateStore } from "../../../src/storage/state/state-store.ts";

@@ -16,11 +16,15 @@ import {
 } from "../../../cluster/local/certificates.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { nodeId } from "../../../src/base/ids.ts";
-import { answerOf, peerClient } from "../../../src/consensus/peers/peer-channel.ts";
+import {
+  answerOf,
+  peerClient,
+  peerService,
+  type HandOverReply,
+} from "../../../src/consensus/peers/peer-service.ts";
 import { PeerConnection } from "../../../src/consensus/peers/peer-connection.ts";
 import { credentialsOf, trustInNode } from "../../../src/consensus/peers/peer-identity.ts";
 import { openPeerPort, type PeerPort } from "../../../src/consensus/peers/peer-port.ts";
-import { peerService, type HandOverReply } from "../../../src/consensus/peers/peer-service.ts";
 import {
   nodeCertificates,
   type NodeCertificates,

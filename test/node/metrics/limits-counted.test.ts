@@ -10,7 +10,7 @@ import {
   type RefusalCode,
   type RefusalFacts,
 } from "../../../src/contract/errors/errors.ts";
-import { Proposals, type ProposalLimits } from "../../../src/consensus/proposals.ts";
+import { Proposals, type ProposalLimits } from "../../../src/consensus/runtime/proposals.ts";
 import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
 import { LoginThrottle, type FailedLogin } from "../../../src/api/auth/login-throttle.ts";
 import { callsPerConnection } from "../../../src/transport/grpc/server.ts";

@@ -4,7 +4,7 @@ import { status } from "@grpc/grpc-js";
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import type { accessLimitWords } from "../../../src/contract/errors/access.ts";
-import type { ProposalLimits } from "../../../src/consensus/proposals.ts";
+import type { ProposalLimits } from "../../../src/consensus/runtime/proposals.ts";
 import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
 import type { SecretLimits } from "../../../src/secrets/secret.ts";
 import type { ThrottleSettings } from "../../../src/api/auth/login-throttle.ts";

@@ -4,7 +4,13 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
 import { policyText } from "../../access/example-policy.ts";
-import { administrator, assertRefused, serviceNode, withSecret, type ServiceNode } from "../service-node.ts";
+import {
+  administrator,
+  assertRefused,
+  serviceNode,
+  withSecret,
+  type ServiceNode,
+} from "../service-node.ts";
 import { actingAs, addRole } from "./known-role.ts";
 import { addUser } from "./known-user.ts";
 

@@ -9,8 +9,8 @@ import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { BackupService, type BackupParts } from "../../../src/services/cluster/create-backup.ts";
 import { checkBackup } from "../../../src/storage/backups/backup-reader.ts";
 import type { RowSource } from "../../../src/storage/backups/backup-writer.ts";
-import { CorruptionError } from "../../../src/storage/corruption.ts";
-import { digestBytes } from "../../../src/storage/state/state-digest.ts";
+import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
+import { digestBytes } from "../../../src/storage/codecs/state-digest.ts";
 import {
   backupIdentity,
   bytesAsFile,

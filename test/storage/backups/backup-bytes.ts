@@ -2,12 +2,19 @@
 import { clusterId, epochMs, logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import { concat } from "../../../src/base/bytes.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
-import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
-import type { ByteSource } from "../../../src/storage/backups/backup-records.ts";
+import {
+  keyBytes,
+  countersRowKey,
+  secretRowKey,
+  valueRowKey,
+} from "../../../src/storage/codecs/keys.ts";
+import type { ByteSource } from "../../../src/storage/backups/backup-format.ts";
 import { BackupWriter, type RowSource } from "../../../src/storage/backups/backup-writer.ts";
-import { countersRowKey, secretRowKey, valueRowKey } from "../../../src/storage/keys.ts";
-import { packRows, type SnapshotRow } from "../../../src/storage/snapshots/snapshot-rows.ts";
-import { StateTally } from "../../../src/storage/state/state-tally.ts";
+import {
+  packRows,
+  type SnapshotRow,
+  StateTally,
+} from "../../../src/storage/snapshots/snapshot-rows.ts";
 
 export const backupIdentity = {
   clusterId: clusterId("c0ffee"),

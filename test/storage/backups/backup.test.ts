@@ -6,15 +6,16 @@ import fc from "fast-check";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../../src/base/package-folder.ts";
 import { concat, hex } from "../../../src/base/bytes.ts";
-import { decodeHeader, encodeTrailer } from "../../../src/storage/backups/backup-header.ts";
-import { checkBackup, readBackup } from "../../../src/storage/backups/backup-reader.ts";
 import {
+  decodeHeader,
+  encodeTrailer,
   backupMagic,
   BackupError,
   encodeRecord,
   RecordReader,
   type BackupRecord,
-} from "../../../src/storage/backups/backup-records.ts";
+} from "../../../src/storage/backups/backup-format.ts";
+import { checkBackup, readBackup } from "../../../src/storage/backups/backup-reader.ts";
 import { BackupWriter } from "../../../src/storage/backups/backup-writer.ts";
 import type { SnapshotRow } from "../../../src/storage/snapshots/snapshot-rows.ts";
 import { epochMs } from "../../../src/base/ids.ts";

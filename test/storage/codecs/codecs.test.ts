@@ -3,15 +3,20 @@ import fc from "fast-check";
 import { describe, it } from "mocha";
 import { logIndex, term } from "../../../src/base/ids.ts";
 import { decodeMessage } from "../../../src/consensus/peers/peer-codec.ts";
-import { decodeApplied, encodeApplied } from "../../../src/storage/codecs/applied-row.ts";
+import {
+  decodeApplied,
+  encodeApplied,
+  decodeHead,
+  encodeHead,
+} from "../../../src/storage/codecs/meta-rows.ts";
 import {
   commandFormat,
   decodeEnvelope,
   encodeEnvelope,
   UnknownCommandError,
 } from "../../../src/storage/codecs/command-codec.ts";
-import { CorruptionError } from "../../../src/storage/corruption.ts";
-import { decodeProgress, encodeProgress } from "../../../src/storage/state/derived-progress.ts";
+import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
+import { decodeProgress, encodeProgress } from "../../../src/storage/state/derived-rows.ts";
 import { decodeEvents, encodeEvents } from "../../../src/storage/codecs/event-codec.ts";
 import {
   decodeEntry,
@@ -20,7 +25,6 @@ import {
   storeEntry,
 } from "../../../src/storage/codecs/entry-codec.ts";
 import { frame, unframe } from "../../../src/storage/codecs/frame.ts";
-import { decodeHead, encodeHead } from "../../../src/storage/codecs/head-row.ts";
 import {
   decodeAs,
   internal,
@@ -35,7 +39,7 @@ import {
   encodeJoinTokens,
   encodeMember,
   encodeRemovedNode,
-} from "../../../src/storage/state/member-rows.ts";
+} from "../../../src/storage/codecs/member-fields.ts";
 import {
   decodeCounters,
   decodeKeyring,

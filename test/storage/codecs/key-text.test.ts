@@ -8,7 +8,7 @@ import {
   textInKey,
   u64AtEnd,
   u64Text,
-} from "../../../src/storage/codecs/key-text.ts";
+} from "../../../src/storage/codecs/keys.ts";
 
 describe("keys as text", () => {
   it("are their bytes, and sort as LevelDB sorts those", () => {

@@ -7,10 +7,10 @@ import {
   type Change,
   type Database,
   type DatabaseView,
-  type KeyRange,
 } from "../../../src/storage/leveldb/database.ts";
-import { KeptView, OutrunError, type LiveRows } from "../../../src/storage/state/kept-view.ts";
+import { KeptView, OutrunError, type LiveRows } from "../../../src/storage/leveldb/kept-view.ts";
 import { folderInMemory } from "../../support/temporary-folder.ts";
+import type { KeyRange } from "../../../src/storage/codecs/keys.ts";
 
 const everything: KeyRange = { gte: utf8(""), lt: utf8("~") };
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { ReadWriteLock } from "../../../src/storage/leveldb/read-write-lock.ts";
+import { ReadWriteLock } from "../../../src/storage/leveldb/database.ts";
 
 describe("Turns", () => {
   it("lets readers in together, a writer alone, and each in the order in which it came", async () => {

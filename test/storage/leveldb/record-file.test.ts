@@ -1,7 +1,7 @@
 // LevelDB's log format: what is whole, what a crash leaves, and what only damage leaves.
 import { strict as assert } from "node:assert";
 import { describe, it } from "mocha";
-import { maskedCrc32c } from "../../../src/storage/leveldb/crc32c.ts";
+import { maskedCrc32c } from "../../../src/storage/leveldb/encoding.ts";
 import { readRecordFile } from "../../../src/storage/leveldb/record-file.ts";
 import { Chance } from "../../simulation/chance.ts";
 

@@ -5,12 +5,9 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { utf8 } from "../../../src/base/bytes.ts";
-import {
-  openDatabase,
-  type Database,
-  type KeyRange,
-} from "../../../src/storage/leveldb/database.ts";
+import { openDatabase, type Database } from "../../../src/storage/leveldb/database.ts";
 import { folderInMemory } from "../../support/temporary-folder.ts";
+import type { KeyRange } from "../../../src/storage/codecs/keys.ts";
 
 async function filesHold(folder: string, bytes: Buffer): Promise<boolean> {
   for (const name of await readdir(folder)) {

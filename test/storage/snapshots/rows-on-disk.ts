@@ -1,7 +1,7 @@
 // Counts the rows of a closed store: those of state generations 1, 2 and later, and log entries.
 import { join } from "node:path";
 import { logIndex } from "../../../src/base/ids.ts";
-import { allStateRows, entriesFrom, stateRowsOf } from "../../../src/storage/keys.ts";
+import { allStateRows, entriesFrom, stateRowsOf } from "../../../src/storage/codecs/keys.ts";
 import { openDatabase } from "../../../src/storage/leveldb/database.ts";
 
 export async function rowsOnDisk(directory: string): Promise<{ state: number[]; entries: number }> {

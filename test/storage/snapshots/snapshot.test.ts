@@ -8,10 +8,13 @@ import { epochMs, logIndex, term } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import { openDatabase, type Database } from "../../../src/storage/leveldb/database.ts";
 import { MalformedBytesError } from "../../../src/storage/codecs/internal-codec.ts";
-import { allStateRows } from "../../../src/storage/keys.ts";
+import { allStateRows } from "../../../src/storage/codecs/keys.ts";
 import type { NodeStore } from "../../../src/storage/node-store.ts";
-import type { SnapshotMeta } from "../../../src/storage/snapshots/snapshot-meta.ts";
-import { packRows, unpackRows } from "../../../src/storage/snapshots/snapshot-rows.ts";
+import {
+  type SnapshotMeta,
+  packRows,
+  unpackRows,
+} from "../../../src/storage/snapshots/snapshot-rows.ts";
 import { SnapshotStage } from "../../../src/storage/snapshots/snapshot-stage.ts";
 import { folderInMemory } from "../../support/temporary-folder.ts";
 import { commandAt, entryOf, flush, live, openStore } from "../example-data.ts";

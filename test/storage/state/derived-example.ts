@@ -8,17 +8,16 @@ import { votersOnly } from "../../../src/raft/configuration.ts";
 import { beforeLog } from "../../../src/raft/log-terms.ts";
 import { indexEntriesOf, type IndexName } from "../../../src/secrets/queries/index-entries.ts";
 import type { SecretRecord } from "../../../src/secrets/secret.ts";
-import { decodeApplied } from "../../../src/storage/codecs/applied-row.ts";
-import type { Database } from "../../../src/storage/leveldb/database.ts";
+import { decodeApplied } from "../../../src/storage/codecs/meta-rows.ts";
+import { type Database, PendingBatch } from "../../../src/storage/leveldb/database.ts";
 import { unframe } from "../../../src/storage/codecs/frame.ts";
 import {
   appliedKey,
   derivedRowsOf,
   firstGeneration,
   progressKey,
-} from "../../../src/storage/keys.ts";
-import { PendingBatch } from "../../../src/storage/leveldb/pending-batch.ts";
-import { emptyDigest } from "../../../src/storage/state/state-digest.ts";
+} from "../../../src/storage/codecs/keys.ts";
+import { emptyDigest } from "../../../src/storage/codecs/state-digest.ts";
 import { StateStore } from "../../../src/storage/state/state-store.ts";
 
 export const indexNames: readonly IndexName[] = [

@@ -6,11 +6,15 @@ import { applyCommand } from "../../../src/machine/apply.ts";
 import type { Command, Envelope } from "../../../src/machine/command.ts";
 import { MemoryState } from "../../support/memory-state.ts";
 import type { IndexRange, RowChange } from "../../../src/machine/state-view.ts";
-import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
-import { CorruptionError } from "../../../src/storage/corruption.ts";
+import {
+  keyBytes,
+  stateKey,
+  derivedPrefix,
+  firstGeneration,
+} from "../../../src/storage/codecs/keys.ts";
+import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
 import { openDatabase, type Database } from "../../../src/storage/leveldb/database.ts";
-import { indexRowKey } from "../../../src/storage/state/derived-keys.ts";
-import { stateKey, derivedPrefix, firstGeneration } from "../../../src/storage/keys.ts";
+import { indexRowKey } from "../../../src/storage/state/derived-rows.ts";
 import { concat } from "../../../src/base/bytes.ts";
 import { StateStore } from "../../../src/storage/state/state-store.ts";
 import { anyEnvelope } from "../../machine/arbitrary-envelope.ts";

@@ -5,14 +5,19 @@ import { InvariantViolation } from "../../../src/base/assert.ts";
 import { logIndex, term } from "../../../src/base/ids.ts";
 import { MemoryState } from "../../support/memory-state.ts";
 import type { OrderRange, RowChange } from "../../../src/machine/state-view.ts";
-import { keyBytes } from "../../../src/storage/codecs/key-text.ts";
-import { CorruptionError } from "../../../src/storage/corruption.ts";
+import {
+  keyBytes,
+  firstGeneration,
+  orderRowKey,
+  secretRowKey,
+  stateKey,
+} from "../../../src/storage/codecs/keys.ts";
+import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
 import { openDatabase, type Change } from "../../../src/storage/leveldb/database.ts";
-import { firstGeneration, orderRowKey, secretRowKey, stateKey } from "../../../src/storage/keys.ts";
 import { NodeStore } from "../../../src/storage/node-store.ts";
 import { encodeSecret } from "../../../src/storage/codecs/row-codec.ts";
 import { StateStore } from "../../../src/storage/state/state-store.ts";
-import { emptyDigest, withRow } from "../../../src/storage/state/state-digest.ts";
+import { emptyDigest, withRow } from "../../../src/storage/codecs/state-digest.ts";
 import { folderInMemory } from "../../support/temporary-folder.ts";
 import { flush, live, openStore, optionsFor } from "../example-data.ts";
 import {

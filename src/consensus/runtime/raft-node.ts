@@ -1,0 +1,434 @@
+// One node of a region's Raft group, running: its data, its driver, its peers, its clock. What the
+// rest of the process sees of it is raft-group.ts.
+import { setTimeout as pause } from "node:timers/promises";
+import { later, type Clock } from "../../base/clock.ts";
+import type { Entropy } from "../../base/entropy.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { EpochMs, LogIndex, NodeId } from "../../base/ids.ts";
+import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
+import { ownFeatureLevel } from "../../machine/feature-level.ts";
+import type { Entry } from "../../raft/input.ts";
+import type { MemberAddresses } from "../../machine/member-record.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { knownLeader } from "../../raft/state.ts";
+import { DiskSpace, type DiskSpaceParts } from "../../storage/disk-space.ts";
+import { DiskError } from "../../storage/leveldb/database.ts";
+import { NodeStore } from "../../storage/node-store.ts";
+import type { OpenOptions } from "../../storage/recovery.ts";
+import type { SnapshotSource } from "../../storage/snapshots/snapshot-source.ts";
+import type { StateDigest } from "../../storage/codecs/state-digest.ts";
+import { AppliedListeners } from "./applier.ts";
+import { DataUpkeep } from "./data-upkeep.ts";
+import { RaftDriver } from "./driver.ts";
+import { endForGood, SelfWatch, walkedAtStart, type WatchedNode } from "./self-watch.ts";
+import { LeaderNews, forwardToLeader, type ForwardDeps } from "../peers/forward.ts";
+import type { CompactionLimits } from "./compaction.ts";
+import { encodeMessage, type PeerReport } from "../peers/peer-codec.ts";
+import { furthestFollower, MembershipEngine, resign } from "../membership/membership-engine.ts";
+import type { PeerCertificates } from "../peers/peer-identity.ts";
+import { listenForPeers } from "../peers/peer-listener.ts";
+import { promotionSettings, type PromotionSettings } from "../membership/membership-upkeep.ts";
+import { leadershipOf, Proposals, Proposer } from "./proposals.ts";
+import type {
+  AppliedOutcome,
+  BarrierOptions,
+  ForwardedAnswer,
+  ForwardedRequest,
+  Leadership,
+  ProposalOptions,
+  RaftGroup,
+  NodeStatus,
+} from "../raft-group.ts";
+import { readRoundsOfALife, type ReadRounds } from "./read-rounds.ts";
+import { recoveredState } from "./recovered-state.ts";
+import { type RegionClock, StateClock } from "./region-clock.ts";
+import type { RegionMembership } from "../membership/region-membership.ts";
+import { NodeSnapshots } from "./node-snapshots.ts";
+
+export interface RaftNodeParts extends Omit<WatchedNode, "storage" | "clock"> {
+  readonly storage: OpenOptions;
+  /** Where other nodes listen for peers, `host:port`, as far as the state does not know better. */
+  readonly peers: readonly { readonly id: NodeId; readonly address: string }[];
+  readonly listenAddress: string;
+  /** Where this node is reached, for all to know. */
+  readonly addresses?: MemberAddresses | undefined;
+  /** What this node says it knows, in place of what its release does. */
+  readonly featureLevel?: number | undefined;
+  /** When a learner becomes a voter by itself. */
+  readonly promotion?: PromotionSettings | undefined;
+  readonly certificates: PeerCertificates;
+  readonly timing: RaftTiming;
+  readonly compaction: CompactionLimits;
+  /** Between two looks for what was purged; absent unless a test cannot wait that long. */
+  readonly shredEveryMs?: number | undefined;
+  /** What is kept free on the disk; absent where nobody watches it. */
+  readonly space?: Omit<DiskSpaceParts, "directory"> | undefined;
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  /** Answers a request that another node forwarded. */
+  readonly onForwarded: ForwardDeps["answerHere"];
+  /** The role, the term or the leader changed, or entries were applied. Called often: be quick. */
+  readonly onProgress: () => void;
+  /** Told how long the disk took for each batch. */
+  readonly onSynced?: (ms: number) => void;
+  /** The state is so many milliseconds ahead of the wall clock of this node, which leads. */
+  readonly onClockBehind?: (ms: number) => void;
+  readonly onPeerRefused: (reason: string) => void;
+  readonly onHandshakeFailure?: (reason: string) => void;
+  /** A message of another node was longer than one may be. */
+  readonly onPeerTooLong?: () => void;
+  readonly onInternalError: (error: unknown) => void;
+  /** The node must stop. Called once. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** What a node stands on. */
+interface Opened {
+  readonly store: NodeStore;
+  readonly disk: DiskSpace | undefined;
+}
+
+export interface RaftTiming {
+  readonly tickMs: number;
+  readonly electionTicks: number;
+}
+
+const proposalLimits = { count: 1024, sizeBytes: 16 * 1024 * 1024 };
+const floorSyncMs = 5_000;
+
+export class RaftNode implements RaftGroup, AsyncDisposable {
+  readonly #parts: RaftNodeParts;
+  readonly #store: NodeStore;
+  readonly #driver: RaftDriver;
+  readonly #engine: MembershipEngine;
+  readonly #watch: SelfWatch;
+  readonly #incarnation: string;
+  readonly #proposals = new Proposals(proposalLimits);
+  readonly #leaderNews = new LeaderNews(() => knownLeader(this.#driver.state));
+  readonly #reads: ReadRounds;
+  readonly #snapshots: NodeSnapshots;
+  readonly #clock: StateClock;
+  readonly #proposer: Proposer;
+  readonly #upkeep: DataUpkeep;
+  #isStopping = false;
+  #closeListener: (() => void) | undefined;
+  readonly #timers: NodeJS.Timeout[] = [];
+  readonly #appliedListeners = new AppliedListeners();
+  readonly #give: RaftDriver["give"] = (input) => {
+    this.#driver.give(input);
+  };
+  readonly onApplied: RaftGroup["onApplied"] = (told) => this.#appliedListeners.add(told);
+  readonly stateTime = (): EpochMs => this.#clock.now();
+  readonly leadership = (): Leadership => leadershipOf(this.#driver.state);
+  /** The same on every node that has applied the same entries. */
+  readonly stateDigest = (): StateDigest => this.#store.state.applied.digest;
+
+  private constructor(parts: RaftNodeParts, opened: Opened, onFatal: (error: unknown) => void) {
+    const { store } = opened;
+    this.#parts = parts;
+    this.#store = store;
+    this.#watch = this.#selfWatch(opened, onFatal);
+    this.#incarnation = parts.entropy.uuid();
+    this.#appliedListeners.add(parts.onProgress);
+    const lastAt = (): EpochMs => store.state.counters().lastAt;
+    this.#clock = new StateClock({
+      clock: this.regionClock,
+      lastAt,
+      onBehind: parts.onClockBehind,
+    });
+    this.#proposer = new Proposer({
+      proposals: this.#proposals,
+      clock: this.#clock,
+      state: () => this.#driver.state,
+      give: this.#give,
+      atEndOfTurn: setImmediate,
+      objectionTo: (command) =>
+        this.#watch.refuses(command) ? refuseCall("low_space", {}) : undefined,
+    });
+    this.#engine = this.#membershipEngine(onFatal);
+    this.#reads = readRoundsOfALife(parts, (readId) => {
+      this.#driver.give({ kind: "read", readId });
+    });
+    this.#snapshots = this.#nodeSnapshots();
+    this.#upkeep = this.#dataUpkeep(onFatal);
+    this.#driver = new RaftDriver({
+      store,
+      initialState: recoveredState(store, {
+        self: parts.storage.identity.nodeId,
+        electionTicks: parts.timing.electionTicks,
+        seed: parts.entropy.below(2 ** 32),
+      }),
+      send: (to, message, sizeBytes) => {
+        // A new leader knows the clocks of a majority before it stamps its first command.
+        if (message.kind === "vote_response") this.#watch.reportTo([to]);
+        this.#engine.links.get(to)?.send(encodeMessage(message), sizeBytes);
+      },
+      atEndOfTurn: setImmediate,
+      monotonicMs: () => parts.clock.monotonicMs(),
+      later,
+      onApplied: this.#onEntryApplied.bind(this),
+      onAppliedUpTo: this.#onAppliedUpTo.bind(this),
+      onRead: (answer) => {
+        if (answer.kind === "read_failed") this.#reads.failed(answer.readId);
+        else this.#reads.ready(answer.readId, answer.index, this.#driver.applied);
+      },
+      onLeadership: () => {
+        this.#leaderNews.tell();
+        this.#reads.onLeadership();
+        parts.onProgress();
+      },
+      sendSnapshot: this.#snapshots.send.bind(this.#snapshots),
+      compaction: parts.compaction,
+      onSynced: parts.onSynced,
+      // A log that is kept for a slow one must not fill the disk.
+      snapshotHeld: (state) =>
+        this.#watch.space === "enough" ? this.#snapshots.sender.heldIndex(state) : undefined,
+      onSlowDisk: this.#watch.handOver.bind(this.#watch),
+      onReplaced: (index) => {
+        this.#proposals.forget(index);
+        this.#upkeep.onReplaced();
+        this.#onAppliedUpTo(index);
+      },
+      onFatal,
+    });
+  }
+
+  /** Throws `CorruptionError` or `IdentityMismatchError` of the data, or the listener's error. */
+  static async start(parts: RaftNodeParts): Promise<RaftNode> {
+    const { directory } = parts.storage;
+    const onFatal = endForGood(directory, parts.onFatal);
+    // A full disk would not let the data be opened.
+    const disk = parts.space && (await DiskSpace.prepare({ ...parts.space, directory }));
+    const store = await NodeStore.open({ walkedAtStart, ...parts.storage }, onFatal);
+    const node = new RaftNode(parts, { store, disk }, onFatal);
+    try {
+      await node.#connect();
+    } catch (error) {
+      await node[Symbol.asyncDispose]();
+      throw error;
+    }
+    return node;
+  }
+
+  get view(): QueryView {
+    return this.#store.state;
+  }
+
+  get regionClock(): RegionClock {
+    return this.#watch.regionClock;
+  }
+
+  /** What the other members have reported in the last few seconds. */
+  peerReports(): ReadonlyMap<NodeId, PeerReport> {
+    return this.#watch.recentReports();
+  }
+
+  get membership(): RegionMembership {
+    return this.#engine.changes;
+  }
+
+  /** For people and metrics. */
+  status(): NodeStatus {
+    const { role, term, commitIndex } = this.#driver.state;
+    const leader = knownLeader(this.#driver.state);
+    const { applied } = this.#driver;
+    const { space } = this.#watch;
+    return { role: role.kind, term, leader, commitIndex, applied, space };
+  }
+
+  propose<C extends Command>(
+    command: C,
+    options: ProposalOptions,
+  ): Promise<AppliedOutcome<ReplyTo<C>>> {
+    return this.#proposer.propose(command, options);
+  }
+
+  readBarrier(options: BarrierOptions): Promise<LogIndex> {
+    return this.#reads.barrier(this.#driver, this.#proposals, options);
+  }
+
+  /**
+   * The state as it is on the disk, which may be a batch behind `view`; it stays while it is read.
+   * Throws `CorruptionError`.
+   */
+  openSnapshot(): SnapshotSource {
+    return this.#store.openSnapshot(this.#parts.entropy.uuid());
+  }
+
+  forward(request: ForwardedRequest): Promise<ForwardedAnswer> {
+    return forwardToLeader(
+      {
+        clusterId: this.#parts.storage.identity.clusterId,
+        self: this.#parts.storage.identity.nodeId,
+        answerHere: this.#parts.onForwarded,
+        leader: () => knownLeader(this.#driver.state),
+        isStopping: () => this.#isStopping,
+        linkTo: (peer) => this.#engine.links.get(peer),
+        monotonicMs: () => this.#parts.clock.monotonicMs(),
+        pause: (ms, tried) => this.#leaderNews.pause(ms, tried),
+      },
+      request,
+    );
+  }
+
+  /** Fails whatever waits for a quorum, now and from now on. For a node that is stopping. */
+  stopWaiting(): void {
+    this.#isStopping = true;
+    this.#proposals.close();
+    this.#reads.close();
+  }
+
+  /**
+   * Hands the lead to the follower that has come furthest, if this node has it: for a stop that
+   * nobody notices. Resolves when somebody else leads, or when that does not come about in time.
+   */
+  resign(): Promise<void> {
+    const { clock, timing } = this.#parts;
+    return resign({
+      state: () => this.#driver.state,
+      give: this.#give,
+      monotonicMs: () => clock.monotonicMs(),
+      patienceMs: 2 * timing.tickMs * timing.electionTicks,
+    });
+  }
+
+  /** Stops talking, waits for the batch under way, closes the data. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const timer of this.#timers.splice(0)) clearInterval(timer);
+    this.#snapshots.sender.close();
+    this.#closeListener?.();
+    this.#engine.close();
+    await this.#driver.stop();
+    this.stopWaiting();
+    await this.#upkeep.close();
+    await this.#watch.close();
+    await this.#store[Symbol.asyncDispose]();
+  }
+
+  async #connect(): Promise<void> {
+    const { storage, listenAddress, onFatal, onInternalError } = this.#parts;
+    const engine = this.#engine;
+    const listener = await listenForPeers({
+      ...this.#parts,
+      identity: storage.identity,
+      standingOf: (node) => engine.standingOf(node),
+      votersOnDisk: () => engine.votersOnDisk(this.#driver.appliedDurably),
+      onGreeting: engine.onGreeting.bind(engine),
+      onJoin: (attempt) => engine.admit(attempt),
+      incarnation: this.#incarnation,
+      address: listenAddress,
+      monotonicMs: () => this.#parts.clock.monotonicMs(),
+      // Who is heard, and who counts, are two questions: Raft asks the second by itself, and a node
+      // that this one does not know yet may be a voter already.
+      onMessage: (from, message) => {
+        this.#driver.give({ kind: "message", from, message });
+      },
+      onReport: this.#watch.take.bind(this.#watch),
+      snapshotReceiver: () => this.#snapshots.receiver(),
+      onRefused: this.#parts.onPeerRefused,
+      onTooLong: this.#parts.onPeerTooLong,
+      // Such as a snapshot that cannot be put down: whatever comes next could not either.
+      onInternalError: (error) => {
+        if (error instanceof DiskError) onFatal(error);
+        else onInternalError(error);
+      },
+    });
+    this.#closeListener = listener.close;
+    engine.start();
+    this.#watch.start();
+    this.#upkeep.start();
+    this.#startTicking();
+    const syncFloor = (): void => {
+      this.#store.syncFloor().catch(onFatal);
+    };
+    this.#timers.push(setInterval(syncFloor, floorSyncMs));
+  }
+
+  #nodeSnapshots(): NodeSnapshots {
+    return new NodeSnapshots({
+      ...this.#parts,
+      store: this.#store,
+      driver: () => this.#driver,
+      linkTo: (peer) => this.#engine.links.get(peer),
+    });
+  }
+
+  #startTicking(): void {
+    const { clock, timing } = this.#parts;
+    let lastMs = clock.monotonicMs();
+    const tick = (): void => {
+      // One may be under way in this turn when the node stops.
+      if (this.#timers.length === 0) return;
+      const nowMs = clock.monotonicMs();
+      const elapsedTicks = Math.max(1, Math.round((nowMs - lastMs) / timing.tickMs));
+      lastMs = nowMs;
+      this.#driver.give({ kind: "tick", elapsedTicks });
+      this.#proposals.expire(nowMs);
+      this.#reads.onTick(() => knownLeader(this.#driver.state) !== undefined);
+      this.#engine.onTick();
+    };
+    // What waits in the sockets comes first: a heartbeat that arrived during a stall counts.
+    this.#timers.push(setInterval(() => setImmediate(tick), timing.tickMs));
+  }
+
+  #dataUpkeep(onFatal: (error: unknown) => void): DataUpkeep {
+    return new DataUpkeep({
+      store: this.#store,
+      monotonicMs: () => this.#parts.clock.monotonicMs(),
+      driver: () => this.#driver,
+      hasRoom: () => this.#watch.space === "enough",
+      shredEveryMs: this.#parts.shredEveryMs,
+      onFatal,
+    });
+  }
+
+  #selfWatch(opened: Opened, onFatal: (error: unknown) => void): SelfWatch {
+    return SelfWatch.of(this.#parts, {
+      ...opened,
+      send: (to, frame, sizeBytes) => {
+        this.#engine.links.get(to)?.send(frame, sizeBytes);
+      },
+      onBetterLeader: (isFit) => {
+        const successor = furthestFollower(this.#driver.state, isFit);
+        if (successor !== undefined) this.#driver.give({ kind: "transfer", to: successor });
+      },
+      onFatal,
+    });
+  }
+
+  #onEntryApplied(entry: Entry, outcome: CommandOutcome | undefined): void {
+    // Per entry: the one after a rise of the feature level may already use that level.
+    this.#engine.onApplied();
+    this.#watch.onApplied(entry.index);
+    this.#proposals.settle(entry.index, entry.term, outcome);
+  }
+
+  #onAppliedUpTo(index: LogIndex): void {
+    this.#engine.onApplied();
+    this.#reads.applied(index);
+    this.#appliedListeners.tell();
+  }
+
+  #membershipEngine(onFatal: (error: unknown) => void): MembershipEngine {
+    const { storage, timing, peers, addresses, promotion, ...parts } = this.#parts;
+    return new MembershipEngine({
+      ...parts,
+      featureLevel: parts.featureLevel ?? ownFeatureLevel,
+      identity: storage.identity,
+      incarnation: this.#incarnation,
+      ownAddresses: addresses,
+      given: new Map(peers.map(({ id, address }) => [id, address])),
+      store: this.#store,
+      pause: (ms) => pause(ms),
+      electionTimeoutMs: timing.electionTicks * timing.tickMs,
+      promotion: promotion ?? promotionSettings,
+      state: () => this.#driver.state,
+      isLeading: () => this.leadership().kind === "leader",
+      give: this.#give,
+      readBarrier: (options) => this.readBarrier(options),
+      propose: (command, options) => this.propose(command, options),
+      proposeChange: (command, options) => this.#proposer.proposeChange(command, options),
+      onFatal,
+    });
+  }
+}

@@ -1,0 +1,330 @@
+// A node's self-checks: free disk space, its state digest and settings against those of its peers,
+// and the scrub. They take no part in consensus; they stop a node that cannot be trusted.
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Clock } from "../../base/clock.ts";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import { packageVersion } from "../../base/package-folder.ts";
+import type { Command } from "../../machine/command.ts";
+import { type Configuration, members } from "../../raft/configuration.ts";
+import { CorruptionError, LostEntriesError } from "../../storage/codecs/corruption.ts";
+import type { DiskSpace, Space } from "../../storage/disk-space.ts";
+import { distrust } from "../../storage/floor-file.ts";
+import type { Fields } from "../../storage/codecs/internal-codec.ts";
+import type { NodeStore } from "../../storage/node-store.ts";
+import { Pace, type PaceDeps, scrubFiles } from "../../storage/scrub.ts";
+import type { OpenOptions } from "../../storage/recovery.ts";
+import { hasSameBytes } from "../../base/bytes.ts";
+import { Checkpoints, describeDivergence, isCheckpoint } from "./checkpoints.ts";
+import { RegionClock, type RegionClockDeps } from "./region-clock.ts";
+import { RegionSpace } from "./region-space.ts";
+import { encodeReport, type PeerReport } from "../peers/peer-codec.ts";
+
+export interface WatchSettings {
+  /** Between two reports to the others, and two looks at the disk. */
+  readonly everyMs: number;
+  /** How long voters that differ wait for the word of the others before they stop. */
+  readonly graceMs: number;
+  readonly scrub: ScrubSettings;
+}
+
+export interface ScrubSettings {
+  readonly bytesPerSecond: number;
+  /** From the start of the node to the first pass, and from the end of one pass to the next. */
+  readonly firstMs: number;
+  readonly everyMs: number;
+}
+
+export const usualWatch: WatchSettings = {
+  everyMs: 1_000,
+  graceMs: 10_000,
+  // A start has just read all that a scrub does.
+  scrub: { bytesPerSecond: 8 * 1024 * 1024, firstMs: 3_600_000, everyMs: 3_600_000 },
+};
+
+export interface SelfWatchDeps {
+  readonly self: NodeId;
+  readonly store: NodeStore;
+  readonly directory: string;
+  /** Absent where nobody watches the disk. */
+  readonly disk: DiskSpace | undefined;
+  readonly settings: WatchSettings;
+  readonly send: (to: NodeId, frame: Fields<"PeerFrame">, sizeBytes: number) => void;
+  readonly monotonicMs: () => number;
+  readonly clock: Clock;
+  readonly onClockSkew: RegionClockDeps["onSkew"];
+  /** This node is without the region's keys. */
+  readonly isLocked: () => boolean;
+  /** This node leads, and is locked or low on space: somebody else had better lead. */
+  readonly onBetterLeader: (isFit: (node: NodeId) => boolean) => void;
+  readonly onSpace: (space: Space) => void;
+  readonly commonSettings: CommonSettings;
+  /** Told of `CorruptionError` and `DiskError`. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/**
+ * State rows that are read before a node serves: a few seconds' worth. Of a larger store they are
+ * read right after the start.
+ */
+export const walkedAtStart = 50_000;
+
+/** Faster than a scrub: until it has ended, a row that vanished without a trace is not missed. */
+const walkPace = { bytesPerSecond: 64 * 1024 * 1024, share: 0.25 };
+
+/** What a report weighs, about. */
+const reportBytes = 256;
+/** A member is unreachable after so many. */
+const missedReports = 3;
+
+/** As the whole node is told. */
+export interface WatchedNode {
+  readonly storage: OpenOptions;
+  readonly clock: Clock;
+  readonly watch?: WatchSettings | undefined;
+  /** Whether this node is without the region's keys: another leads better then. */
+  readonly isLocked?: (() => boolean) | undefined;
+  /** The disk has become nearly full, or is no more. */
+  readonly onSpace?: ((space: Space) => void) | undefined;
+  /** Tells apart how nodes are configured where all of a region should be alike. */
+  readonly commonSettings?: Uint8Array | undefined;
+  /** That node is configured otherwise. */
+  readonly onOtherSettings?: ((node: NodeId) => void) | undefined;
+  readonly onClockSkew?: RegionClockDeps["onSkew"];
+}
+
+type InsideOfNode = Pick<SelfWatchDeps, "store" | "disk" | "send" | "onBetterLeader" | "onFatal">;
+
+export class SelfWatch {
+  readonly regionClock: RegionClock;
+  readonly #deps: SelfWatchDeps;
+  readonly #checkpoints: Checkpoints;
+  readonly #space: RegionSpace;
+  /** What the others said last; one that has said nothing is dead or new. */
+  readonly #reports = new Map<NodeId, { readonly report: PeerReport; readonly atMs: number }>();
+  readonly #ending = new AbortController();
+  #timer: NodeJS.Timeout | undefined;
+  #scrubbing: Promise<void> = Promise.resolve();
+
+  private constructor(deps: SelfWatchDeps) {
+    this.#deps = deps;
+    const { self, clock, onClockSkew: onSkew } = deps;
+    const voters = (): ReadonlySet<NodeId> => this.#configuration().voters;
+    this.regionClock = new RegionClock({ self, clock, voters, onSkew });
+    this.#checkpoints = new Checkpoints(deps.self, deps.settings.graceMs);
+    this.#space = new RegionSpace(deps.self);
+    this.#space.note(deps.disk?.space ?? "enough");
+    this.onApplied(deps.store.state.appliedIndex);
+  }
+
+  static of(
+    { storage, clock, watch, isLocked, onSpace, ...node }: WatchedNode,
+    inside: InsideOfNode,
+  ): SelfWatch {
+    return new SelfWatch({
+      ...inside,
+      self: storage.identity.nodeId,
+      directory: storage.directory,
+      settings: watch ?? usualWatch,
+      monotonicMs: () => clock.monotonicMs(),
+      clock,
+      onClockSkew: node.onClockSkew,
+      isLocked: () => isLocked?.() === true,
+      onSpace: (space) => onSpace?.(space),
+      commonSettings: new CommonSettings(node.commonSettings ?? new Uint8Array(), (other) =>
+        node.onOtherSettings?.(other),
+      ),
+    });
+  }
+
+  /** The room on this node's own disk. */
+  get space(): Space {
+    return this.#space.own;
+  }
+
+  start(): void {
+    const round = (): void => {
+      this.#look().catch((error: unknown) => {
+        if (!this.#ending.signal.aborted) this.#deps.onFatal(error);
+      });
+    };
+    round();
+    this.#timer = setInterval(round, this.#deps.settings.everyMs);
+    this.#scrubbing = this.#scrubOnAndOn();
+  }
+
+  /** Resolves when nothing reads the data any more. */
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#ending.abort();
+    await this.#scrubbing;
+  }
+
+  /** The entry at `index` is the last one that the state holds. */
+  onApplied(index: LogIndex): void {
+    if (!isCheckpoint(index)) return;
+    const { digest } = this.#deps.store.state.applied;
+    this.#checkpoints.note({ index, digest });
+  }
+
+  /** A member tells how it fares. */
+  take(from: NodeId, report: PeerReport): void {
+    const { space, checkpoints, commonSettings, wallClockMs } = report;
+    if (wallClockMs !== undefined) this.regionClock.record(from, wallClockMs);
+    this.#deps.commonSettings.take(from, commonSettings);
+    this.#reports.set(from, { report, atMs: this.#deps.monotonicMs() });
+    this.#space.take(from, space);
+    this.#checkpoints.take(from, checkpoints);
+    this.#compare();
+  }
+
+  /** Whether the leader must refuse such a command for want of room. */
+  refuses(command: Command): boolean {
+    return this.#space.refuses(command, this.#configuration());
+  }
+
+  recentReports(): ReadonlyMap<NodeId, PeerReport> {
+    const { monotonicMs, settings } = this.#deps;
+    const sinceMs = monotonicMs() - missedReports * settings.everyMs;
+    const recent = [...this.#reports].filter(([, { atMs }]) => atMs >= sinceMs);
+    return new Map(recent.map(([node, { report }]) => [node, report]));
+  }
+
+  #isPeerLocked(node: NodeId): boolean | undefined {
+    return this.#reports.get(node)?.report.isLocked;
+  }
+
+  #configuration(): Configuration {
+    return this.#deps.store.state.configuration();
+  }
+
+  async #look(): Promise<void> {
+    const everyone = members(this.#configuration());
+    this.reportTo(everyone);
+    this.regionClock.check(everyone);
+    this.#compare();
+    const before = this.#space.own;
+    const { disk, onSpace, onBetterLeader } = this.#deps;
+    const now = (await disk?.look()) ?? "enough";
+    if (this.#ending.signal.aborted) return;
+    this.#space.note(now);
+    if (now !== before) onSpace(now);
+    // Keys come first: two nodes that want for different things must not pass the lead to and fro.
+    if (this.#deps.isLocked()) onBetterLeader((node) => this.#isPeerLocked(node) === false);
+    else if (now === "low" && this.#space.hasQuorumRoom(this.#configuration())) {
+      this.handOver();
+    }
+  }
+
+  /** Somebody else had better lead: not one that would hand the lead on at once. */
+  handOver(): void {
+    const isFit = (node: NodeId): boolean =>
+      !this.#space.isLow(node) && this.#isPeerLocked(node) !== true;
+    this.#deps.onBetterLeader(isFit);
+  }
+
+  reportTo(peers: Iterable<NodeId>): void {
+    const { self, send, clock } = this.#deps;
+    const frame = encodeReport({
+      space: this.#space.own,
+      isLocked: this.#deps.isLocked(),
+      checkpoints: this.#checkpoints.latest(),
+      commonSettings: this.#deps.commonSettings.own,
+      wallClockMs: clock.now(),
+      version: packageVersion(),
+    });
+    for (const peer of peers) {
+      if (peer !== self) send(peer, frame, reportBytes);
+    }
+  }
+
+  #compare(): void {
+    const { voters } = this.#configuration();
+    const found = this.#checkpoints.verdict(voters, this.#deps.monotonicMs());
+    if (found === undefined) return;
+    const sentence = describeDivergence(found);
+    this.#stopForGood(new CorruptionError(`the state after entry ${found.index}`, sentence));
+  }
+
+  /** Nothing else would keep it from serving the same once more. */
+  #stopForGood(error: CorruptionError): void {
+    const { directory, onFatal } = this.#deps;
+    try {
+      distrust(directory, error.found);
+    } finally {
+      onFatal(error);
+    }
+  }
+
+  /** What it finds need not be found again by the next start: the files may be well made. */
+  async #scrubRows(pace: Pace): Promise<void> {
+    const { store, directory } = this.#deps;
+    try {
+      await store.scrub(pace);
+    } catch (error) {
+      if (error instanceof CorruptionError) distrust(directory, `${error.found} (${error.where})`);
+      throw error;
+    }
+  }
+
+  async #scrubOnAndOn(): Promise<void> {
+    const { store, directory, monotonicMs, settings, onFatal } = this.#deps;
+    const { bytesPerSecond, firstMs, everyMs } = settings.scrub;
+    const { signal } = this.#ending;
+    const wait = (ms: number): Promise<void> => pause(ms, undefined, { signal });
+    const paced = (pace: Pick<PaceDeps, "bytesPerSecond" | "share">): Pace =>
+      new Pace({ ...pace, monotonicMs, pause: wait });
+    try {
+      if (!store.isWalked) await this.#scrubRows(paced(walkPace));
+      await wait(firstMs);
+      while (!signal.aborted) {
+        const pace = paced({ bytesPerSecond });
+        // Files first: LevelDB may end the process over a damaged table, and says nothing.
+        await scrubFiles(join(directory, "db"), pace);
+        await this.#scrubRows(pace);
+        await wait(everyMs);
+      }
+    } catch (error) {
+      if (!signal.aborted) onFatal(error);
+    }
+  }
+}
+
+export class CommonSettings {
+  /** A mark of the node's own; empty when nobody gave one. */
+  readonly own: Uint8Array;
+  readonly #onOther: (node: NodeId) => void;
+  readonly #others = new Set<NodeId>();
+
+  constructor(own: Uint8Array, onOther: (node: NodeId) => void) {
+    this.own = own;
+    this.#onOther = onOther;
+  }
+
+  /** Tells of a node once, and again when it was like this one in between. */
+  take(from: NodeId, theirs: Uint8Array): void {
+    const isOther = this.own.length > 0 && theirs.length > 0 && !hasSameBytes(theirs, this.own);
+    if (!isOther) this.#others.delete(from);
+    else if (!this.#others.has(from)) {
+      this.#others.add(from);
+      this.#onOther(from);
+    }
+  }
+}
+
+/** A node that lost entries may have voted for them: the same data is not to be started again. */
+export function endForGood(
+  directory: string,
+  onFatal: (error: unknown) => void,
+): (error: unknown) => void {
+  let isOver = false;
+  return (error) => {
+    if (isOver) return;
+    isOver = true;
+    try {
+      if (error instanceof LostEntriesError) distrust(directory, error.found);
+    } finally {
+      onFatal(error);
+    }
+  };
+}

@@ -1,0 +1,289 @@
+// The key layout of the node's database. LevelDB sorts keys as bytes, so numbers are fixed-width
+// and big-endian. In memory, a key is a string with one character for each byte (`KeyText`), which
+// works as a map key and sorts the same way.
+//
+//   0x01                          identity: whose database this is
+//   0x02                          head: term, vote, ends of the log, count of batches
+//   0x04                          address book: where other nodes were last; no more than a hint
+//   0x05                          which generation of state rows is live
+//   0x06 <log index u64> <key>    what an entry purged may be in older files: see remains.ts
+//   0x10 <index u64>              log entry
+//   0x20 <generation u32> …       state rows:
+//          's' <name>               secret
+//          'v' <name> 0x00 <id>     value of one version
+//          'p' <name>               resource policy
+//          'o' <order u64>          name of a secret, by order of creation
+//          'k'                      keyring
+//          'c'                      counters
+//          'm' <node>               member: where it is reached, when it joined
+//          'x' <node>               removed node: its id is burned
+//          'j'                      tokens to join with
+//          'r' <table> 0x00 <id>    record of one of the region's tables
+//          'l'                      lineage: the clusters the state was part of before
+//   0x21 <generation u32>         applied: index, digest, configuration
+//   0x22 <generation u32> <make u32> …   what this node derives of the state, for queries; each
+//                                        make begins anew:
+//          'i' <index> <term> 0x00 <order u64>   name of a secret that an index has under a term
+//          'e' <log index u64>                   what an entry did to secrets
+//   0x23 <generation u32>         how far it has come with that
+//   0x30                          a snapshot that is being received: which, and how far
+//
+// Snapshots are received into the next generation and become live by one write.
+import { latin1Text, textOf, writeLatin1, byteText, setU32, setU64 } from "../../base/bytes.ts";
+import { logIndex, type LogIndex, type NodeId } from "../../base/ids.ts";
+import { recordKey, type RecordPlace } from "../../machine/record-place.ts";
+
+/** No character of it is above 0xff. */
+export type KeyText = string;
+
+/** From `gte` up to, and without, `lt`. */
+export interface KeyTextRange {
+  readonly gte: KeyText;
+  readonly lt: KeyText;
+}
+
+/** No UTF-8 holds this byte: it comes after every text that begins with what is before it. */
+export const afterAllTexts: KeyText = "\xff";
+
+const nothing = new Uint8Array();
+
+export function keyText(key: Uint8Array): KeyText {
+  return latin1Text(key, 0, key.length);
+}
+
+/** The bytes of a key, behind `prefix`. They share their memory with others. */
+export function keyBytes(key: KeyText, prefix: Uint8Array = nothing): Uint8Array {
+  const bytes = Buffer.allocUnsafe(prefix.length + key.length);
+  bytes.set(prefix);
+  writeLatin1(bytes, key, prefix.length);
+  return bytes;
+}
+
+/** What `byteText` made this part of a key of; nothing when it is not UTF-8. */
+export function textInKey(part: KeyText): string | undefined {
+  return /[\x80-\xff]/.test(part) ? textOf(keyBytes(part)) : part;
+}
+
+/** Eight bytes, the highest first, of a whole number up to `Number.MAX_SAFE_INTEGER`. */
+export function u64Text(value: number): KeyText {
+  return u32Text(Math.floor(value / 2 ** 32)) + u32Text(value >>> 0);
+}
+
+function u32Text(value: number): KeyText {
+  return String.fromCharCode(value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255);
+}
+
+/** The number that `u64Text` put at the end of a key. */
+export function u64AtEnd(key: KeyText): number {
+  let value = 0;
+  for (let at = key.length - 8; at < key.length; at += 1) value = 256 * value + key.charCodeAt(at);
+  return value;
+}
+
+export interface KeyRange {
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array;
+}
+
+export const identityKey: Uint8Array = Uint8Array.of(0x01);
+export const headKey: Uint8Array = Uint8Array.of(0x02);
+export const addressBookKey: Uint8Array = Uint8Array.of(0x04);
+export const generationKey: Uint8Array = Uint8Array.of(0x05);
+export const stagingKey: Uint8Array = Uint8Array.of(0x30);
+
+export const remainsTag = 0x06;
+const entryTag = 0x10;
+const stateTag = 0x20;
+const appliedTag = 0x21;
+const derivedTag = 0x22;
+const progressTag = 0x23;
+
+const tags = {
+  secret: 0x73,
+  value: 0x76,
+  policy: 0x70,
+  order: 0x6f,
+  keyring: 0x6b,
+  counters: 0x63,
+  member: 0x6d,
+  removed: 0x78,
+  joinTokens: 0x6a,
+  lineage: 0x6c,
+  record: 0x72,
+} as const;
+export type RowKind = keyof typeof tags;
+
+/** What is derived, of every generation, and how far each has come with it. */
+export const allDerived: KeyRange = {
+  gte: Uint8Array.of(derivedTag),
+  lt: Uint8Array.of(progressTag + 1),
+};
+
+/** The first key that comes after this one. */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
+}
+
+/** The first generation of state rows a node has. */
+export const firstGeneration = 1;
+
+export function entryKey(index: LogIndex): Uint8Array {
+  const key = Buffer.allocUnsafe(9);
+  key[0] = entryTag;
+  setU64(key, 1, index);
+  return key;
+}
+
+/**
+ * Every log entry from `first` on. The log is never sought from its beginning: LevelDB would walk
+ * over the remains of all that was ever dropped.
+ */
+export function entriesFrom(first: LogIndex): KeyRange {
+  return { gte: entryKey(first), lt: Uint8Array.of(entryTag + 1) };
+}
+
+/** Where every log entry up to `last` stands, or stood. */
+export function entriesUpTo(last: LogIndex): KeyRange {
+  return { gte: Uint8Array.of(entryTag), lt: entryKey(logIndex(last + 1)) };
+}
+
+export function appliedKey(generation: number): Uint8Array {
+  return withGeneration(appliedTag, generation, 0);
+}
+
+const kindsByTag = new Map<number | undefined, RowKind>(
+  Object.entries(tags).map(([kind, tag]) => [tag, kind as RowKind]),
+);
+
+/** What kind of row a row key is that of; nothing for a kind of a later release. */
+export function rowKindOf(key: KeyText | Uint8Array): RowKind | undefined {
+  return kindsByTag.get(typeof key === "string" ? key.charCodeAt(0) : key[0]);
+}
+
+/** What a state row is called within its generation: the same on every node. */
+function rowKey(kind: RowKind, name: KeyText = ""): KeyText {
+  return String.fromCharCode(tags[kind]) + name;
+}
+
+export function secretRowKey(name: string): KeyText {
+  return rowKey("secret", byteText(name));
+}
+
+export function memberRowKey(node: NodeId): KeyText {
+  return rowKey("member", byteText(node));
+}
+
+export function removedRowKey(node: NodeId): KeyText {
+  return rowKey("removed", byteText(node));
+}
+
+export function policyRowKey(name: string): KeyText {
+  return rowKey("policy", byteText(name));
+}
+
+/** No name holds a zero byte, so no name and version can be taken for another pair. */
+export function valueRowKey(name: string, versionId: string): KeyText {
+  return rowKey("value", `${byteText(name)}\0${byteText(versionId)}`);
+}
+
+/** No table's name holds a zero byte; an id may. */
+export function recordRowKey(place: RecordPlace): KeyText {
+  return rowKey("record", byteText(recordKey(place)));
+}
+
+export function recordIdOfRowKey(key: KeyText): string {
+  return textInKey(key.slice(key.indexOf("\0") + 1)) ?? "";
+}
+
+export function orderRowKey(order: number): KeyText {
+  return rowKey("order", u64Text(order));
+}
+
+export const keyringRowKey: KeyText = rowKey("keyring");
+export const countersRowKey: KeyText = rowKey("counters");
+export const joinTokensRowKey: KeyText = rowKey("joinTokens");
+export const lineageRowKey: KeyText = rowKey("lineage");
+
+const generationPrefix = 5;
+
+/** What the keys of all state rows of one generation begin with. */
+export function statePrefix(generation: number): Uint8Array {
+  return withGeneration(stateTag, generation, 0);
+}
+
+/** Where a state row stands in the database. */
+export function stateKey(generation: number, row: KeyText | Uint8Array): Uint8Array {
+  if (typeof row === "string") return keyBytes(row, statePrefix(generation));
+  const key = withGeneration(stateTag, generation, row.length);
+  key.set(row, generationPrefix);
+  return key;
+}
+
+export function rowOfStateKey(key: Uint8Array): Uint8Array {
+  return key.subarray(generationPrefix);
+}
+
+/** Every state row of one generation. */
+export function allStateRows(generation: number): KeyRange {
+  return stateRowsOf({ from: generation, below: generation + 1 });
+}
+
+/** Every state row of several generations. */
+export function stateRowsOf(range: { readonly from: number; readonly below: number }): KeyRange {
+  return {
+    gte: withGeneration(stateTag, range.from, 0),
+    lt: withGeneration(stateTag, range.below, 0),
+  };
+}
+
+/** The state rows from one row key up to, and without, another. */
+function stateRange(generation: number, from: Uint8Array, below: Uint8Array): KeyRange {
+  return { gte: stateKey(generation, from), lt: stateKey(generation, below) };
+}
+
+/** The state rows of one kind. */
+export function stateRowsOfKind(generation: number, kind: RowKind): KeyRange {
+  return stateRange(generation, Uint8Array.of(tags[kind]), Uint8Array.of(tags[kind] + 1));
+}
+
+/** What a node derives of one generation of state rows, made once; it may be made anew. */
+export interface DerivedMake {
+  readonly generation: number;
+  readonly make: number;
+}
+
+/** What the keys of all rows of one make begin with. */
+export function derivedPrefix({ generation, make }: DerivedMake): Uint8Array {
+  const key = withGeneration(derivedTag, generation, 4);
+  new DataView(key.buffer).setUint32(generationPrefix, make);
+  return key;
+}
+
+export function derivedRowsOf({ generation, make }: DerivedMake): KeyRange {
+  return {
+    gte: derivedPrefix({ generation, make }),
+    lt: derivedPrefix({ generation, make: make + 1 }),
+  };
+}
+
+/** Everything that was derived before one make, of whatever generation. */
+export function derivedRowsBefore(live: DerivedMake): KeyRange {
+  return { gte: derivedPrefix({ generation: 0, make: 0 }), lt: derivedPrefix(live) };
+}
+
+export function progressKey(generation: number): Uint8Array {
+  return withGeneration(progressTag, generation, 0);
+}
+
+export function progressRowsBefore(generation: number): KeyRange {
+  return { gte: progressKey(0), lt: progressKey(generation) };
+}
+
+function withGeneration(tag: number, generation: number, extra: number): Uint8Array {
+  const key = new Uint8Array(generationPrefix + extra);
+  key[0] = tag;
+  setU32(key, 1, generation);
+  return key;
+}

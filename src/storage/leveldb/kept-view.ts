@@ -1,0 +1,199 @@
+// A point-in-time view of the database while writes continue: each write first saves the row that
+// it replaces. LevelDB's own snapshots must not be used; see database.ts.
+import { hasSameBytes } from "../../base/bytes.ts";
+import {
+  keyAfter,
+  type KeyRange,
+  keyBytes,
+  keyText,
+  type KeyText,
+  type KeyTextRange,
+} from "../codecs/keys.ts";
+import type { Change, DatabaseView, Row } from "./database.ts";
+
+/** What a view may keep, with what a place in its memory costs. */
+const keptBytesMost = 256 * 1024 * 1024;
+const placeBytes = 400;
+
+/** So much was written since the view was taken that it is lost. Another one can be taken. */
+export class OutrunError extends Error {
+  override readonly name = "OutrunError";
+}
+
+/** The database as it is. */
+export interface LiveRows {
+  get(key: Uint8Array): Uint8Array | undefined;
+  /** The first rows of a range, as many as come at once; none when it has none. */
+  next(range: KeyRange): Promise<readonly Row[]>;
+}
+
+export class KeptView implements DatabaseView {
+  readonly #live: LiveRows;
+  readonly #bytesMost: number;
+  readonly #onClosed: () => void;
+  /** By key, what was there; `undefined` where nothing was. */
+  readonly #former = new Map<KeyText, Uint8Array | undefined>();
+  /** The keys of those. */
+  #changed = new SortedKeys();
+  #keptBytes = 0;
+  #scope: KeyTextRange | undefined;
+  #isClosed = false;
+
+  constructor(
+    live: LiveRows,
+    { bytesMost = keptBytesMost, onClosed }: { bytesMost?: number; onClosed: () => void },
+  ) {
+    this.#live = live;
+    this.#bytesMost = bytesMost;
+    this.#onClosed = onClosed;
+  }
+
+  /** Before anything of a batch is written. */
+  beforeWrite(changes: readonly Change[]): void {
+    for (const { key } of changes) this.#keep(key, () => this.#live.get(key));
+  }
+
+  /** A batch is on its way, and may be there or not: the view is of the moment after it. */
+  afterWrite(changes: readonly Change[]): void {
+    for (const change of changes.toReversed()) {
+      this.#keep(change.key, () => (change.type === "put" ? change.value : undefined));
+    }
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    this.#requireWhole();
+    const text = keyText(key);
+    return this.#former.has(text) ? this.#former.get(text) : this.#live.get(key);
+  }
+
+  async *scan(range: KeyRange): AsyncGenerator<Row> {
+    for await (const page of this.pages(range)) yield* page;
+  }
+
+  async *pages({ gte, lt }: KeyRange): AsyncGenerator<readonly Row[]> {
+    for (let from = gte; ;) {
+      const rows = await this.#live.next({ gte: from, lt });
+      this.#requireWhole();
+      const last = rows.at(-1);
+      const upTo = last === undefined ? lt : keyAfter(last[0]);
+      yield this.#asItWas(rows, { gte: from, lt: upTo });
+      if (last === undefined) return;
+      from = upTo;
+    }
+  }
+
+  narrow(scope: KeyRange): void {
+    if (this.#isOutrun()) return;
+    this.#scope = textsOf(scope);
+    const kept = this.#changed
+      .within(this.#scope)
+      .map((key) => [key, this.#former.get(key)] as const);
+    this.#forget();
+    this.#keptBytes = 0;
+    for (const [key, value] of kept) this.#note(key, value);
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#onClosed();
+    this.#forget();
+    return Promise.resolve();
+  }
+
+  #keep(key: Uint8Array, valueOf: () => Uint8Array | undefined): void {
+    const text = keyText(key);
+    if (this.#isOutrun() || !this.#isInScope(text) || this.#former.has(text)) return;
+    this.#note(text, valueOf());
+    if (this.#isOutrun()) this.#forget();
+  }
+
+  #note(key: KeyText, value: Uint8Array | undefined): void {
+    this.#former.set(key, value);
+    this.#changed.add(key);
+    this.#keptBytes += placeBytes + (value === undefined ? 0 : key.length + value.length);
+  }
+
+  #isInScope(key: KeyText): boolean {
+    return this.#scope === undefined || (key >= this.#scope.gte && key < this.#scope.lt);
+  }
+
+  #forget(): void {
+    this.#former.clear();
+    this.#changed = new SortedKeys();
+  }
+
+  #isOutrun(): boolean {
+    return this.#keptBytes > this.#bytesMost;
+  }
+
+  #requireWhole(): void {
+    if (this.#isClosed) throw new Error("Cannot read a view of the database that was closed");
+    if (!this.#isOutrun()) return;
+    throw new OutrunError("Too much was written since the view of the database was taken");
+  }
+
+  /** `rows` are all that are there now in `range`. */
+  #asItWas(rows: readonly Row[], range: KeyRange): readonly Row[] {
+    const changed = this.#changed.within(textsOf(range));
+    if (changed.length === 0) return rows;
+    const former: Row[] = [];
+    let taken = 0;
+    for (const text of changed) {
+      const key = keyBytes(text);
+      const place = firstNotBefore(rows, ([other]) => Buffer.compare(other, key) < 0);
+      former.push(...rows.slice(taken, place));
+      const [next] = rows[place] ?? [];
+      taken = next !== undefined && hasSameBytes(next, key) ? place + 1 : place;
+      const value = this.#former.get(text);
+      if (value !== undefined) former.push([key, value]);
+    }
+    return former.concat(rows.slice(taken));
+  }
+}
+
+function textsOf({ gte, lt }: KeyRange): KeyTextRange {
+  return { gte: keyText(gte), lt: keyText(lt) };
+}
+
+export class SortedKeys {
+  /** Each in order, the longest first. */
+  readonly #runs: (readonly KeyText[])[] = [];
+  /** Since the last look. */
+  #fresh: KeyText[] = [];
+
+  /** One that is not here yet. */
+  add(key: KeyText): void {
+    this.#fresh.push(key);
+  }
+
+  /** In order. */
+  within({ gte, lt }: KeyTextRange): readonly KeyText[] {
+    this.#sortFresh();
+    const placeOf = (run: readonly KeyText[], key: KeyText): number =>
+      firstNotBefore(run, (other) => other < key);
+    return this.#runs.flatMap((run) => run.slice(placeOf(run, gte), placeOf(run, lt))).sort();
+  }
+
+  #sortFresh(): void {
+    let run = this.#fresh;
+    if (run.length === 0) return;
+    this.#fresh = [];
+    while ((this.#runs.at(-1)?.length ?? Infinity) < 2 * run.length) {
+      run = this.#runs.pop()?.concat(run) ?? run;
+    }
+    // The sort finds what is in order already, and only merges it.
+    this.#runs.push(run.sort());
+  }
+}
+
+/** The place in a sorted list from which on `isBefore` does not hold. */
+function firstNotBefore<Item>(sorted: readonly Item[], isBefore: (item: Item) => boolean): number {
+  let from = 0;
+  let upTo = sorted.length;
+  while (from < upTo) {
+    const middle = (from + upTo) >> 1;
+    if (isBefore(sorted[middle] as Item)) from = middle + 1;
+    else upTo = middle;
+  }
+  return from;
+}
