@@ -39,7 +39,7 @@ export class Admissions {
     this.#admit(newcomer, waiting.signal).catch((error: unknown) => {
       // The node stays new, and the next start of it tries again.
       this.#waiting.delete(newcomer.nodeId);
-      console.error(`No ticket for ${newcomer.nodeId}: ${String(error)}`);
+      console.error(`Failed to create a join token for ${newcomer.nodeId}: ${String(error)}`);
     });
   }
 

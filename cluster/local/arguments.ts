@@ -83,7 +83,54 @@ const flagsOf: Readonly<Record<CommandName, Flags>> = {
   status: { output: { type: "string" }, ...where },
 };
 
-/** Throws `UsageError` with a sentence for a person who mistyped. */
+const homeHelp =
+  "  --home DIR            the state directory; HOLDFAST_HOME or .holdfast by default";
+
+/** What `--help` prints. */
+export const helpTexts: Readonly<Record<CommandName, string>> = {
+  start: `Usage: npm start -- [options]
+
+Start the local cluster, creating it if necessary.
+
+  --detach              run in the background
+  --fresh               delete all data first
+  --regions A,B         the regions of a new cluster
+  --nodes COUNT         the nodes per region of a new cluster
+  --region NAME         start only this region; with --add-node or --restore, the region to change
+  --node ID             start only this node
+  --add-node            add a node to the running cluster
+  --replace-node ID     replace a node of the running cluster
+  --restore FILE        restore a region from a backup
+  --root-key-file FILE  the backup's unseal key
+  --survivor ID         after quorum loss, recover a region from this node
+${homeHelp}
+
+Examples:
+  npm start -- --detach
+  npm start -- --fresh --regions eu-west-1 --nodes 3`,
+  stop: `Usage: npm stop -- [options]
+
+Stop the local cluster. Its data is kept.
+
+  --region NAME         stop only this region
+  --node ID             stop only this node
+  --kill                use SIGKILL instead of a graceful shutdown
+${homeHelp}
+
+Example:
+  npm stop -- --node us-east-1-n2 --kill`,
+  status: `Usage: npm run status -- [options]
+
+Show the nodes of the local cluster.
+
+  --output FORMAT       table (the default) or json
+${homeHelp}
+
+Example:
+  npm run status -- --output json`,
+};
+
+/** Throws `UsageError`. */
 export function parseCommand(
   kind: CommandName,
   words: readonly string[],
@@ -115,7 +162,9 @@ function parseStart(values: Values, home: string): StartCommand | GrowCommand {
   const part = revival === undefined ? partOf(values) : wholeFleet;
   const contents = values["fresh"] === true ? "fresh" : "kept";
   if (contents === "fresh" && part.kind !== "all") {
-    throw new UsageError("--fresh empties the whole fleet: leave out --region and --node.");
+    throw new UsageError(
+      "--fresh deletes the data of the whole local cluster: omit --region and --node.",
+    );
   }
   return {
     kind: "start",
@@ -134,8 +183,8 @@ function revivalOf(values: Values): Revival | undefined {
   const clashing = ["fresh", "node", "add-node", "replace-node"];
   if (clashing.some((flag) => values[flag] !== undefined)) {
     throw new UsageError(
-      "--restore FILE and --survivor ID bring a stopped fleet back, and go with neither --fresh " +
-        "nor --node.",
+      "--restore FILE and --survivor ID recover a stopped cluster and cannot be combined with " +
+        "--fresh or --node.",
     );
   }
   if (typeof file === "string" && typeof nodeId === "string") {
@@ -159,8 +208,8 @@ function changeOf(values: Values): GrowCommand["change"] | undefined {
   const other = Object.keys(values).find((flag) => !allowed.includes(flag));
   if (other !== undefined || (adds !== undefined && nodeId !== undefined)) {
     throw new UsageError(
-      "--add-node (with --region where there are several) and --replace-node ID change a fleet " +
-        "that runs, and go with no other flag.",
+      "--add-node (with --region where there are several) and --replace-node ID change a " +
+        "running cluster and cannot be combined with other flags.",
     );
   }
   if (typeof nodeId === "string") return { kind: "replace", nodeId };
@@ -192,7 +241,7 @@ function refuseSwallowedFlags(kind: CommandName, { variables }: Surroundings): v
   );
   if (swallowed === undefined) return;
   throw new UsageError(
-    `npm took --${swallowed} for itself. Flags come after two dashes: ${nameOf(kind)} -- --${swallowed}`,
+    `npm consumed --${swallowed}. Put flags after two dashes: ${nameOf(kind)} -- --${swallowed}`,
   );
 }
 
@@ -224,7 +273,7 @@ function shapeOf({ regions, nodes }: Values): FleetShape | undefined {
 
 function outputOf({ output = "table" }: Values): StatusCommand["output"] {
   if (output === "table" || output === "json") return output;
-  throw new UsageError(`--output is table or json, not "${String(output)}".`);
+  throw new UsageError(`--output must be table or json, not "${String(output)}".`);
 }
 
 function nameOf(kind: CommandName): string {

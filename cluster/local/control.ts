@@ -78,12 +78,14 @@ function exchangeLines(socketPath: string, line: string): Promise<string> {
     socket.on("connect", () => socket.end(`${line}\n`));
     socket.on("data", (piece: string) => (answer += piece));
     socket.on("error", () => {
-      reject(new NotSupervised("The fleet is not running."));
+      reject(new NotSupervised("The local cluster is not running."));
     });
     // The other side closes after its answer, or as it ends.
     socket.on("close", () => {
       if (answer.endsWith("\n")) resolve(answer);
-      else reject(new NotSupervised("The supervisor ended without a word."));
+      else {
+        reject(new NotSupervised("The supervisor exited without a response. Run npm run status."));
+      }
     });
   });
 }

@@ -54,9 +54,13 @@ export function statusTable({ supervised, regions }: FleetStatus): string {
   const nodes = regions.flatMap((region) => region.nodes);
   const notes = nodes.flatMap(noteOf);
   const orphans = nodes.filter(({ pid }) => pid !== null).length;
-  if (!supervised && orphans === 0) notes.push("The fleet is stopped. npm start brings it back.");
+  if (!supervised && orphans === 0) {
+    notes.push("The local cluster is stopped. Start it with npm start.");
+  }
   if (!supervised && orphans > 0) {
-    notes.push(`${orphans} nodes run with nobody to look after them. npm start takes over.`);
+    notes.push(
+      `${orphans} nodes are running without a supervisor. Run npm start to supervise them.`,
+    );
   }
   return [table.toString(), ...notes, ""].join("\n");
 }
@@ -64,7 +68,7 @@ export function statusTable({ supervised, regions }: FleetStatus): string {
 function cellsOf({ id, role, pid, health, grpc, https, restarts }: NodeStatus): string[] {
   return [
     id,
-    health?.locked === true ? `${role}, locked` : role,
+    health?.locked === true ? `${role}, sealed` : role,
     String(pid ?? "-"),
     String(health?.term ?? "-"),
     String(health?.applied ?? "-"),
@@ -76,14 +80,14 @@ function cellsOf({ id, role, pid, health, grpc, https, restarts }: NodeStatus): 
 
 /** Why a node is not as it should be, and what may be done. */
 function noteOf({ id, role, lastExit, lastLogLine }: NodeStatus): readonly string[] {
-  if (role === "removed") return [`${id} was removed from its region. Its id is never used again.`];
-  if (role === "new") return [`${id} has not joined its region yet: that takes a leader there.`];
+  if (role === "removed") return [`${id} was removed from its region. Its ID cannot be reused.`];
+  if (role === "new") return [`${id} has not joined its region yet: the region needs a leader.`];
   if (lastExit === null || (role !== "failed" && lastLogLine === null)) return [];
-  const said = lastLogLine === null ? "" : ` It said last: ${lastLogLine}`;
+  const said = lastLogLine === null ? "" : ` Last log line: ${lastLogLine}`;
   const remedy =
     role === "failed"
-      ? ` It stays down; after mending: npm start -- --detach --node ${id}, or a fresh node in its ` +
-        `place: npm start -- --detach --replace-node ${id}`
+      ? ` It will not be restarted. Fix the cause and run npm start -- --detach --node ${id}, or ` +
+        `replace it: npm start -- --detach --replace-node ${id}`
       : "";
-  return [`${id} ended with ${lastExit}.${said}${remedy}`];
+  return [`${id} exited with ${lastExit}.${said}${remedy}`];
 }

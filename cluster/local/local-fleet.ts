@@ -105,7 +105,7 @@ export class LocalFleet implements AsyncDisposable {
 
   async status(): Promise<FleetStatus> {
     const answer = await this.#ask({ kind: "status" });
-    if (answer.kind !== "status") throw new Error("The supervisor answered something else.");
+    if (answer.kind !== "status") throw new Error("Unexpected response from the supervisor.");
     return answer.status;
   }
 
@@ -218,7 +218,7 @@ export class LocalFleet implements AsyncDisposable {
    */
   async kill(nodeId: string, signal: NodeJS.Signals): Promise<void> {
     const { pid } = await this.node(nodeId);
-    if (pid === null) throw new Error(`Node ${nodeId} does not run.`);
+    if (pid === null) throw new Error(`Node ${nodeId} is not running.`);
     signalProcess(pid, signal);
     if (!fatalSignals.includes(signal)) return;
     while ((await this.node(nodeId)).pid === pid) await pause(20);
@@ -240,7 +240,7 @@ export class LocalFleet implements AsyncDisposable {
    */
   async addNode(region: string, becomes: Becoming = "voter"): Promise<string> {
     const answer = await this.#ask({ kind: "add", region, becomes });
-    if (answer.kind !== "added") throw new Error("The supervisor answered something else.");
+    if (answer.kind !== "added") throw new Error("Unexpected response from the supervisor.");
     return answer.nodeId;
   }
 
@@ -309,8 +309,8 @@ export class LocalFleet implements AsyncDisposable {
     const { log } = nodePlaces(this.home, region, id);
     const facts = [
       role,
-      ...(lastExit === null ? [] : [`last ended with ${lastExit}`]),
-      ...(health?.locked === true ? ["locked: it has no root key"] : []),
+      ...(lastExit === null ? [] : [`last exited with ${lastExit}`]),
+      ...(health?.locked === true ? ["sealed: it has no root key"] : []),
     ];
     const lines = lastLines(log, 5).map((line) => `    ${line}`);
     return [`  ${id} is not ready: ${facts.join(", ")}. The end of ${log}:`, ...lines].join("\n");
@@ -342,7 +342,7 @@ function firstReport(supervisor: ChildProcess): Promise<StartReport> {
       settle(message as StartReport);
     });
     supervisor.once("exit", () => {
-      settle({ kind: "refused", sentence: "The supervisor ended before it had started." });
+      settle({ kind: "refused", sentence: "The supervisor exited during start-up." });
     });
   });
 }

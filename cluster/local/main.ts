@@ -2,10 +2,12 @@
 import { relative } from "node:path";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import {
+  helpTexts,
   parseCommand,
   UsageError,
   type CommandName,
   type StartCommand,
+  type FleetCommand,
   type GrowCommand,
   type StatusCommand,
   type StopCommand,
@@ -29,18 +31,13 @@ export interface Invocation {
 
 /** Does what was asked and resolves with the exit code: 0, 1 for a failure, 2 for a mistyping. */
 export async function runFleetCommand(invocation: Invocation): Promise<number> {
+  if (invocation.words.includes("--help")) {
+    console.log(helpTexts[invocation.kind]);
+    return 0;
+  }
   try {
     const command = parseCommand(invocation.kind, invocation.words, invocation.surroundings);
-    switch (command.kind) {
-      case "start":
-        return await start(command, invocation);
-      case "grow":
-        return await grow(command);
-      case "stop":
-        return await stop(command);
-      case "status":
-        return await showStatus(command);
-    }
+    return await dispatch(command, invocation);
   } catch (error) {
     if (error instanceof UsageError) {
       console.error(error.message);
@@ -52,6 +49,19 @@ export async function runFleetCommand(invocation: Invocation): Promise<number> {
     if (!isForPeople || !(error instanceof Error)) throw error;
     console.error(error.message);
     return 1;
+  }
+}
+
+function dispatch(command: FleetCommand, invocation: Invocation): Promise<number> {
+  switch (command.kind) {
+    case "start":
+      return start(command, invocation);
+    case "grow":
+      return grow(command);
+    case "stop":
+      return stop(command);
+    case "status":
+      return showStatus(command);
   }
 }
 
@@ -74,7 +84,7 @@ async function start(
   const trouble = await troubleWith(fleet, command.part);
   if (trouble !== undefined) {
     if (interrupted?.() === true) return 0;
-    console.error(`The fleet did not come up, and is stopped again.\n${trouble}`);
+    console.error(`The local cluster failed to start and was stopped.\n${trouble}`);
     await fleet.stop();
     return 1;
   }
@@ -82,7 +92,7 @@ async function start(
   if (command.lifetime === "tethered") {
     console.log("Ctrl-C stops it.");
     await fleet.ended();
-    console.log("The fleet is stopped; its data is kept.");
+    console.log("The local cluster is stopped; its data is kept.");
   } else {
     console.log("npm stop stops it.");
   }
@@ -108,18 +118,18 @@ async function startMore(
   surroundings: Surroundings,
 ): Promise<number> {
   if (revival !== undefined) {
-    console.error("The fleet is running. Stop it before a region is brought back: npm stop");
+    console.error("The local cluster is running. Stop it before you recover a region: npm stop");
     return 1;
   }
   if (contents === "fresh") {
-    console.error("The fleet is running. Stop it before its data is thrown away: npm stop");
+    console.error("The local cluster is running. Stop it before you delete its data: npm stop");
     return 1;
   }
   if (part.kind === "all") {
-    await welcome(fleet, surroundings, "Holdfast is running already.");
+    await welcome(fleet, surroundings, "Holdfast is already running.");
     const stopped = (await fleet.nodes()).filter(({ pid }) => pid === null);
     for (const { id, role } of stopped) {
-      console.log(`${id} is ${role}. To bring it back: npm start -- --detach --node ${id}`);
+      console.log(`${id} is ${role}. To start it: npm start -- --detach --node ${id}`);
     }
     return 0;
   }
@@ -137,7 +147,7 @@ async function startMore(
 async function grow({ home, change }: GrowCommand): Promise<number> {
   const fleet = await LocalFleet.attach(home);
   if (fleet === undefined) {
-    console.error("The fleet is not running. Start it first: npm start -- --detach");
+    console.error("The local cluster is not running. Start it first: npm start -- --detach");
     return 1;
   }
   try {
@@ -148,8 +158,8 @@ async function grow({ home, change }: GrowCommand): Promise<number> {
     await fleet.waitReady({ part: { kind: "node", nodeId: added } });
     console.log(
       change.kind === "add"
-        ? `${added} has joined and votes.`
-        : `${added} votes in the place of ${change.nodeId}, which is removed for good.`,
+        ? `${added} has joined as a voter.`
+        : `${added} has replaced ${change.nodeId}, which is permanently removed.`,
     );
     return 0;
   } catch (error) {
@@ -164,7 +174,7 @@ async function onlyRegion(fleet: LocalFleet): Promise<string> {
   const [first, ...others] = regions;
   if (first !== undefined && others.length === 0) return first.name;
   const known = regions.map(({ name }) => name).join(", ");
-  throw new UsageError(`Say in which region: --add-node --region NAME, one of ${known}.`);
+  throw new UsageError(`Specify the region: --add-node --region NAME, one of ${known}.`);
 }
 
 async function stop({ home, part, mode }: StopCommand): Promise<number> {
@@ -177,7 +187,7 @@ async function stop({ home, part, mode }: StopCommand): Promise<number> {
   const orphans = part.kind === "all" ? await endOrphans(home) : 0;
   console.log(
     orphans === 0
-      ? "The fleet is not running."
+      ? "The local cluster is not running."
       : `${orphans} nodes without a supervisor are stopped.`,
   );
   return 0;
@@ -187,7 +197,7 @@ async function showStatus({ home, output }: StatusCommand): Promise<number> {
   const fleet = await LocalFleet.attach(home);
   const status = fleet === undefined ? statusAtRest(home) : await fleet.status();
   if (status === undefined) {
-    console.error(`There is no fleet in ${home} yet. npm start makes one.`);
+    console.error(`There is no local cluster in ${home}. Create one with npm start.`);
     return 1;
   }
   console.log(output === "json" ? JSON.stringify(status, undefined, 2) : statusTable(status));

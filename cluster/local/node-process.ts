@@ -124,7 +124,7 @@ export class NodeProcess {
   /** Its region has removed it: it is stopped, and never started again. */
   async retire(): Promise<void> {
     await this.stop("orderly");
-    this.#lastExit ??= "its region's word that it is no member any more";
+    this.#lastExit ??= "a notice that it was removed from its region";
     this.#become({ kind: "removed" });
   }
 

@@ -39,7 +39,7 @@ export async function openFleet(orders: SupervisorOrders): Promise<ClusterFile> 
   if (shape !== null && !hasSameShape(shape, kept)) {
     throw new StartRefused(
       `${home} holds ${describeShape(kept)}, not ${describeShape(shape)}. ` +
-        "Another shape begins with empty data (--fresh), or in another home (--home).",
+        "To change the layout, delete the data (--fresh) or use another directory (--home).",
     );
   }
   refuseIf(complaintAboutPart(part, nodesOfFile(existing)));
@@ -55,7 +55,7 @@ function readFleet(home: string): ClusterFile | undefined {
   if (file === undefined && holdsData(home)) {
     throw new StartRefused(
       `${clusterFile} is missing, but ${regionsFolder} holds data. ` +
-        "Put the file back, or begin with empty data (--fresh).",
+        "Restore the file, or delete the data (--fresh).",
     );
   }
   return file;

@@ -29,7 +29,7 @@ export type Revival =
       readonly file: string;
       /** Where the home holds several. */
       readonly region: string | undefined;
-      /** For a home that holds no fleet, and so no root key that opens the backup. */
+      /** For a home that has no local cluster, and so no root key that opens the backup. */
       readonly rootKeyFile: string | undefined;
     }
   | {
@@ -58,7 +58,7 @@ export async function reviveRegion(
 ): Promise<string> {
   const file = readClusterFile(placesOf(home).clusterFile);
   if (revival.kind === "survivor") {
-    if (file === undefined) throw new RevivalRefused(`${home} holds no fleet.`);
+    if (file === undefined) throw new RevivalRefused(`${home} has no local cluster.`);
     return goOnAlone(home, file, revival);
   }
   if (file === undefined) return restoreIntoNewHome(home, revival, shape);
@@ -94,7 +94,7 @@ async function restoreIntoNewHome(
 ): Promise<string> {
   if (rootKeyFile === undefined || !existsSync(rootKeyFile)) {
     throw new RevivalRefused(
-      `${home} holds no fleet, so it has no root key that could open the backup: name the file of ` +
+      `${home} has no local cluster, so it has no root key that could decrypt the backup: name the file of ` +
         "the old one with --root-key-file.",
     );
   }
@@ -183,7 +183,7 @@ function regionOf({ regions }: ClusterFile, name: string | undefined): ClusterRe
       : regions.find((region) => region.name === name);
   if (found !== undefined) return found;
   const known = regions.map((region) => region.name).join(", ");
-  throw new RevivalRefused(`Say which region the backup is of: --region NAME, one of ${known}.`);
+  throw new RevivalRefused(`Specify the backup's region: --region NAME, one of ${known}.`);
 }
 
 /** Whether the error says in a sentence why nothing was brought back. */

@@ -47,7 +47,7 @@ export function isInPart(
 export function nameOfPart(part: FleetPart): string {
   switch (part.kind) {
     case "all":
-      return "the fleet";
+      return "the local cluster";
     case "region":
       return `region ${part.region}`;
     case "node":
@@ -71,7 +71,7 @@ export function complaintAbout({ regions, nodesPerRegion }: FleetShape): string 
   if (bad !== undefined) {
     return `"${bad}" cannot be a region's name: 1 to 32 lower-case letters, digits and inner hyphens, such as us-east-1.`;
   }
-  if (new Set(regions).size !== regions.length) return "Each region can be named once only.";
+  if (new Set(regions).size !== regions.length) return "Each region can be named only once.";
   if (!nodeCounts.includes(nodesPerRegion)) {
     return `A region has ${nodeCounts.join(", ")} nodes, not ${nodesPerRegion}: an even number tolerates no more failures than one less.`;
   }

@@ -44,7 +44,7 @@ export class Strangers {
       if (!members.has(nodeId)) await onStranger(nodeId);
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
-      console.error(`Whether ${nodeId} is a member cannot be told: ${error.message}`);
+      console.error(`Cannot determine whether ${nodeId} is a member: ${error.message}`);
     }
   }
 }

@@ -25,7 +25,10 @@ async function main(orders: SupervisorOrders): Promise<void> {
     (await supervising).answer(request),
   );
   if (server === undefined) {
-    await report({ kind: "refused", sentence: `The fleet in ${orders.home} is already running.` });
+    await report({
+      kind: "refused",
+      sentence: `The local cluster in ${orders.home} is already running.`,
+    });
     process.exit(1);
   }
 
@@ -58,7 +61,7 @@ async function open(orders: SupervisorOrders): Promise<ClusterFile> {
   try {
     const orphans = await endOrphans(orders.home);
     if (orphans > 0) {
-      console.error(`Ended ${orphans} nodes that an earlier supervisor left behind.`);
+      console.error(`Stopped ${orphans} nodes that an earlier supervisor left behind.`);
     }
     return await openFleet(orders);
   } catch (error) {

@@ -169,7 +169,10 @@ export class Supervisor {
     const before = this.#layout.regions.find(({ name }) => name === region);
     if (before === undefined) {
       const known = this.#layout.regions.map(({ name }) => name).join(", ");
-      return { kind: "refused", sentence: `There is no region ${region} here: there is ${known}.` };
+      return {
+        kind: "refused",
+        sentence: `There is no region ${region} here: the regions are ${known}.`,
+      };
     }
     const node = await layOutNode(this.#options.home, before);
     const regions = this.#layout.regions.map((each) =>

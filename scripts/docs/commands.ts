@@ -3,25 +3,26 @@ import type { Command } from "commander";
 import { buildProgram } from "../../src/cli/program.ts";
 import { code } from "./pages.ts";
 
+const program = await buildProgram(() => true);
+
 export function commandReference(): string {
-  const program = buildProgram(() => undefined);
   const groups = subcommands(program).flatMap((command) => [
     `## ${command.name()}`,
-    ...entries(command, program.name()),
+    ...entries(command, program.name(), new Set()),
   ]);
   return ["## Global options", parameters(program), ...groups].join("\n\n");
 }
 
-function entries(command: Command, parent: string): string[] {
+function entries(command: Command, parent: string, seen: Set<string>): string[] {
   const path = `${parent} ${command.name()}`;
   const inner = subcommands(command);
-  if (inner.length > 0) return inner.flatMap((each) => entries(each, path));
+  if (inner.length > 0) return inner.flatMap((each) => entries(each, path, seen));
   const usage = command.registeredArguments.map((argument) => {
     const name = `${argument.name()}${argument.variadic ? "..." : ""}`;
     return argument.required ? `<${name}>` : `[${name}]`;
   });
   const heading = `**${code([path, ...usage].join(" "))}**: ${plain(command.description())}`;
-  return [heading, parameters(command)].filter((part) => part !== "");
+  return [heading, parameters(command, seen)].filter((part) => part !== "");
 }
 
 function subcommands(command: Command): Command[] {
@@ -29,7 +30,8 @@ function subcommands(command: Command): Command[] {
   return visible.filter((each) => each.name() !== "help");
 }
 
-function parameters(command: Command): string {
+/** What `seen` already holds is only named, so that a shared option is described once a section. */
+function parameters(command: Command, seen = new Set<string>()): string {
   const help = command.createHelp();
   const positional = help
     .visibleArguments(command)
@@ -41,7 +43,14 @@ function parameters(command: Command): string {
       const required = option.mandatory ? " (required)" : "";
       return `- ${code(option.flags)}${required}: ${plain(help.optionDescription(option))}`;
     });
-  return [...positional, ...options].join("\n");
+  const repeated = options
+    .filter((line) => seen.has(line))
+    .map((line) => line.slice(2, line.indexOf(": ")));
+  const lines = [...positional, ...options].filter((line) => !seen.has(line));
+  for (const line of lines) seen.add(line);
+  return [...lines, ...(repeated.length > 0 ? [`- as above: ${repeated.join(", ")}`] : [])].join(
+    "\n",
+  );
 }
 
 /** Help is plain text: `user/<name>` must not become an HTML tag. */

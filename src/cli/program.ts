@@ -1,110 +1,118 @@
-// The command line as a whole: its commands, its options, and how it ends.
-import { Command, Option } from "commander";
+// The command line as a whole: top-level commands, global options, and how a failure is reported.
+// Commands are declared in commands/, and a file there loads only when the arguments name it.
+import { Command, CommanderError, Option } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { printErr, printOut } from "../base/terminal.ts";
-import { addAuditCommands } from "./commands/audit.ts";
-import { addAccessCommands } from "./commands/access.ts";
-import { addBackupCommands } from "./commands/backup.ts";
-import { addAtRestCommands } from "./commands/cluster-at-rest.ts";
-import { addClusterCommands } from "./commands/cluster.ts";
-import { addDoctor } from "./commands/doctor.ts";
-import { addKeyCommands } from "./commands/key.ts";
-import { addRandomPassword } from "./commands/random-password.ts";
-import { addBatchGet } from "./commands/secret-batch.ts";
-import { addCatalogueCommands } from "./commands/secret-catalogue.ts";
-import { addRegionCommands } from "./commands/region.ts";
-import { addList } from "./commands/secret-list.ts";
-import { addPolicyCommands } from "./commands/secret-policy.ts";
-import { addReplicationCommands } from "./commands/secret-replication.ts";
-import { addRotationCommands } from "./commands/secret-rotation.ts";
-import { addWatchCommand } from "./commands/secret-watch.ts";
-import { addValueCommands } from "./commands/secret-values.ts";
-import { addSealCommands } from "./commands/seal.ts";
-import { addServerCommands } from "./commands/server.ts";
-import { addRotationOrders } from "./commands/rotation.ts";
-import { addStatus } from "./commands/status.ts";
-import { exitCodes, reportFailure, usageSentence } from "./failure-report.ts";
+import type { CliCommand } from "./core/command.ts";
+import { exitCodes, reportFailure, usageMessage } from "./core/errors.ts";
 
-const environmentHelp = `
+type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
+
+const secret: Loader = () => import("./commands/secret.ts");
+const seal: Loader = () => import("./commands/seal.ts");
+
+/** By help heading: each top-level command's summary, and the file that declares it. */
+const topLevel: Record<string, Record<string, readonly [summary: string, load: Loader]>> = {
+  "Work with secrets:": {
+    secret: ["create, read, update and delete secrets", secret],
+    rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
+    "random-password": ["generate a random password", secret],
+  },
+  "Control access and encryption:": {
+    access: ["manage principals, policies and credentials", () => import("./commands/access.ts")],
+    key: ["manage the keys that encrypt secrets", () => import("./commands/key.ts")],
+    audit: ["search and verify audit logs", () => import("./commands/audit.ts")],
+  },
+  "Run and monitor a cluster:": {
+    server: ["run a node", () => import("./commands/server.ts")],
+    status: ["show the status of the cluster or of one node", seal],
+    doctor: ["diagnose a node or a region", () => import("./commands/doctor.ts")],
+    cluster: ["manage membership and leadership", () => import("./commands/cluster.ts")],
+  },
+  "Seal and unseal:": {
+    init: ["generate a new region's root key and seal it", seal],
+    unseal: ["unseal a node", seal],
+    seal: ["seal a node", seal],
+    rekey: ["replace the unseal key, passphrase or shares", seal],
+  },
+  "Recover from failures:": {
+    backup: ["create, verify and restore backups", () => import("./commands/backup.ts")],
+    region: ["link regions, fail over and fail back", () => import("./commands/region.ts")],
+  },
+};
+
+const footer = `
+Examples:
+  holdfast server dev
+  holdfast secret get prod/db --value-only
+  holdfast secret create --help
+
 Environment:
-  HOLDFAST_ENDPOINT   host:port of one or more nodes, with commas between
-  HOLDFAST_TOKEN      an access token, hft_... or hfs_...
-  HOLDFAST_CA_FILE    the authorities to trust, in PEM
+  HOLDFAST_ENDPOINT   host:port of one or more nodes, separated by commas
+  HOLDFAST_TOKEN      an access token (hft_...) or a session token (hfs_...)
+  HOLDFAST_CA_FILE    the CA certificates to trust, in PEM
 
-Exit codes: 0 done, 1 refused or not wholly done, 2 mistyped, 3 cannot reach a node`;
+Exit codes: 0 success, 1 rejected or incomplete, 2 usage error, 3 no node reachable`;
 
-/** Runs one command line and says what the process ends with. */
+/** Runs one command line and returns the exit code. */
 export async function runProgram(args: readonly string[]): Promise<number> {
-  let current: Command | undefined;
-  const program = buildProgram((command) => {
+  const program = await buildProgram((name) => args.includes(name));
+  let current = program;
+  program.hook("preAction", (_program, command) => {
     current = command;
   });
   try {
     await program.parseAsync(args, { from: "user" });
     return exitCodes.success;
   } catch (error) {
-    const { sentence, exitCode } = reportFailure(error, current ?? program);
-    if (sentence !== "") printErr(`${sentence}\n`);
-    return exitCode;
+    if (!(error instanceof CommanderError)) return reportFailure(error, current);
+    // Commander has printed the message. It also throws after --help and --version.
+    return error.exitCode === 0 ? exitCodes.success : exitCodes.usage;
   }
 }
 
-export function buildProgram(onAction: (command: Command) => void): Command {
+/** A top-level command that is not needed has only its name and summary. */
+export async function buildProgram(isNeeded: (name: string) => boolean): Promise<Command> {
   const program = new Command("holdfast")
-    .description("keep secrets in a region of holdfast")
-    .version(packageVersion())
+    .description("Holdfast, a self-hosted secrets manager with the API of AWS Secrets Manager")
+    .version(packageVersion(), undefined, "show the version")
     .addOption(
-      new Option("--output <form>", "how to print answers")
+      new Option("--output <format>", "the output format")
         .choices(["table", "json"])
         .default("table"),
     )
-    .option("--endpoint <host:port>", "in place of HOLDFAST_ENDPOINT")
-    .option("--token-file <file>", "a file with the token, in place of HOLDFAST_TOKEN")
-    .option("--ca-file <file>", "in place of HOLDFAST_CA_FILE")
-    .addHelpText("after", environmentHelp)
-    .hook("preAction", (_program, command) => {
-      onAction(command);
-    });
-
-  const secret = program.command("secret").description("make, read, change and delete secrets");
-  const key = program.command("key").description("make, rotate and end the keys of secrets");
-  const cluster = program.command("cluster").description("see and change who is in the region");
-  const rotation = program.command("rotation").description("see how secrets are rotated");
-  const region = program.command("region").description("see the other regions, fail over and back");
-  const backup = program.command("backup").description("make, prove and restore backups");
-  addAuditCommands(program.command("audit").description("check and search audit trails"));
-  addValueCommands(secret);
-  addBatchGet(secret);
-  addList(secret);
-  addCatalogueCommands(secret);
-  addPolicyCommands(secret.command("policy").description("see and change who may use a secret"));
-  addRotationCommands(secret);
-  addReplicationCommands(secret);
-  addWatchCommand(secret);
-  addRotationOrders(rotation);
-  addKeyCommands(key);
-  addClusterCommands(cluster);
-  addAtRestCommands(cluster);
-  addRegionCommands(region);
-  addBackupCommands(backup);
-  addAccessCommands(program.command("access").description("see and change who may do what"));
-  addRandomPassword(program);
-  addStatus(program);
-  addDoctor(program);
-  addServerCommands(program.command("server").description("run a node"));
-  addSealCommands(program);
-  withOurErrors(program);
+    .option("--endpoint <host:port>", "the nodes to connect to; overrides HOLDFAST_ENDPOINT")
+    .option("--token-file <file>", "read the token from a file; overrides HOLDFAST_TOKEN")
+    .option("--ca-file <file>", "the CA certificates; overrides HOLDFAST_CA_FILE")
+    .addHelpText("after", footer);
+  for (const [heading, entries] of Object.entries(topLevel)) {
+    for (const [name, [summary, load]] of Object.entries(entries)) {
+      const declared = isNeeded(name) ? (await load()).commands : [];
+      const command = declared.find(({ path }) => path === name) ?? new Command(name);
+      if (command.description() === "") command.description(summary);
+      program.addCommand(command.summary(summary).helpGroup(heading));
+      addSubcommands(command, name, declared);
+    }
+  }
+  configure(program.commandsGroup("Get help:").helpCommand(true));
   return program;
 }
 
-/** Commander's settings do not reach commands that exist already: each is told. */
-function withOurErrors(command: Command): void {
-  for (const inner of command.commands) withOurErrors(inner);
+function addSubcommands(parent: Command, path: string, declared: readonly CliCommand[]): void {
+  for (const command of declared.filter((each) => each.path === `${path} ${each.name()}`)) {
+    parent.addCommand(command);
+    addSubcommands(command, command.path, declared);
+  }
+}
+
+/** Commander does not pass its settings on to commands that were added with `addCommand`. */
+function configure(command: Command): void {
+  command.commands.forEach(configure);
   command.exitOverride().configureOutput({
     writeOut: (text) => void printOut(text),
     writeErr: printErr,
     outputError: (text, write) => {
-      write(usageSentence(text, command));
+      write(usageMessage(text, command));
     },
   });
 }

@@ -10,7 +10,7 @@ import { systemEntropy } from "../../src/base/entropy.ts";
 import { nodeSocketOf } from "../../src/contract/local/node-order.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { rotationFunctionService } from "../../src/base/public-services.ts";
-import { askNode } from "../../src/cli/ask-node.ts";
+import { askNode } from "../../src/cli/local/operator-socket.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { mintAccessKey, mintToken } from "../../src/crypto/credential-text.ts";
 import type {

@@ -59,7 +59,10 @@ describe("holdfast access", function () {
     const { stderr, exitCode } = await bench.holdfast("secret get db");
 
     assert.equal(exitCode, 1);
-    assert.match(stderr, /^Access to KMS is not allowed; "holdfast access explain n1\/0{15}7"/);
+    assert.match(
+      stderr,
+      /^Access to KMS is not allowed\. Run "holdfast access explain n1\/0{15}7"/,
+    );
   });
 
   it("test ends with 0 when every decision is as expected, and gives lists as lists", async () => {

@@ -18,7 +18,7 @@ import { systemEntropy } from "../../src/base/entropy.ts";
 import { clusterId, epochMs } from "../../src/base/ids.ts";
 import type { BackedUpSecret, UnsealChoice } from "../../src/contract/local/offline-order.ts";
 import type { SealSource } from "../../src/contract/seal-source.ts";
-import { planRestore, type RestoreChoices } from "../../src/cli/restore-secret.ts";
+import { planRestore, type RestoreChoices } from "../../src/cli/commands/backup-restore-plan.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { splitKey } from "../../src/crypto/key-shares.ts";
 import { createKeyring } from "../../src/crypto/open-keyring.ts";

@@ -96,7 +96,7 @@ describe("holdfast backup create", function () {
     const forced = await create("--force");
 
     assert.equal(refused.exitCode, 2);
-    assert.match(refused.stderr, /^Cannot write a backup to ".*b": it is there already; --force/);
+    assert.match(refused.stderr, /^Cannot write a backup to ".*b": it already exists; use --force/);
     assert.equal(kept, "precious");
     assert.equal(forced.exitCode, 0);
     assert.equal(statSync(join(folder, "b")).size, 2 * piece.length);
@@ -109,7 +109,7 @@ describe("holdfast backup create", function () {
     const run = await create();
 
     assert.equal(run.exitCode, 2);
-    assert.match(run.stderr, /another one is under way there, or was broken off/);
+    assert.match(run.stderr, /another download is in progress or was interrupted/);
     assert.equal(readFileSync(join(folder, "b.partial"), "utf8"), "half");
   });
 
@@ -123,12 +123,12 @@ describe("holdfast backup create", function () {
       async function* () {
         yield { content: piece };
       },
-      /^The backup broke off before its end; nothing is left$/m,
+      /^The backup stream ended early\. No file was kept\. Fix the cause and run the command again\.$/m,
     ],
     [
       "that is not the one that was sent",
       () => pieces(2, summaryOf(3)),
-      /^The backup that arrived is not the one that was sent; nothing is left$/m,
+      /^The downloaded backup does not match its checksum\. No file was kept\. /m,
     ],
     [
       "that the node refuses",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs } from "../../src/base/ids.ts";
-import { checkRegion } from "../../src/cli/check-region.ts";
+import { checkRegion } from "../../src/cli/commands/doctor-region.ts";
 import type { ClusterMember, StatusResponse } from "../../src/generated/public-contract.ts";
 
 const now = Date.UTC(2026, 0, 1);

@@ -97,15 +97,15 @@ describe("holdfast cluster", function () {
       "cluster replace n2 n4",
       "ReplaceMember",
       { nodeId: "n2", replacementId: "n4" },
-      /^n4 is a voter, and n2 is removed for good\.\n$/,
+      /^n4 is a voter, and n2 is permanently removed\.\n$/,
     ],
     [
       "cluster remove n2 --yes",
       "RemoveMember",
       { nodeId: "n2" },
-      /^n2 is removed\. Its id is never used again\.\n$/,
+      /^n2 is removed\. Its ID cannot be reused\.\n$/,
     ],
-    ["cluster transfer n2", "TransferLeadership", { nodeId: "n2" }, /^n2 leads\.\n$/],
+    ["cluster transfer n2", "TransferLeadership", { nodeId: "n2" }, /^n2 is the leader\.\n$/],
     ["cluster members --output json", "ListMembers", {}, /"LastIndex": 9/],
     ["cluster add n4 --output json", "InviteMember", { nodeId: "n4" }, /"Token": "the-ticket"/],
     ["cluster remove n2 --yes --output json", "RemoveMember", { nodeId: "n2" }, /^\{\}\n$/],
@@ -160,15 +160,18 @@ describe("holdfast cluster", function () {
     const { exitCode, stderr } = await holdfast("cluster replace n2 n4 --wait 1");
 
     assert.equal(exitCode, 1);
-    assert.match(stderr, /^n4 has not caught up: it is 7 log entries behind.*; "holdfast cluster/);
+    assert.match(
+      stderr,
+      /^n4 has not caught up: it is 7 log entries behind.*\. Run "holdfast cluster/,
+    );
   });
 
   it("removes when the id was typed, and says first what it is about to do", async () => {
     const { exitCode, stdout, stderr } = await holdfast("cluster remove n2", { stdin: "n2\n" });
 
     assert.equal(exitCode, 0);
-    assert.match(stderr, /^n2 would be removed for good\. To go on, type its id: /);
-    assert.equal(stdout, "n2 is removed. Its id is never used again.\n");
+    assert.match(stderr, /^n2 will be removed permanently\. Type n2 to continue: /);
+    assert.equal(stdout, "n2 is removed. Its ID cannot be reused.\n");
     assert.deepEqual(requests, [["RemoveMember", { nodeId: "n2" }]]);
   });
 
@@ -177,7 +180,7 @@ describe("holdfast cluster", function () {
       const { exitCode, stderr } = await holdfast("cluster remove n2", { stdin });
 
       assert.equal(exitCode, 2);
-      assert.match(stderr, /Nothing was removed: expected "n2" to be typed, or --yes; /);
+      assert.match(stderr, /Nothing was changed: type "n2" to confirm, or use --yes\. /);
       assert.deepEqual(requests, []);
     });
   }
@@ -186,7 +189,7 @@ describe("holdfast cluster", function () {
     const { exitCode, stderr } = await holdfast("cluster remove n2 --force --yes");
 
     assert.equal(exitCode, 0);
-    assert.match(stderr, /^--force removes the node although .* is lost\.\n$/);
+    assert.match(stderr, /^Warning: --force can leave too few voters .* are lost\.\n$/);
     assert.deepEqual(requests, [["RemoveMember", { nodeId: "n2", force: true }]]);
   });
 
@@ -194,21 +197,21 @@ describe("holdfast cluster", function () {
     [
       "cluster remove gone --yes",
       1,
-      /^The region has no member gone; "holdfast cluster members" shows the members there are \(/,
+      /^The region has no member gone\. Run "holdfast cluster members" to see the members\. \(/,
     ],
     [
       "cluster remove last --yes",
       1,
-      /^Only 2 voters would be left.*"holdfast cluster members" shows who answers, and --force/,
+      /^Only 2 voters would be left.*"holdfast cluster members" to see which members are active, or use --force/,
     ],
     [
       "cluster promote",
       2,
-      /^Missing required argument 'node-id'; "holdfast cluster promote --help"/,
+      /^Missing required argument 'node-id'\. See "holdfast cluster promote --help"/,
     ],
     ["cluster add n4 --valid soon", 2, /Expected a whole number/],
-    ["cluster replace n2", 2, /^Missing required argument 'new-id'; /],
-    ["cluster mebers", 2, /^Unknown command 'mebers' \(Did you mean members\?\); /],
+    ["cluster replace n2", 2, /^Missing required argument 'new-id'\. /],
+    ["cluster mebers", 2, /^Unknown command 'mebers' \(Did you mean members\?\)\. /],
   ];
   for (const [line, exitCode, sentence] of refused) {
     it(`ends with ${exitCode} and one sentence on "${line}"`, async () => {

@@ -30,6 +30,7 @@ describe("holdfast region", function () {
     SwitchOver: () => ({ secrets: 0, waiting: ["db"], complete: false }),
     FailBack: () => ({ to: ["us-east-1"], secrets: 1, complete: true }),
     CompareRegion: () => ({ repaired: 1, undecided: ["db"] }),
+    ListPrincipals: () => ({ principals: [{ principal: "user/alice" }] }),
     JoinRegion: () => ({ region: "us-east-1" }),
   };
 
@@ -51,13 +52,13 @@ describe("holdfast region", function () {
     await rm(folder, { recursive: true });
   });
 
-  function run(words: readonly string[], stdin?: string): Promise<Run> {
+  function run(words: readonly string[], stdin?: string, onTerminal?: true): Promise<Run> {
     const environment = {
       HOLDFAST_ENDPOINT: region.endpoint,
       HOLDFAST_TOKEN: token,
       HOLDFAST_CA_FILE: join(folder, "ca.pem"),
     };
-    return runHoldfast(["region", ...words], { environment, stdin });
+    return runHoldfast(["region", ...words], { environment, stdin, onTerminal });
   }
 
   it("fails over when the region was typed, piece by piece, and says what is missing", async () => {
@@ -69,10 +70,10 @@ describe("holdfast region", function () {
     assert.equal(exitCode, 0, stderr);
     assert.match(
       stderr,
-      /us-east-1 was heard never\. .*\neu-west-1 would take over\. Secrets: 150/,
+      /Last contact with us-east-1: never\. .*\neu-west-1 would take over\. Secrets: 150/,
     );
-    assert.match(stdout, /^Secrets that have eu-west-1 for their home now: 150\n/);
-    assert.match(stdout, /Announced by us-east-1, and not here: app\/late\n/);
+    assert.match(stdout, /^Secrets moved to eu-west-1: 150\n/);
+    assert.match(stdout, /Announced by us-east-1, but not received: app\/late\n/);
     assert.deepEqual(requests.slice(1), [
       ["FailOver", { prefix: "app/", dryRun: true }],
       ["FailOver", { prefix: "app/" }],
@@ -95,7 +96,7 @@ describe("holdfast region", function () {
     const { exitCode, stdout, stderr } = await runHoldfast(words, { environment });
 
     assert.equal(exitCode, 0, stderr);
-    assert.match(stdout, /^Secrets that have eu-west-1 for their home now: 150\n/);
+    assert.match(stdout, /^Secrets moved to eu-west-1: 150\n/);
   });
 
   it("takes nothing over when something else was typed, or in another region", async () => {
@@ -103,9 +104,9 @@ describe("holdfast region", function () {
     const elsewhere = await run(["failover", "--to", "us-east-1", "--yes"]);
 
     assert.equal(mistyped.exitCode, 2);
-    assert.match(mistyped.stderr, /Nothing was done: expected "eu-west-1" to be typed, or --yes/);
+    assert.match(mistyped.stderr, /Nothing was changed: type "eu-west-1" to confirm, or use --yes/);
     assert.equal(elsewhere.exitCode, 2);
-    assert.match(elsewhere.stderr, /Cannot ask us-east-1, which takes over: neither HOLDFAST/);
+    assert.match(elsewhere.stderr, /Cannot fail over to us-east-1: neither HOLDFAST/);
     const done = requests.filter(([, request]) => !("dryRun" in request));
     assert.deepEqual(
       done.map(([name]) => name),
@@ -120,19 +121,40 @@ describe("holdfast region", function () {
     const identities = await run(["identities", "show"]);
     const compared = await run(["compare", "us-east-1", "--decide"]);
 
-    assert.equal(back.stdout, "Secrets that have us-east-1 for their home now: 1\n");
-    assert.equal(joined.stdout, "This region and us-east-1 know each other.\n");
+    assert.equal(back.stdout, "Secrets moved to us-east-1: 1\n");
+    assert.equal(joined.stdout, "This region and us-east-1 are linked.\n");
     assert.match(status.stdout, /us-east-1 .* 2 /);
-    assert.match(compared.stdout, /^Copies that differed: 1\nNobody can change it.*: db\n$/);
+    assert.match(compared.stdout, /^Replicas that differed: 1\nNo region can change it.*: db\n$/);
     assert.deepEqual(requests.at(-1), ["CompareRegion", { region: "us-east-1", decide: true }]);
-    assert.equal(identities.stdout, "us-east-1 decides.\nAlike in: us-east-1, eu-west-1\n");
+    assert.equal(
+      identities.stdout,
+      "us-east-1 manages identities.\nShared with: us-east-1, eu-west-1\n",
+    );
+  });
+
+  it("shows a plan and prompts before following identities, on a terminal only", async () => {
+    const follow = ["identities", "follow", "us-east-1"];
+    const follows = (): number => requests.filter(([name]) => name === "FollowIdentities").length;
+
+    const declined = await run(follow, "no\n", true);
+    const planned = await run([...follow, "--dry-run"]);
+    assert.match(declined.stdout, /of eu-west-1 will be replaced[^]*user\/alice[^]*Type yes/);
+    assert.match(planned.stdout, /of eu-west-1 will be replaced/);
+    assert.deepEqual([declined.exitCode, planned.exitCode, follows()], [2, 0, 0]);
+
+    const confirmed = await run(follow, "yes\n", true);
+    const scripted = await run(follow);
+    assert.deepEqual(
+      [confirmed.exitCode, scripted.exitCode, scripted.stderr, follows()],
+      [0, 0, "", 2],
+    );
   });
 
   it("ends with a failure when a secret has not moved in the time that was given", async () => {
     const words = ["switchover", "--to", "us-east-1", "--secret", "db", "--yes", "--wait", "0"];
     const { exitCode, stdout } = await run(words);
 
-    assert.match(stdout, /Its copy has yet to hear: db\nNot all are done/);
+    assert.match(stdout, /Waiting for its replica: db\nIncomplete/);
     assert.equal(exitCode, 1);
     assert.deepEqual(requests, [["SwitchOver", { to: "us-east-1", prefix: "db", name: "db" }]]);
   });

@@ -5,8 +5,13 @@ import { join } from "node:path";
 
 export const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
 
+const inTerminal =
+  "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
+
 export interface RunOptions {
   readonly stdin?: string | undefined;
+  /** In a pseudo-terminal, which merges standard error into standard output. */
+  readonly onTerminal?: true | undefined;
   readonly environment?: Readonly<Record<string, string>>;
 }
 
@@ -19,9 +24,11 @@ export interface Run {
 /** Runs one command line to its end, with nothing on standard input unless told. */
 export async function runHoldfast(
   args: readonly string[],
-  { stdin, environment }: RunOptions,
+  { stdin, environment, onTerminal }: RunOptions,
 ): Promise<Run> {
-  const child = spawn(process.execPath, [holdfastProgram, ...args], {
+  const prefix = onTerminal === true ? ["python3", "-c", inTerminal] : [];
+  const [program = "", ...words] = [...prefix, process.execPath, holdfastProgram, ...args];
+  const child = spawn(program, words, {
     env: { PATH: process.env["PATH"], ...environment },
     stdio: "pipe",
   });

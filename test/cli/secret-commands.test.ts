@@ -104,20 +104,21 @@ describe("holdfast, the commands for secrets", function () {
     ],
     ["secret update db --type t", "UpdateSecret", { secretId: "db", type: "t" }],
   ];
-  for (const [line, operation, request, stdin] of asked) {
-    it("says so when a secret is made without a value, also when one was piped in", async () => {
-      const silent = await bench.holdfast("secret create db --value-stdin", {
-        stdin: "s3cr3t",
-      });
-      const warned = await bench.holdfast("secret create db", { stdin: "s3cr3t" });
 
-      assert.equal(silent.stderr, "");
-      assert.match(warned.stderr, /has no value yet: holdfast secret put/);
-      const [[operation, request] = []] = bench.requests;
-      assert.equal(operation, "CreateSecret");
-      assert.equal(request !== undefined && "secretString" in request, false);
+  it("says so when a secret is made without a value, also when one was piped in", async () => {
+    const silent = await bench.holdfast("secret create db --value-stdin", {
+      stdin: "s3cr3t",
     });
+    const warned = await bench.holdfast("secret create db", { stdin: "s3cr3t" });
 
+    assert.equal(silent.stderr, "");
+    assert.match(warned.stderr, /has no value yet: add one with "holdfast secret put"/);
+    const [[operation, request] = []] = bench.requests;
+    assert.equal(operation, "CreateSecret");
+    assert.equal(request !== undefined && "secretString" in request, false);
+  });
+
+  for (const [line, operation, request, stdin] of asked) {
     it(`asks for ${operation} on "${line}"`, async () => {
       const { exitCode, stderr } = await bench.holdfast(line, { stdin });
 
@@ -133,27 +134,27 @@ describe("holdfast, the commands for secrets", function () {
     ["secret list --filter nmae=x", 2, /Expected one of description, name, .*, all before the "="/],
     ["secret list --sort-by nmae", 2, /Allowed choices are created-date, .*, name/],
     ["secret list --order up", 2, /Allowed choices are asc, desc/],
+    ["secret list --page-size 101", 2, /^Invalid page size 101: expected 1 to 100\. See "holdfast/],
+    ["secret list --limit 0", 2, /^Invalid --limit: expected 1 or more\. /],
+    ["secret list --one-page --limit 3", 2, /--one-page with --limit: use --page-size\. /],
     [
-      "secret list --page-size 101",
+      "secret batch-get",
       2,
-      /^Cannot ask for pages of 101: expected 1 to 100; "holdfast/,
+      /^Nothing to read: expected names, ARNs or --filter\. See "holdfast secret/,
     ],
-    ["secret list --limit 0", 2, /^Cannot list nothing: expected --limit 1 or more; /],
-    ["secret list --one-page --limit 3", 2, /use --page-size in place of --limit; /],
-    ["secret batch-get", 2, /^Nothing to read: expected names, ARNs or --filter; "holdfast secret/],
-    ["secret batch-get db --filter name=x", 2, /^Cannot read by name and by filter at once: use /],
-    ["secret batch-get db --page-size 3", 2, /^Only what a filter finds comes in pages: use /],
+    ["secret batch-get db --filter name=x", 2, /^Cannot combine names with --filter: use /],
+    ["secret batch-get db --page-size 3", 2, /^--page-size applies only with --filter\. /],
     [
       "secret batch-get --filter name=x --page-size 21",
       2,
-      /^Cannot ask for pages of 21: expected 1 to 20; /,
+      /^Invalid page size 21: expected 1 to 20\. /,
     ],
     [
       "secret policy gte db",
       2,
-      /^Unknown command 'gte' \(Did you mean get\?\); "holdfast secret policy --help" shows more\n$/,
+      /^Unknown command 'gte' \(Did you mean get\?\)\. See "holdfast secret policy --help"\.\n$/,
     ],
-    ["secret policy put db", 2, /^No policy was given: use --policy-file or --policy-stdin; /],
+    ["secret policy put db", 2, /^No policy was given: use --policy-file or --policy-stdin\. /],
     [
       "secret policy put db --policy-stdin --policy-file x",
       2,
@@ -162,7 +163,7 @@ describe("holdfast, the commands for secrets", function () {
     [
       "secret policy put db --policy-file /no/such",
       2,
-      /^Cannot read the policy from "\/no\/such": ENOENT; /,
+      /^Cannot read the policy from "\/no\/such": ENOENT\. /,
     ],
     [
       "secret policy put db --policy-file FOLDER/bytes",
@@ -172,30 +173,30 @@ describe("holdfast, the commands for secrets", function () {
     [
       "secret policy validate --policy-stdin",
       2,
-      /^Cannot store the policy: it is longer than 81920 bytes; /,
+      /^Cannot use the policy: it is longer than 81920 bytes\. /,
       "x".repeat(81_921),
     ],
     ["secret rotate db --every many", 2, /Expected a whole number/],
-    ["secret rotate db --every 3 --schedule rate(3)", 2, /by a schedule: use one of them; /],
+    ["secret rotate db --every 3 --schedule rate(3)", 2, /with --schedule: use one of them\. /],
     [
       "secret rotate db --duration 3",
       2,
-      /^Cannot use the duration "3": expected hours, such as 3h; /,
+      /^Cannot use the duration "3": expected hours, such as 3h\. /,
     ],
     ["secret rotate db --metadata x", 2, /Expected a tag as key=value/],
-    ["secret replicate db", 2, /^Missing required argument 'region'; /],
+    ["secret replicate db", 2, /^Missing required argument 'region'\. /],
     ["secret replicate db EU", 2, /Expected a region such as eu-west-1, or region=key/],
     ["secret replicate db eu-west-1=", 2, /Expected a region such as eu-west-1, or region=key/],
-    ["secret remove-regions db eu-west-1=k", 2, /Expected a region such as eu-west-1\.?; /],
+    ["secret remove-regions db eu-west-1=k", 2, /Expected a region such as eu-west-1\. /],
     [
       "secret cancel-rotation unsure",
       1,
-      /^The outcome is not known .*; "holdfast secret describe ID" shows what came of it \(/,
+      /^The outcome is not known .*\. Run "holdfast secret describe ID" to see the outcome\. \(/,
     ],
     [
       "cluster promote n4",
       1,
-      /^The outcome is not known .*; "holdfast cluster members" shows what/,
+      /^The outcome is not known .*\. Run "holdfast cluster members" to see the outcome/,
     ],
   ];
   for (const [line, exitCode, sentence, stdin] of mistakes) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import Table from "cli-table3";
 import { describe, it } from "mocha";
-import { tableOf } from "../../src/cli/tables.ts";
+import { reply, tableOf } from "../../src/cli/core/output.ts";
 
 describe("a table that is drawn in chunks", () => {
   for (const count of [0, 1, 19, 20, 45]) {
@@ -14,7 +14,8 @@ describe("a table that is drawn in chunks", () => {
       const whole = new Table({ head: members, style: { head: [], border: [] } });
       whole.push(...secretList.map(({ name, description }) => [name, description]));
 
-      const drawn = tableOf("ListSecretsResponse", { secretList }, { list: "SecretList", members });
+      const { json = {} } = reply("ListSecretsResponse", { secretList });
+      const drawn = tableOf(json, ["SecretList", ...members]);
 
       assert.equal(drawn, `${whole.toString()}\n`);
     });

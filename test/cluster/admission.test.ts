@@ -55,7 +55,7 @@ describe("a local fleet's nodes", () => {
     assert.deepEqual(rolesIn(home), ["leader", "follower", "follower", "follower"]);
     await assert.rejects(fleet.addNode("elsewhere"), {
       name: "ControlRefused",
-      message: `There is no region elsewhere here: there is ${region}.`,
+      message: `There is no region elsewhere here: the regions are ${region}.`,
     });
   });
 

@@ -108,7 +108,11 @@ describe("parseCommand", () => {
   });
 
   const bad: readonly (readonly [CommandName, string, RegExp])[] = [
-    ["start", "--restore b --fresh", /bring a stopped fleet back, and go with neither --fresh/],
+    [
+      "start",
+      "--restore b --fresh",
+      /recover a stopped cluster and cannot be combined with --fresh/,
+    ],
     [
       "start",
       "--restore b --survivor n",
@@ -119,15 +123,19 @@ describe("parseCommand", () => {
     ["start", "--nodes 2", /^A region has 1, 3, 5, 7 nodes, not 2: /],
     ["start", "--regions A", /^"A" cannot be a region's name: /],
     ["start", "--region a --node b", /^Name a region \(--region\) or a node \(--node\), not both/],
-    ["start", "--fresh --node b", /^--fresh empties the whole fleet: /],
+    ["start", "--fresh --node b", /^--fresh deletes the data of the whole local cluster: /],
     [
       "start",
       "--add-node --fresh",
-      /^--add-node .* change a fleet that runs, and go with no other/,
+      /^--add-node .* change a running cluster and cannot be combined with other/,
     ],
-    ["start", "--add-node --replace-node b", /^--add-node .* go with no other flag\.$/],
+    [
+      "start",
+      "--add-node --replace-node b",
+      /^--add-node .* cannot be combined with other flags\.$/,
+    ],
     ["stop", "--fresh", /^Unknown option '--fresh'\. npm stop takes --region REGION, /],
-    ["status", "--output xml", /^--output is table or json, not "xml"\.$/],
+    ["status", "--output xml", /^--output must be table or json, not "xml"\.$/],
   ];
   for (const [kind, words, complaint] of bad) {
     it(`refuses ${kind} ${words}`, () => {
@@ -143,9 +151,7 @@ describe("parseCommand", () => {
 
     assert.throws(
       () => parseCommand("start", [], { ...surroundings, variables }),
-      new UsageError(
-        "npm took --detach for itself. Flags come after two dashes: npm start -- --detach",
-      ),
+      new UsageError("npm consumed --detach. Put flags after two dashes: npm start -- --detach"),
     );
   });
 });

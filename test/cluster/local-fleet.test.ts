@@ -113,7 +113,7 @@ describe("LocalFleet", () => {
       await fleet.kill(first, "SIGKILL");
 
       await assert.rejects(fleet.waitReady(), (error: FleetNotReady) => {
-        assert.match(error.message, new RegExp(`failed, last ended with exit code ${code}`));
+        assert.match(error.message, new RegExp(`failed, last exited with exit code ${code}`));
         assert.ok(error.message.includes(meaning));
         assert.ok(error.message.endsWith("    cannot start: told not to"));
         return true;
@@ -194,7 +194,7 @@ describe("LocalFleet", () => {
 
     await assert.rejects(
       home.launch({ shape: one }),
-      new FleetRefused(`The fleet in ${home.path} is already running.`),
+      new FleetRefused(`The local cluster in ${home.path} is already running.`),
     );
 
     await fleet.waitReady();
@@ -233,7 +233,7 @@ describe("LocalFleet", () => {
       home.launch({ shape: { regions: ["a", "b"], nodesPerRegion: 3 } }),
       new FleetRefused(
         `${home.path} holds us-east-1 with 1 node, not a, b with 3 nodes each. ` +
-          "Another shape begins with empty data (--fresh), or in another home (--home).",
+          "To change the layout, delete the data (--fresh) or use another directory (--home).",
       ),
     );
   });

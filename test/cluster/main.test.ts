@@ -29,16 +29,22 @@ describe("the fleet's commands", () => {
     const nothing = await project.run("stop");
 
     assert.equal(started.code, 0);
-    assert.match(started.output, /^Starting the fleet in \.holdfast …\nHoldfast is up\.\n/);
+    assert.match(started.output, /^Starting the local cluster in \.holdfast …\nHoldfast is up\.\n/);
     assert.match(started.output, /us-east-1-n1 {2}leader {2}gRPC 127\.0\.0\.1:\d+ {3}AWS https:/);
     assert.match(started.output, /after: source \.holdfast\/env\/us-east-1\.env\n/);
     assert.equal(again.code, 0);
-    assert.match(again.output, /^Holdfast is running already\.\n/);
+    assert.match(again.output, /^Holdfast is already running\.\n/);
     assert.match(status.output, /"supervised": true/);
-    assert.deepEqual([emptied.code, emptied.output.slice(0, 21)], [1, "The fleet is running."]);
-    assert.deepEqual(stopped, { code: 0, output: "The fleet is stopped; its data is kept.\n" });
+    assert.deepEqual(
+      [emptied.code, emptied.output.slice(0, 29)],
+      [1, "The local cluster is running."],
+    );
+    assert.deepEqual(stopped, {
+      code: 0,
+      output: "The local cluster is stopped; its data is kept.\n",
+    });
     assert.match(table.output, /us-east-1-n1 │ stopped │ - /);
-    assert.deepEqual(nothing, { code: 0, output: "The fleet is not running.\n" });
+    assert.deepEqual(nothing, { code: 0, output: "The local cluster is not running.\n" });
   });
 
   it("take a part down and bring it back", async () => {
@@ -52,9 +58,7 @@ describe("the fleet's commands", () => {
 
     assert.equal(down.output, "Node b-n1 is stopped; its data is kept.\n");
     assert.ok(
-      again.output.includes(
-        "b-n1 is stopped. To bring it back: npm start -- --detach --node b-n1\n",
-      ),
+      again.output.includes("b-n1 is stopped. To start it: npm start -- --detach --node b-n1\n"),
     );
     assert.deepEqual(up, { code: 0, output: "Region b is up.\n" });
     assert.deepEqual(unknown, {
@@ -75,8 +79,8 @@ describe("the fleet's commands", () => {
     assert.equal(code, 1);
     assert.ok(
       output.endsWith(
-        "The fleet did not come up, and is stopped again.\n" +
-          "  us-east-1-n1 is not ready: failed, last ended with exit code 78 " +
+        "The local cluster failed to start and was stopped.\n" +
+          "  us-east-1-n1 is not ready: failed, last exited with exit code 78 " +
           `(its configuration cannot be used). The end of ${log}:\n` +
           "    cannot start: told not to\n",
       ),
@@ -95,7 +99,7 @@ describe("the fleet's commands", () => {
     assert.match(mistyped.output, /^Unknown option '--detatch'\. npm start takes --detach, /);
     assert.deepEqual(none, {
       code: 1,
-      output: `There is no fleet in ${project.home} yet. npm start makes one.\n`,
+      output: `There is no local cluster in ${project.home}. Create one with npm start.\n`,
     });
   });
 
@@ -113,7 +117,7 @@ describe("the fleet's commands", () => {
     child.kill("SIGINT");
 
     assert.equal(await code, 0);
-    assert.ok(output().endsWith("The fleet is stopped; its data is kept.\n"));
+    assert.ok(output().endsWith("The local cluster is stopped; its data is kept.\n"));
     const file = readClusterFile(placesOf(project.home).clusterFile);
     assert.equal(file?.regions[0]?.nodes[0]?.role, "stopped");
   });

@@ -29,7 +29,7 @@ describe("complaintAbout", () => {
   it("refuses a region that is named twice", () => {
     assert.equal(
       complaintAbout({ regions: ["a", "a"], nodesPerRegion: 3 }),
-      "Each region can be named once only.",
+      "Each region can be named only once.",
     );
   });
 });

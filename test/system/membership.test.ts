@@ -92,7 +92,10 @@ describe("a region whose members change", function () {
 
     assert.deepEqual([tooFew.exitCode, unknown.exitCode, used.exitCode], [1, 1, 1]);
     assert.match(tooFew.stderr, /^Only 2 voters would be left, and with fewer than three/);
-    assert.match(unknown.stderr, /^The region has no member nobody; "holdfast cluster members"/);
+    assert.match(
+      unknown.stderr,
+      /^The region has no member nobody\. Run "holdfast cluster members"/,
+    );
     assert.match(used.stderr, /belongs to a current or former member/);
     assert.equal(Object.keys(await standings()).length, 3);
   });
@@ -123,7 +126,7 @@ describe("a region whose members change", function () {
     const known = [...load.acknowledged];
 
     assert.equal(replaced.stderr, "");
-    assert.equal(replaced.stdout, `${fresh} is a voter, and ${lost} is removed for good.\n`);
+    assert.equal(replaced.stdout, `${fresh} is a voter, and ${lost} is permanently removed.\n`);
     const now = await standings();
     assert.equal(now[fresh], "voter");
     assert.equal(now[lost], undefined);

@@ -259,6 +259,25 @@ describe("holdfast server", function () {
     assert.ok([first, second].every(({ dataDir }) => !existsSync(join(dataDir, "unseal.key"))));
   });
 
+  it("restores with --unseal-file, which holds a key or a passphrase", async () => {
+    const passphrase = join(folder.path, "restore-passphrase");
+    writeFileSync(passphrase, "correct horse battery\n");
+    for (const flags of ["", `--passphrase-file ${passphrase}`]) {
+      const { first, server } = await region(flags);
+      await first.output("holdfast backup create region.hfb");
+      await server.stop("SIGKILL");
+      const restored = machine();
+      const file = flags === "" ? `${first.dataDir}/unseal.key` : passphrase;
+
+      await restored
+        .start(`holdfast server restore ${first.home}/region.hfb --unseal-file ${file}`)
+        .ready();
+
+      restored.loadAdminEnv();
+      assert.equal(await read(restored), "s3cret");
+    }
+  });
+
   it("seals with a passphrase, and unseals from its file while that exists", async () => {
     const file = join(folder.path, "passphrase");
     writeFileSync(file, "correct horse battery\n");

@@ -78,7 +78,7 @@ describe("npm start, npm stop and npm run status", function () {
     const { exitCode, output } = await command("start", "--detach");
 
     assert.equal(exitCode, 0, output);
-    assert.match(output, /is running already/);
+    assert.match(output, /is already running/);
     assert.deepEqual(nodes(), before);
   });
 

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { longestOrder, nodeSocketOf, type NodeOrder } from "../../src/contract/local/node-order.ts";
-import { askNode, NodeRefused, NodeUnreachable } from "../../src/cli/ask-node.ts";
+import { askNode, NodeRefused, NodeUnreachable } from "../../src/cli/local/operator-socket.ts";
 import { listenForOperator, type OperatorSocket } from "../../src/transport/operator-socket.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 

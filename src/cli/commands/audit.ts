@@ -1,52 +1,68 @@
-// The commands on audit trails: on the files of any node, whether it runs or not.
-import type { Command } from "commander";
+// `holdfast audit`: reads the audit log files of any node, running or not.
+import { InvalidArgumentError, type Command } from "commander";
 import type { AuditHeadFact } from "../../contract/local/offline-order.ts";
-import { HoldfastError } from "../../client/call-errors.ts";
-import { SettingsError } from "../../client/environment.ts";
-import { isoTime, wholeNumber } from "../argument-values.ts";
-import { readGivenText } from "../given-file.ts";
-import { askRegion, runCommand } from "../run-command.ts";
-import { runOffline } from "../run-offline.ts";
-import { UsageError } from "../usage-error.ts";
+import { command, wholeNumber } from "../core/command.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { isCallError, isSettingsError, UsageError } from "../core/errors.ts";
+import { readText } from "../core/input.ts";
+import { reply } from "../core/output.ts";
+import { runOffline } from "../local/subprocess.ts";
 
-export function addAuditCommands(audit: Command): void {
-  addHeads(audit);
-  addVerify(audit);
-  addSearch(audit);
-  addTail(audit);
-}
+const logs = "/var/lib/holdfast/audit";
+const pathsArgument = ["<path...>", "audit directories or files, of one or more nodes"] as const;
 
-function addHeads(audit: Command): void {
-  audit
-    .command("heads")
-    .description("show how far each node's trail has come, by the word of the region")
-    .action(async (_options: object, command: Command) => {
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "ListAuditHeadsResponse",
-        message: await client.listAuditHeads(),
-        columns: { list: "Heads", members: ["NodeId", "Seq", "NotedAt", "Hash"] },
-      }));
-    });
-}
+export const commands = [
+  command(
+    "audit search",
+    "find records by principal, secret, action and time",
+    `${logs} --secret prod/db --action GetSecretValue`,
+  )
+    .argument(...pathsArgument)
+    .option("--principal <text>", "part of the caller's ARN or access key ID")
+    .option("--secret <text>", "part of the secret's name or ARN")
+    .option("--action <name>", "the operation, such as GetSecretValue")
+    .option("--since <time>", "start time, such as 2026-01-31 or 2026-01-31T12:00:00Z", isoTime)
+    .option("--until <time>", "end time, exclusive", isoTime)
+    .option("--limit <count>", "show the newest this many", wholeNumber, 1_000)
+    .run((paths: string[], options: { limit: number }, self: Command) =>
+      runOffline(self, { kind: "search_audit", paths, ...options }),
+    ),
 
-function addVerify(audit: Command): void {
-  audit
-    .command("verify")
-    .description("prove that no record of a trail was changed, cut, taken out or replaced")
-    .argument("<path...>", "a node's audit folder, or files of it")
-    .option("--heads <file>", 'what "holdfast audit heads --output json" printed; else it asks')
-    .option("--public-key <hex>", "what the region signs with, if you have it from elsewhere")
-    .action(async (paths: string[], { heads, publicKey }: VerifyOptions, command: Command) => {
-      const known = heads === undefined ? await committedHeads(command) : await readHeads(heads);
-      const key = publicKey ?? known.publicKey;
-      await runOffline(command, { kind: "verify_audit", paths, ...known, publicKey: key });
-    });
-}
+  command("audit tail", "show the newest records", `${logs} --follow`)
+    .argument(...pathsArgument)
+    .option("--limit <count>", "the number of records", wholeNumber, 10)
+    .option("-f, --follow", "print new records until Ctrl-C; in JSON, one record per line")
+    .run((paths: string[], { limit, follow }: { limit: number; follow?: true }, self: Command) =>
+      runOffline(self, { kind: follow === true ? "follow_audit" : "search_audit", paths, limit }),
+    ),
 
-interface VerifyOptions {
-  readonly heads?: string;
-  readonly publicKey?: string;
+  command("audit verify", "verify that no record was modified, removed or truncated", logs)
+    .argument("<path...>", "a node's audit directory or files")
+    .option("--heads <file>", 'saved output of "audit heads --output json"; fetched by default')
+    .option("--public-key <hex>", "the region's audit signing key, from a trusted source")
+    .run(
+      async (paths: string[], options: { heads?: string; publicKey?: string }, self: Command) => {
+        const { heads, publicKey } = options;
+        const known = heads === undefined ? await committedHeads(self) : await readHeads(heads);
+        const key = publicKey ?? known.publicKey;
+        await runOffline(self, { kind: "verify_audit", paths, ...known, publicKey: key });
+      },
+    ),
+
+  command("audit heads", "show the last committed position of each node's audit log", "").call(
+    async (client) =>
+      reply("ListAuditHeadsResponse", await client.listAuditHeads(), {
+        columns: ["Heads", "NodeId", "Seq", "NotedAt", "Hash"],
+      }),
+  ),
+];
+
+function isoTime(text: string): string {
+  const time = /^\d{4}-\d\d-\d\d(T.+)?$/.test(text) ? new Date(text) : undefined;
+  if (time === undefined || Number.isNaN(time.getTime())) {
+    throw new InvalidArgumentError("Expected a time such as 2026-01-31 or 2026-01-31T12:00:00Z.");
+  }
+  return time.toISOString();
 }
 
 interface KnownHeads {
@@ -55,13 +71,14 @@ interface KnownHeads {
   readonly notAsked?: string;
 }
 
-/** The files can be checked by themselves: a region that does not answer keeps nobody from it. */
-async function committedHeads(command: Command): Promise<KnownHeads> {
+/** The files can also be verified alone, so an unreachable region is no failure. */
+async function committedHeads(self: Command): Promise<KnownHeads> {
   try {
-    const { heads, publicKey } = await askRegion(command, (client) => client.listAuditHeads());
+    using client = await connect(clientOptionsOf(self));
+    const { heads, publicKey } = await client.listAuditHeads();
     return { heads: heads.map(headFact), publicKey };
   } catch (error) {
-    if (error instanceof HoldfastError || error instanceof SettingsError) {
+    if (isCallError(error) || isSettingsError(error)) {
       return { notAsked: error.message };
     }
     throw error;
@@ -71,7 +88,7 @@ async function committedHeads(command: Command): Promise<KnownHeads> {
 const headsFileBytes = 1024 * 1024;
 
 async function readHeads(file: string): Promise<KnownHeads> {
-  const text = await readGivenText(file, { what: "the heads", limitBytes: headsFileBytes });
+  const text = await readText(file, { what: "the heads", limitBytes: headsFileBytes });
   try {
     const { Heads, PublicKey } = JSON.parse(text) as HeadsJson;
     return {
@@ -103,46 +120,4 @@ function headFact(head: {
 }): AuditHeadFact {
   const { nodeId = "", chainId = "", seq = 0, hash = "" } = head;
   return { nodeId, chainId, seq, hash };
-}
-
-interface SearchOptions {
-  readonly principal?: string;
-  readonly secret?: string;
-  readonly action?: string;
-  readonly since?: string;
-  readonly until?: string;
-  readonly limit: number;
-}
-
-function addSearch(audit: Command): void {
-  audit
-    .command("search")
-    .description("find records by who asked, for which secret, for what, and when")
-    .argument("<path...>", "audit folders of one or more nodes, or files of them")
-    .option("--principal <text>", "a part of the caller's ARN, or of an access key id")
-    .option("--secret <text>", "a part of the secret's name or ARN")
-    .option("--action <name>", "such as GetSecretValue")
-    .option("--since <time>", "not before, such as 2026-01-31 or 2026-01-31T12:00:00Z", isoTime)
-    .option("--until <time>", "before", isoTime)
-    .option("--limit <count>", "the newest so many", wholeNumber, 1_000)
-    .action(async (paths: string[], options: SearchOptions, command: Command) => {
-      await runOffline(command, { kind: "search_audit", paths, ...options });
-    });
-}
-
-interface TailOptions extends Pick<SearchOptions, "limit"> {
-  readonly follow?: boolean;
-}
-
-function addTail(audit: Command): void {
-  audit
-    .command("tail")
-    .description("show the newest records, and with --follow each that is written")
-    .argument("<path...>", "audit folders of one or more nodes, or files of them")
-    .option("--limit <count>", "so many", wholeNumber, 10)
-    .option("-f, --follow", "go on until Ctrl-C; with --output json, a record a line")
-    .action(async (paths: string[], { limit, follow }: TailOptions, command: Command) => {
-      const kind = follow === true ? "follow_audit" : "search_audit";
-      await runOffline(command, { kind, paths, limit });
-    });
 }

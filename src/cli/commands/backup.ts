@@ -1,73 +1,168 @@
-// The commands for backups: make one, prove it, and bring a region back from it.
-import type { Command } from "commander";
-import type { UnsealChoice } from "../../contract/local/offline-order.ts";
-import { printErr } from "../../base/terminal.ts";
-import { awsJson } from "../aws-json.ts";
-import { isStandardOutput, saveBackup } from "../backup-download.ts";
-import { backupArgumentHelp, unsealChoiceOf, withUnsealOptions } from "../backup-options.ts";
-import { runCommand, type GlobalOptions } from "../run-command.ts";
-import { runOffline } from "../run-offline.ts";
-import { memberTable } from "../tables.ts";
-import { addBackupSecretCommands } from "./backup-secrets.ts";
+// `holdfast backup`: whole backups, and single secrets in them.
+import { Option, type Command } from "commander";
+import type { BackedUpSecret, UnsealChoice } from "../../contract/local/offline-order.ts";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { command, secretArgument } from "../core/command.ts";
+import { UsageError } from "../core/errors.ts";
+import { confirmPlan, planOptions, type PlanOptions } from "../core/input.ts";
+import { isoDate, render, reply, type Output } from "../core/output.ts";
+import { isStandardOutput, saveBackup } from "../local/backup-download.ts";
+import { askOffline, runOffline } from "../local/subprocess.ts";
+import { planRestore, valueOf, type RestoreChoices } from "./backup-restore-plan.ts";
+import { words } from "./server-flags.ts";
 
-export function addBackupCommands(backup: Command): void {
-  addCreate(backup);
-  addVerify(backup);
-  addRestore(backup);
-  addBackupSecretCommands(backup);
-}
+type UnsealOptions = UnsealChoice & Partial<Record<"unsealFile" | "keyFile", string>>;
+type Options<Name extends string> = UnsealOptions & Partial<Record<Name, string>>;
+type ExtractOptions = Options<"versionId" | "stage"> & { readonly valueOnly?: true };
+type RestoreOptions = UnsealOptions & PlanOptions & RestoreChoices;
 
-function addCreate(backup: Command): void {
-  backup
-    .command("create")
-    .description("write a backup of the whole region, while the region goes on")
+const backupArgument = [
+  "<file>",
+  "a file, - or s3://bucket/key; a directory or s3://bucket/prefix/ means its newest backup",
+] as const;
+const alias = "the same as --unseal-file";
+const unsealOptions = [
+  new Option(
+    "--unseal-file <file>",
+    "a key file, or a file with the passphrase or one share per line; - is stdin",
+  ),
+  new Option("--root-key-file <file>", alias).conflicts("unsealFile"),
+  new Option("--key-file <file>", alias).conflicts(["unsealFile", "rootKeyFile"]),
+  new Option("--unseal", "prompt for the passphrase or the shares"),
+  new Option("--key-program <command>", "the key program, with its arguments").argParser(words),
+  new Option("--config <file>", "a node's configuration, for its unseal sources and S3 settings"),
+];
+const unsealed = "eu.hfb --unseal-file unseal.key";
+
+export const commands = [
+  command("backup create", "back up the whole region while it keeps serving", "eu.hfb")
     .argument("<file>", "a new file, a pipe, or - for standard output")
-    .option("--force", "replace the file if it is there")
-    .action(async (file: string, { force }: { readonly force?: true }, command: Command) => {
-      await runCommand(command, async (client) => {
-        const existing = force === true ? "replaced" : "kept";
-        const message = await saveBackup(client.createBackup(), { file, existing });
-        if (!isStandardOutput(file)) return { kind: "message", name: "BackupSummary", message };
-        const json = awsJson("BackupSummary", message);
-        const isJson = command.optsWithGlobals<GlobalOptions>().output === "json";
-        printErr(isJson ? `${JSON.stringify(json, undefined, 2)}\n` : memberTable(json));
-        return { kind: "raw", bytes: "" };
-      });
-    });
-}
+    .option("--force", "replace the file if it exists")
+    .call(async (client, file: string, { force }: { force?: true }, self: Command) => {
+      const existing = force === true ? "replaced" : "kept";
+      const output = reply(
+        "BackupSummary",
+        await saveBackup(client.createBackup(), { file, existing }),
+      );
+      if (!isStandardOutput(file)) return output;
+      printErr(render(output, self));
+      return { raw: "" };
+    }),
 
-interface VerifyOptions extends UnsealChoice {
-  readonly scratch?: string;
-}
-
-function addVerify(backup: Command): void {
-  withUnsealOptions(backup.command("verify"))
-    .description("prove a backup by restoring it into scratch data, and a key by opening its keys")
-    .argument("<file>", backupArgumentHelp)
-    .option("--scratch <folder>", "where the scratch data is put, about as large as the backup")
-    .action(async (file: string, options: VerifyOptions, command: Command) => {
+  command("backup verify", "verify a backup by a trial restore, and test its unseal key", unsealed)
+    .argument(...backupArgument)
+    .addOptions(unsealOptions)
+    .option("--scratch <dir>", "where to put temporary data, about as large as the backup")
+    .run((file: string, options: Options<"scratch">, self: Command) => {
       const order = { file, scratchFolder: options.scratch, ...unsealChoiceOf(options) };
-      await runOffline(command, { kind: "verify_backup", ...order });
-    });
-}
+      return runOffline(self, { kind: "verify_backup", ...order });
+    }),
 
-interface RestoreOptions extends UnsealChoice {
-  readonly dataDir?: string;
-  readonly nodeId?: string;
-  readonly clusterId?: string;
-}
-
-function addRestore(backup: Command): void {
-  const configHelp = "the new node's configuration, in place of the three options that follow";
-  withUnsealOptions(backup.command("restore"), configHelp)
-    .description("make the data of the first node of a new cluster from a backup")
-    .argument("<file>", backupArgumentHelp)
-    .option("--data-dir <folder>", "where the data goes: not there yet, or empty")
-    .option("--node-id <id>", "the node whose data it becomes")
-    .option("--cluster-id <id>", "the new cluster; minted unless given")
-    .action(async (file: string, options: RestoreOptions, command: Command) => {
+  command(
+    "backup restore",
+    "restore a backup as the data of a new cluster's first node",
+    `${unsealed} --config config.json`,
+  )
+    .argument(...backupArgument)
+    .addOptions(unsealOptions)
+    .option("--data-dir <dir>", "without --config: a new or empty directory for the data")
+    .option("--node-id <id>", "without --config: the node's ID")
+    .option("--cluster-id <id>", "without --config: the new cluster's ID; generated by default")
+    .run((file: string, options: Options<"dataDir" | "nodeId" | "clusterId">, self: Command) => {
       const { dataDir, nodeId, clusterId } = options;
       const order = { file, dataDir, nodeId, clusterId, ...unsealChoiceOf(options) };
-      await runOffline(command, { kind: "restore_backup", ...order });
+      return runOffline(self, { kind: "restore_backup", ...order });
+    }),
+
+  command("backup list", "list the secrets in a backup, offline; needs no key", "eu.hfb")
+    .argument(...backupArgument)
+    .addOptions(unsealOptions)
+    .option("--prefix <prefix>", "only secrets whose names start with this")
+    .run((file: string, { prefix, ...options }: Options<"prefix">, self: Command) =>
+      runOffline(self, { kind: "list_backup", file, prefix, ...unsealChoiceOf(options) }),
+    ),
+
+  command(
+    "backup extract",
+    "print one secret's value from a backup, offline",
+    "eu.hfb prod/db --unseal-file unseal.key",
+  )
+    .argument(...backupArgument)
+    .argument(...secretArgument)
+    .addOptions(unsealOptions)
+    .option("--version-id <id>", "the version; the current one by default")
+    .option("--stage <label>", "the version's staging label, such as AWSPREVIOUS")
+    .option("--value-only", "print only the value, byte for byte")
+    .run(async (file: string, secretId: string, options: ExtractOptions) => {
+      const version = { versionId: options.versionId, stage: options.stage };
+      const order = { file, secretId, version, ...unsealChoiceOf(options) };
+      return extracted(await askOffline({ kind: "extract_secret", ...order }), options);
+    }),
+
+  command(
+    "backup restore-secret",
+    "restore one secret into the running region, after showing a plan",
+    "eu.hfb prod/db --unseal-file unseal.key",
+  )
+    .argument(...backupArgument)
+    .argument(...secretArgument)
+    .addOptions([...unsealOptions, ...planOptions])
+    .option("--kms-key <id>", "if the secret is recreated: use this key instead of its old one")
+    .option("--no-policy", "if the secret is recreated: omit its resource policy")
+    // Another region may have a different secret of the same name.
+    .call(restoreSecret, { otherRegions: [] }),
+];
+
+function unsealChoiceOf(options: UnsealOptions): UnsealChoice {
+  const { unsealFile, keyFile, rootKeyFile, unseal, keyProgram, config } = options;
+  return { rootKeyFile: rootKeyFile ?? keyFile ?? unsealFile, unseal, keyProgram, config };
+}
+
+/** In the form of `secret get`. */
+function extracted({ arn, name, versions }: BackedUpSecret, options: ExtractOptions): Output {
+  const [version] = versions;
+  if (version === undefined) throw new UsageError("The secret has no value in this backup");
+  const value = valueOf(version);
+  if (options.valueOnly === true) {
+    return { raw: "secretString" in value ? value.secretString : value.secretBinary };
+  }
+  const { versionId, stages: versionStages, createdAt: createdDate } = version;
+  const message = { arn, name, versionId, versionStages, createdDate, ...value };
+  return reply("GetSecretValueResponse", message);
+}
+
+async function restoreSecret(
+  client: HoldfastClient,
+  file: string,
+  secretId: string,
+  options: RestoreOptions,
+): Promise<Output> {
+  const order = { file, secretId, version: "labelled", ...unsealChoiceOf(options) } as const;
+  const secret = await askOffline({ kind: "extract_secret", ...order });
+  const { steps, notes } = await planRestore(client, secret, options);
+  const { name, arn, backup } = secret;
+  const descriptions = steps.map(({ description }) => description);
+  const json = { ARN: arn, Name: name, Steps: descriptions, Notes: notes, Restored: false };
+  if (steps.length === 0) {
+    return { text: `Nothing to do: the backup has no other current version of ${name}.`, json };
+  }
+  const text = [
+    `Restore ${arn}`,
+    `from ${backup.location}, taken at ${isoDate(backup.createdAt)}:`,
+    ...descriptions.map((description, index) => `  ${index + 1}. ${description}`),
+    ...notes,
+  ]
+    .map(oneLine)
+    .join("\n");
+  if (options.dryRun === true) return { text, json };
+  await confirmPlan(text, options);
+  for (const [index, { run }] of steps.entries()) {
+    await run().catch((error: unknown) => {
+      const done = index === 0 ? "nothing was changed" : "the steps before it are done";
+      printErr(`Step ${index + 1} failed; ${done}.\n`);
+      throw error;
     });
+  }
+  return { text: `Restored ${arn}.`, json: { ...json, Restored: true } };
 }

@@ -1,204 +1,303 @@
-// The commands for those who look after a region: who is in it, one more, one fewer, one for
-// another, and who leads.
-import { createInterface } from "node:readline/promises";
+// `holdfast cluster`: membership, leadership, and recovery after the loss of a quorum.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
-import { printErr } from "../../base/terminal.ts";
-import { HoldfastError } from "../../client/call-errors.ts";
-import type { HoldfastClient } from "../../client/client.ts";
-import { wholeNumber } from "../argument-values.ts";
-import { joinText } from "../join-text.ts";
-import { runCommand, type Output } from "../run-command.ts";
-import { UsageError } from "../usage-error.ts";
-import { addResume } from "./cluster-resume.ts";
-import { addWait } from "./cluster-wait.ts";
-import { addStatus } from "./status.ts";
+import { parseJoinToken } from "../../contract/join-token.ts";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
+import type {
+  BackupStatus,
+  ClusterHold,
+  HeldSecrets,
+  InviteMemberResponse,
+  ResumeClusterResponse,
+} from "../../generated/public-contract.ts";
+import { collect, command, wholeNumber } from "../core/command.ts";
+import { clientOptionsOf } from "../core/connection.ts";
+import { isCallError } from "../core/errors.ts";
+import { confirm, confirmPlan, planOptions, yesOption, type PlanOptions } from "../core/input.ts";
+import { isoDate, reply, type Output } from "../core/output.ts";
+import { runOffline } from "../local/subprocess.ts";
+import { surveyRegion, type MemberSurvey, type RegionSurvey } from "./doctor-region.ts";
+import { statusCommand } from "./seal.ts";
+import { joinCommand } from "./server-flags.ts";
 
-/** A change is over when the region has left its joint configuration: some round trips. */
-const patient = { deadlineMs: 30_000 };
-
-export function addClusterCommands(cluster: Command): void {
-  addStatus(cluster);
-  addWait(cluster);
-  addMembers(cluster);
-  addAdd(cluster);
-  addPromote(cluster);
-  addReplace(cluster);
-  addRemove(cluster);
-  addTransfer(cluster);
-  addResume(cluster);
+interface ForceOptions {
+  readonly dataDir: string;
+  readonly peerDataDir?: readonly string[];
+  readonly clusterId?: string;
+  readonly yesITyped?: string;
 }
 
-function addMembers(cluster: Command): void {
-  cluster
-    .command("members")
-    .description("list the members and how far each has come, as the leader knows it")
-    .action(async (_options: object, command: Command) => {
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "ListMembersResponse",
-        message: await client.listMembers(),
-        columns: {
-          list: "Members",
-          members: ["NodeId", "Standing", "MatchIndex", "Active", "Mode", "GrpcAddress"],
-        },
-      }));
-    });
-}
+/** A membership change ends when the cluster has left its joint configuration. */
+const changeTimeout = { deadlineMs: 30_000 };
 
-interface AddOptions {
-  readonly learner?: true;
-  readonly valid?: number;
-}
+const forceWarning =
+  "Warning: --force can leave too few voters for a quorum. The region then stops, now or at the " +
+  "next failure, until enough voters return. If they never do, writes that only they had are lost.\n";
 
-function addAdd(cluster: Command): void {
-  cluster
-    .command("add")
-    .description("print the command with which one new node joins the region")
-    .argument("[node-id]", "an ID that no member has or ever had; by default the next free one")
-    .option("--learner", "it stays a learner until it is promoted or replaces another")
+export const commands = [
+  statusCommand("cluster status"),
+
+  command("cluster members", "list the members and their replication progress", "").call(
+    async (client) =>
+      reply("ListMembersResponse", await client.listMembers(), {
+        columns: ["Members", "NodeId", "Standing", "MatchIndex", "Active", "Mode", "GrpcAddress"],
+      }),
+  ),
+
+  command("cluster wait", "wait until every member is up, unsealed and caught up", "--timeout 300")
+    .option("--timeout <seconds>", "exit with 1 after this long", wholeNumber, 120)
+    .run(async ({ timeout }: { timeout: number }, self: Command) => {
+      const waiting = await waitUntilReady(clientOptionsOf(self), timeout * 1_000);
+      const isFailure = waiting.length > 0;
+      if (isFailure) printErr(`Not ready after ${timeout} s. Do not restart another member.\n`);
+      const text = isFailure ? "" : "Every member is ready.";
+      return { json: { Ready: !isFailure, Waiting: waiting }, text, isFailure };
+    }),
+
+  command("cluster add", "create a join token and print the command for the new node", "")
+    .argument("[node-id]", "an ID that was never used; the next free one by default")
+    .option("--learner", "keep it a learner until it is promoted or replaces a member")
     .option("--valid <seconds>", "how long the join token is valid; 900 by default", wholeNumber)
-    .action(
-      async (nodeId: string | undefined, { learner, valid }: AddOptions, command: Command) => {
-        await runCommand(command, async (client) => {
-          const request = { nodeId, learner, lifetimeSeconds: valid };
-          const message = await client.inviteMember(request);
-          return {
-            kind: "message",
-            name: "InviteMemberResponse",
-            message,
-            text: joinText(message),
-          };
-        });
+    .call(
+      async (client, nodeId: string | undefined, options: { learner?: true; valid?: number }) => {
+        const { learner, valid: lifetimeSeconds } = options;
+        const message = await client.inviteMember({ nodeId, learner, lifetimeSeconds });
+        return reply("InviteMemberResponse", message, joinText(message));
       },
-    );
-}
+    ),
 
-function addPromote(cluster: Command): void {
-  cluster
-    .command("promote")
-    .description("make a learner that has caught up a voter")
+  command("cluster promote", "promote a learner that has caught up to voter", "eu-west-1-n4")
     .argument("<node-id>", "the learner")
-    .action(async (nodeId: string, _options: object, command: Command) => {
-      await runCommand(
-        command,
-        async (client) => {
-          const message = await client.promoteMember({ nodeId });
-          return told("PromoteMemberResponse", message, `${nodeId} is a voter.`);
-        },
-        patient,
+    .call(async (client, nodeId: string) => {
+      const message = await client.promoteMember({ nodeId });
+      return reply("PromoteMemberResponse", message, `${nodeId} is a voter.`);
+    }, changeTimeout),
+
+  command(
+    "cluster replace",
+    "replace a member with a new node atomically",
+    "eu-west-1-n2 eu-west-1-n4",
+  )
+    .argument("<old-id>", "the member to remove; its ID cannot be reused")
+    .argument("<new-id>", "the new node, which has already joined")
+    .option("--wait <seconds>", "how long to wait for it to catch up", wholeNumber, 120)
+    .call(async (client, nodeId: string, replacementId: string, { wait }: { wait: number }) => {
+      const request = { nodeId, replacementId };
+      const message = await onceCaughtUp(() => client.replaceMember(request), wait * 1_000);
+      const text = `${replacementId} is a voter, and ${nodeId} is permanently removed.`;
+      return reply("ReplaceMemberResponse", message, text);
+    }, changeTimeout),
+
+  command("cluster remove", "remove a member permanently; its ID cannot be reused", "eu-west-1-n2")
+    .argument("<node-id>", "the member")
+    .addOption(yesOption)
+    .option("--force", "even if too few voters would remain")
+    .call(async (client, nodeId: string, options: PlanOptions & { force?: true }) => {
+      if (options.force === true) printErr(forceWarning);
+      await confirm(options, nodeId, `${nodeId} will be removed permanently.`);
+      const message = await client.removeMember({ nodeId, force: options.force });
+      return reply(
+        "RemoveMemberResponse",
+        message,
+        `${nodeId} is removed. Its ID cannot be reused.`,
       );
-    });
-}
+    }, changeTimeout),
 
-function addReplace(cluster: Command): void {
-  cluster
-    .command("replace")
-    .description("put a new node in the place of a member, in one step")
-    .argument("<old-id>", "the member that goes; its id is never used again")
-    .argument("<new-id>", "the member that comes, which has joined and is catching up")
-    .option("--wait <seconds>", "how long it may catch up; 120 unless given", wholeNumber, 120)
-    .action(
-      async (
-        nodeId: string,
-        replacementId: string,
-        { wait }: { readonly wait: number },
-        command: Command,
-      ) => {
-        await runCommand(
-          command,
-          async (client) => {
-            const request = { nodeId, replacementId };
-            const message = await onceCaughtUp(() => client.replaceMember(request), wait * 1_000);
-            const text = `${replacementId} is a voter, and ${nodeId} is removed for good.`;
-            return told("ReplaceMemberResponse", message, text);
-          },
-          patient,
-        );
-      },
-    );
-}
+  command("cluster transfer", "transfer leadership to a voter", "eu-west-1-n2")
+    .argument("<node-id>", "the new leader")
+    .call(async (client, nodeId: string) => {
+      const message = await client.transferLeadership({ nodeId });
+      return reply("TransferLeadershipResponse", message, `${nodeId} is the leader.`);
+    }, changeTimeout),
 
-const askAgainMs = 500;
+  command(
+    "cluster inspect",
+    "compare the data of stopped nodes to find the most recent",
+    "--data-dir n1/data --data-dir n2/data",
+  )
+    .requiredOption("--data-dir <dir>", "a node's data directory; repeatable", collect)
+    .run(({ dataDir }: { dataDir: string[] }, self: Command) =>
+      runOffline(self, { kind: "inspect_data", dataDirs: dataDir }),
+    ),
 
-/** Asks again while the new node is behind, or while it is just being made a voter. */
-async function onceCaughtUp<Reply>(ask: () => Promise<Reply>, withinMs: number): Promise<Reply> {
+  command(
+    "cluster force-new-cluster",
+    "after quorum loss, start a new cluster from one survivor",
+    "--data-dir n1/data --peer-data-dir n2/data",
+  )
+    .requiredOption("--data-dir <dir>", "the data directory of the most up-to-date survivor")
+    .option("--peer-data-dir <dir>", "another survivor's, for comparison; repeatable", collect)
+    .option("--cluster-id <id>", "the new cluster's ID; generated by default")
+    .option("--yes-i-typed <cluster-id>", "confirm with the old cluster's ID instead of a prompt")
+    .run(({ dataDir, peerDataDir = [], clusterId, yesITyped }: ForceOptions, self: Command) => {
+      const order = { dataDir, peerDataDirs: peerDataDir, clusterId, typedClusterId: yesITyped };
+      return runOffline(self, { kind: "force_new_cluster", ...order });
+    }),
+
+  command(
+    "cluster resume",
+    "show what a restored or forced cluster would do, then lift its hold",
+    "--dry-run",
+  )
+    .addOptions(planOptions)
+    .call(resume, { deadlineMs: 60_000 }),
+
+  command(
+    "cluster make-administrator",
+    "write a new region's administratorFile and print its token",
+    "admin.json --account 123456789012",
+  )
+    .argument("<file>", "the file to write")
+    .requiredOption("--account <digits>", "the region's 12-digit account ID")
+    .run((file: string, { account }: { account: string }, self: Command) =>
+      runOffline(self, { kind: "make_administrator", file, account }),
+    ),
+];
+
+const retryMs = 500;
+
+/** Retries while the new node is behind or is being promoted. */
+async function onceCaughtUp<Reply>(send: () => Promise<Reply>, withinMs: number): Promise<Reply> {
   const end = performance.now() + withinMs;
   for (;;) {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
       const isEarly =
-        error instanceof HoldfastError &&
+        isCallError(error) &&
         (error.code === "learner_behind" || error.code === "membership_changing");
-      if (!isEarly || performance.now() + askAgainMs > end) throw error;
-      await pause(askAgainMs);
+      if (!isEarly || performance.now() + retryMs > end) throw error;
+      await pause(retryMs);
     }
   }
 }
 
-interface RemoveOptions {
-  readonly yes?: true;
-  readonly force?: true;
+function joinText(invitation: InviteMemberResponse): string {
+  const { clusterId = "", region = "", nodeId = "", token = "", expiresAt, through } = invitation;
+  const start = { kind: "join", token, through };
+  const lines = JSON.stringify({ clusterId, region, nodeId, start }, undefined, 2)
+    .split("\n")
+    .slice(1, -1);
+  const end = expiresAt === undefined ? "" : ` until ${new Date(expiresAt).toISOString()}`;
+  if (parseJoinToken(token) !== undefined) {
+    return (
+      `${nodeId} may join${end}, once. Run this on its machine, with --advertise set to the ` +
+      `address at which the others reach it:\n\n  ${joinCommand(token, "/var/lib/holdfast")}\n\n` +
+      "The token gives access to the region's keys. Handle it like a password. It replaces any " +
+      `earlier token for ${nodeId}.\n`
+    );
+  }
+  return [
+    `${nodeId} may join${end}, once. Its join token is shown only here:`,
+    "",
+    `  ${token}`,
+    "",
+    `Add this to the configuration of ${nodeId}:`,
+    "",
+    ...lines,
+    "",
+    "Its peer certificate must have this subject alternative name and no other:",
+    "",
+    `  URI:spiffe://holdfast/cluster/${clusterId}/region/${region}/node/${nodeId}`,
+    "",
+    'Start it with an empty data directory; "holdfast cluster members" shows its progress.',
+    "",
+  ].join("\n");
 }
 
-const forceWarning =
-  "--force removes the node although the members that are left may be too few: the region stops, " +
-  "at once or with the next failure, until enough of them answer. If they never do, what only the " +
-  "lost ones had is lost.\n";
-
-function addRemove(cluster: Command): void {
-  cluster
-    .command("remove")
-    .description("remove a member for good: its id is never used again")
-    .argument("<node-id>", "the member")
-    .option("--yes", "do not ask for the id to be typed again")
-    .option("--force", "also when too few voters would be left")
-    .action(async (nodeId: string, { yes, force }: RemoveOptions, command: Command) => {
-      await runCommand(
-        command,
-        async (client) => {
-          if (force !== undefined) printErr(forceWarning);
-          if (yes === undefined) await requireTyped(nodeId);
-          const message = await client.removeMember({ nodeId, force });
-          const text = `${nodeId} is removed. Its id is never used again.`;
-          return told("RemoveMemberResponse", message, text);
-        },
-        patient,
-      );
+/** What was still missing at the end. Each reason goes to standard error when it first appears. */
+async function waitUntilReady(options: ClientOptions, timeoutMs: number): Promise<string[]> {
+  const { isOutage } = await import("../../client/call-errors.ts");
+  const deadline = performance.now() + timeoutMs;
+  let earlier: string[] = [];
+  for (;;) {
+    const waiting = await surveyRegion(options).then(reasonsToWait, (error: unknown) => {
+      // The endpoint may be the member that is restarting. A wrong token does not get better.
+      if (!isCallError(error) || !isOutage(error.code)) throw error;
+      return [`${options.endpoints.join(", ")} does not respond`];
     });
+    for (const reason of waiting.filter((each) => !earlier.includes(each))) {
+      printErr(`Waiting: ${oneLine(reason)}.\n`);
+    }
+    if (waiting.length === 0 || performance.now() >= deadline) return waiting;
+    earlier = waiting;
+    await pause(250);
+  }
 }
 
-async function requireTyped(nodeId: string): Promise<void> {
-  const asking = createInterface({ input: process.stdin, output: process.stderr });
-  // A pipe may end without a line: then nothing was typed.
-  const ended = new Promise<string>((resolve) => {
-    asking.once("close", () => {
-      resolve("");
-    });
-  });
-  const question = `${nodeId} would be removed for good. To go on, type its id: `;
-  const typed = await Promise.race([asking.question(question), ended]);
-  asking.close();
-  if (typed.trim() === nodeId) return;
-  throw new UsageError(`Nothing was removed: expected "${nodeId}" to be typed, or --yes`);
+function reasonsToWait({ members }: RegionSurvey): string[] {
+  if (members.length === 0) return ["the node has not joined a region yet"];
+  const indexes = members.map(({ status }) => status?.appliedIndex ?? 0);
+  return members.flatMap((each) => reasonToWait(each, Math.max(...indexes)) ?? []);
 }
 
-function addTransfer(cluster: Command): void {
-  cluster
-    .command("transfer")
-    .description("hand the lead to a voter")
-    .argument("<node-id>", "the next leader")
-    .action(async (nodeId: string, _options: object, command: Command) => {
-      await runCommand(command, (client: HoldfastClient) => transfer(client, nodeId), patient);
-    });
+/** The members are asked at slightly different moments, while writes go on. */
+const toleratedLag = 1_000;
+
+function reasonToWait({ member, status }: MemberSurvey, furthest: number): string | undefined {
+  const { nodeId = "", grpcAddress = "an unknown address" } = member;
+  if (status === undefined) return `${nodeId} does not respond at ${grpcAddress}`;
+  if (status.locked === true) return `${nodeId} is sealed`;
+  if (status.leader === undefined) return `${nodeId} knows no leader`;
+  return furthest - (status.appliedIndex ?? 0) > toleratedLag
+    ? `${nodeId} is catching up`
+    : undefined;
 }
 
-async function transfer(client: HoldfastClient, nodeId: string): Promise<Output> {
-  const message = await client.transferLeadership({ nodeId });
-  return told("TransferLeadershipResponse", message, `${nodeId} leads.`);
+async function resume(client: HoldfastClient, options: PlanOptions): Promise<Output> {
+  const output = (message: object, text: string): Output =>
+    reply("ResumeClusterResponse", message, text);
+  const plan = await onceIndexed(client, { dryRun: true });
+  if (plan.hold === undefined) return output(plan, "The cluster is not on hold.\n");
+  const text = planText(plan.hold, plan, (await client.clusterStatus()).backup);
+  if (options.dryRun === true) return output(plan, text);
+  await confirmPlan(text, options);
+  return output(await onceIndexed(client, {}), "The cluster is no longer on hold.\n");
 }
 
-function told(name: string, message: object, sentence: string): Output {
-  return { kind: "message", name, message, text: `${sentence}\n` };
+async function onceIndexed(
+  client: HoldfastClient,
+  request: { readonly dryRun?: true },
+): Promise<ResumeClusterResponse> {
+  let response = await client.resumeCluster(request);
+  if (response.indexing === true) printErr("Waiting for the leader's index...\n");
+  while (response.indexing === true) {
+    await pause(500);
+    response = await client.resumeCluster(request);
+  }
+  return response;
+}
+
+function planText(
+  { formerClusterId = "", backupCreatedAt }: ClusterHold,
+  { rotations, purges, keyDeletionCount = 0, keyDeletions, regions }: ResumeClusterResponse,
+  backup: BackupStatus | undefined,
+): string {
+  const origin =
+    backupCreatedAt === undefined
+      ? `forced from a survivor of cluster ${formerClusterId}`
+      : `restored from a backup of cluster ${formerClusterId}, taken at ${isoDate(backupCreatedAt)}`;
+  const lines = [
+    `This cluster is on hold: it was ${origin}.`,
+    "Resume it only if that cluster is permanently stopped. Resuming starts:",
+    "",
+    ...secretLines("Rotations", rotations),
+    ...secretLines("Purges of deleted secrets", purges),
+    `Key deletions: ${keyDeletionCount === 0 ? "none" : `${keyDeletionCount} pending`}`,
+    ...keyDeletions.map((keyId) => `  ${keyId}`),
+    `Replication with: ${regions.join(", ") || "no other region"}`,
+    `Scheduled backups to: ${backup?.destination ?? "not configured"}`,
+  ];
+  return `${lines.map(oneLine).join("\n")}\n`;
+}
+
+function secretLines(title: string, held: HeldSecrets | undefined): readonly string[] {
+  const { count = 0, dueCount = 0, secrets = [] } = held ?? {};
+  if (count === 0) return [`${title}: none`];
+  return [
+    `${title}: ${dueCount} immediately, ${count - dueCount} later`,
+    ...secrets.map(({ name = "", dueAt = 0 }) => `  ${isoDate(dueAt)}  ${name}`),
+    ...(count > secrets.length ? [`  and ${count - secrets.length} more`] : []),
+  ];
 }

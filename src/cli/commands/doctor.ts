@@ -13,17 +13,16 @@ import {
 } from "../../contract/local/doctor-finding.ts";
 import { variablesIn } from "../../base/env-file.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
-import { oneLine, printOut } from "../../base/terminal.ts";
-import { isOutage, HoldfastError } from "../../client/call-errors.ts";
-import { SettingsError, readSetting } from "../../client/environment.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { isOutage } from "../../client/call-errors.ts";
+import { readSetting } from "../../client/environment.ts";
 import type { ClientOptions } from "../../client/client.ts";
-import { askNode, NodeUnreachable } from "../ask-node.ts";
-import { checkRegion } from "../check-region.ts";
-import { exitCodes } from "../failure-report.ts";
-import { requireNode } from "../find-node.ts";
-import { surveyRegion } from "../region-survey.ts";
-import { clientOptionsOf, type GlobalOptions } from "../run-command.ts";
-import { OfflineFailure } from "../run-offline.ts";
+import { command } from "../core/command.ts";
+import { clientOptionsOf } from "../core/connection.ts";
+import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/errors.ts";
+import { print } from "../core/output.ts";
+import { askNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
+import { checkRegion, surveyRegion } from "./doctor-region.ts";
 
 interface DoctorOptions {
   readonly config?: string;
@@ -31,47 +30,48 @@ interface DoctorOptions {
   readonly strict?: true;
 }
 
-export function addDoctor(program: Command): void {
-  program
-    .command("doctor")
-    .description("check a node's configuration or a running region, and say what to do")
+export const commands = [
+  command(
+    "doctor",
+    "check a node's configuration or a running region, and suggest fixes",
+    "",
+    "--data-dir /var/lib/holdfast",
+  )
     .option("--config <file>", "check this node, and its region if it is running")
     .addOption(
       new Option("--data-dir <dir>", 'the same for a directory of "holdfast server"').env(
         "HOLDFAST_DATA_DIR",
       ),
     )
-    .option("--strict", "exit with 1 for a warning too")
-    .action(async ({ config, dataDir, strict }: DoctorOptions, command: Command) => {
+    .option("--strict", "also exit with 1 on a warning")
+    .run(async ({ config, dataDir, strict }: DoctorOptions, self: Command) => {
       const file = config ?? (dataDir === undefined ? undefined : join(dataDir, "config.json"));
-      const findings =
-        file === undefined
-          ? await diagnoseRegion(clientOptionsOf(command))
-          : await diagnoseNode(file, command);
+      const findings = await (file === undefined
+        ? diagnoseRegion(clientOptionsOf(self))
+        : diagnoseNode(file, self));
       const failing = strict === true ? ["error", "warning"] : ["error"];
       const failed = findings.filter(({ status }) => failing.includes(status));
-      const isJson = command.optsWithGlobals<GlobalOptions>().output === "json";
-      await printOut(`${isJson ? jsonOf(findings, failed) : textOf(findings)}\n`);
+      await print({ json: jsonOf(findings, failed), text: textOf(findings) }, self);
       if (failed.length === 0) return;
       const isUnreachable = failed.every(({ check }) => check === "connection");
-      throw new OfflineFailure(isUnreachable ? exitCodes.unreachable : exitCodes.refusal);
-    });
-}
+      throw new SilentExit(isUnreachable ? exitCodes.unreachable : exitCodes.failure);
+    }),
+];
 
-async function diagnoseNode(file: string, command: Command): Promise<Finding[]> {
+async function diagnoseNode(file: string, self: Command): Promise<Finding[]> {
   const child = spawn(process.execPath, [compiledProgram("node/doctor/main"), file], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   const [output] = await Promise.all([text(child.stdout), once(child, "close")]);
-  if (child.exitCode !== 0) throw new OfflineFailure(exitCodes.refusal);
+  if (child.exitCode !== 0) throw new SilentExit(exitCodes.failure);
   const { findings, node } = JSON.parse(output) as NodeDiagnosis;
   if (node === undefined) return [...findings];
   if (!node.isRunning) return [...findings, skipped("the node is not running")];
   const running = [...findings, ...(await checkRunningNode(file))];
   try {
-    return [...running, ...(await diagnoseRegion(accessBeside(file, command), node.clusterId))];
+    return [...running, ...(await diagnoseRegion(accessBeside(file, self), node.clusterId))];
   } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
+    if (!isSettingsError(error)) throw error;
     return [...running, skipped(error.message)];
   }
 }
@@ -103,11 +103,11 @@ async function checkRunningNode(config: string): Promise<Finding[]> {
 }
 
 /** The shell's settings if it has any, and otherwise those that `holdfast server` wrote. */
-function accessBeside(config: string, command: Command): ClientOptions {
+function accessBeside(config: string, self: Command): ClientOptions {
   const envFile = join(dirname(config), "admin.env");
   return "HOLDFAST_TOKEN" in process.env || !existsSync(envFile)
-    ? clientOptionsOf(command)
-    : clientOptionsOf(command, variablesIn(readSetting("--data-dir", envFile)));
+    ? clientOptionsOf(self)
+    : clientOptionsOf(self, variablesIn(readSetting("--data-dir", envFile)));
 }
 
 async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promise<Finding[]> {
@@ -117,7 +117,7 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
     if (isOther) return [skipped("HOLDFAST_ENDPOINT names another cluster")];
     return checkRegion(survey, Date.now());
   } catch (error) {
-    if (!(error instanceof HoldfastError)) throw error;
+    if (!isCallError(error)) throw error;
     if (!isOutage(error.code)) {
       const remedy = "Set HOLDFAST_TOKEN to a valid access token.";
       return [{ check: "credentials", ...errorOf(error.message, remedy) }];
@@ -128,14 +128,14 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
   }
 }
 
-function jsonOf(findings: readonly Finding[], failed: readonly Finding[]): string {
+function jsonOf(findings: readonly Finding[], failed: readonly Finding[]): Record<string, unknown> {
   const Findings = findings.map(({ check, status, message, remedy }) => ({
     Check: check,
     Status: status,
     Message: message,
     Remedy: remedy,
   }));
-  return JSON.stringify({ Healthy: failed.length === 0, Findings }, undefined, 2);
+  return { Healthy: failed.length === 0, Findings };
 }
 
 function textOf(findings: readonly Finding[]): string {

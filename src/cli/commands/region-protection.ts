@@ -1,52 +1,104 @@
-// The commands that prepare for the loss of a region: protect, readiness and stand-in.
+// `holdfast region`: preparing for the loss of a region with protect, readiness and stand-in.
 import { setTimeout as pause } from "node:timers/promises";
-import type { Command } from "commander";
+import { Option } from "commander";
 import { printable, printErr } from "../../base/terminal.ts";
-import { HoldfastError } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import type {
-  CheckReadinessResponse,
-  ReadinessFinding,
-  Tag,
-} from "../../generated/public-contract.ts";
-import { collectTag, wholeNumber } from "../argument-values.ts";
-import { runCommand, type Output } from "../run-command.ts";
-import { requireTyped } from "./region-confirm.ts";
-
-/** An assessment reads every secret. */
-const scanTimeout = { deadlineMs: 30_000 };
-
-export function addProtectionCommands(region: Command): void {
-  addProtect(region);
-  addUnprotect(region);
-  addRules(region);
-  addReadiness(region);
-  addStandIn(
-    region.command("stand-in").description("accept requests that are addressed to another region"),
-  );
-}
+import type { CheckReadinessResponse, ReadinessFinding } from "../../generated/public-contract.ts";
+import { collectTag, command, group, wholeNumber, type KeyValue } from "../core/command.ts";
+import { isCallError } from "../core/errors.ts";
+import { confirm, yesOption, type PlanOptions } from "../core/input.ts";
+import { reply, type Output } from "../core/output.ts";
 
 interface RuleFlags {
   readonly to: string;
   readonly prefix?: string;
-  readonly tag?: readonly Tag[];
+  readonly tag?: readonly KeyValue[];
 }
 
-function withRule(command: Command): Command {
-  return command
-    .requiredOption("--to <region>", "the region that holds the replicas")
-    .option("--prefix <text>", "only secrets whose names start with it")
-    .option("--tag <key=value>", "only secrets with this tag; may be repeated", collectTag);
-}
+/** An assessment reads every secret. */
+const scanTimeout = { deadlineMs: 30_000 };
 
-function addProtect(region: Command): void {
-  withRule(region.command("protect"))
-    .description("replicate matching secrets, present and future, and what they depend on")
+const ruleExample = "--to eu-west-1 --prefix prod/";
+const ruleOptions = [
+  new Option("--to <region>", "the region that holds the replicas").makeOptionMandatory(),
+  new Option("--prefix <text>", "only secrets whose names start with this"),
+  new Option("--tag <key=value>", "only secrets with this tag; repeatable").argParser(collectTag),
+];
+
+export const protectionCommands = [
+  command(
+    "region protect",
+    "replicate matching secrets, present and future, and their dependencies",
+    ruleExample,
+  )
+    .addOptions(ruleOptions)
     .option("--wait <seconds>", "how long to wait for replicas; 0 to not wait", wholeNumber, 300)
-    .action(async (flags: RuleFlags & { readonly wait: number }, command: Command) => {
-      await runCommand(command, (client) => protect(client, flags), scanTimeout);
+    .call(protect, scanTimeout),
+
+  command("region unprotect", "remove a rule, and the replicas that only it requires", ruleExample)
+    .addOptions([...ruleOptions, yesOption])
+    .call(async (client, flags: RuleFlags & PlanOptions) => {
+      const { to, prefix, tag: tags } = flags;
+      await confirm(flags, to, `The replicas of this rule in ${to} would be deleted.`);
+      const message = await client.regions("UnprotectRegion", { to, prefix, tags });
+      const isFailure = message.removed !== true;
+      const text = isFailure
+        ? "There is no such rule. `holdfast region rules` lists them."
+        : `Removed the rule. Its replicas in ${to} are deleted in the background.`;
+      return reply("UnprotectRegionResponse", message, { text, isFailure });
+    }),
+
+  command("region rules", "list this region's protection rules", "").call(async (client) => {
+    const message = await client.regions("ListProtection", {});
+    const lines = message.rules.map(({ to = "", prefix = "", tags }) => {
+      const flags = tags.map(({ key = "", value = "" }) => ` --tag ${quoted(`${key}=${value}`)}`);
+      return `--to ${to}${prefix === "" ? "" : ` --prefix ${quoted(prefix)}`}${flags.join("")}`;
     });
-}
+    return reply("ListProtectionResponse", message, lines.join("\n") || "There are no rules.");
+  }),
+
+  command(
+    "region readiness",
+    "show what would break if this region were lost; exits with 1 if anything",
+    "--to eu-west-1",
+  )
+    .requiredOption("--to <region>", "the region that would take over")
+    .option("--max-lag <seconds>", "replication lag to tolerate; 5 by default", wholeNumber)
+    .call(async (client, { to, maxLag }: { to: string; maxLag?: number }) => {
+      const message = await client.regions("CheckReadiness", { to, maxLagSeconds: maxLag });
+      const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;
+      const verdict = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
+      const text = `${verdict} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}`;
+      return reply("CheckReadinessResponse", message, { text, isFailure: !ready });
+    }, scanTimeout),
+
+  group("region stand-in", "accept requests that are addressed to another region"),
+
+  ...Object.entries({
+    enable: "accept requests signed for a region, and its ARNs, with its policy decisions",
+    disable: "stop accepting requests addressed to a region",
+  }).map(([verb, description]) =>
+    command(`region stand-in ${verb}`, description, "us-east-1")
+      .argument("<region>", "the region that applications are configured for")
+      .call(async (client, region: string) => {
+        const enabled = verb === "enable";
+        const text = `This region ${enabled ? "accepts" : "rejects"} requests addressed to ${region}.`;
+        return reply(
+          "SetStandInResponse",
+          await client.regions("SetStandIn", { region, enabled }),
+          text,
+        );
+      }),
+  ),
+
+  command("region stand-in list", "list the regions that this one stands in for", "").call(
+    async (client) => {
+      const message = await client.regions("ListProtection", {});
+      const text = `This region stands in for: ${message.standsInFor.join(", ") || "none"}`;
+      return reply("ListProtectionResponse", message, text);
+    },
+  ),
+];
 
 async function protect(
   client: HoldfastClient,
@@ -54,9 +106,7 @@ async function protect(
 ): Promise<Output> {
   const added = await client.regions("ProtectRegion", { to, prefix, tags });
   const rule = added.added === true ? "Added the rule.\n" : "The rule already exists.\n";
-  if (wait === 0) {
-    return { kind: "message", name: "ProtectRegionResponse", message: added, text: rule };
-  }
+  if (wait === 0) return reply("ProtectRegionResponse", added, rule);
   printErr(rule);
   const message = await followProgress(client, to, wait);
   const { ruleSecrets = 0, ruleInSync = 0 } = message;
@@ -66,7 +116,7 @@ async function protect(
     ? `${progressText(message)}${findingsText(problems)}The rule stays in force, and replication ` +
       "continues in the background as soon as it can.\n"
     : `${progressText(message)}Next: holdfast region readiness --to ${to}\n`;
-  return { kind: "message", name: "CheckReadinessResponse", message, text, isFailure };
+  return reply("CheckReadinessResponse", message, { text, isFailure });
 }
 
 /** Findings that waiting does not resolve, and those that explain a wait without end. */
@@ -96,7 +146,7 @@ async function followProgress(
     const asked = performance.now();
     const isLate = asked > begun + waitSeconds * 1_000;
     const status = await client.regions("CheckReadiness", { to }).catch((error: unknown) => {
-      if (isLate || !(error instanceof HoldfastError && transient.has(error.code))) throw error;
+      if (isLate || !(isCallError(error) && transient.has(error.code))) throw error;
     });
     if (status !== undefined) {
       // Identities take a moment to arrive in a region that was just told to follow.
@@ -118,68 +168,9 @@ function progressText({ to = "", ruleSecrets = 0, ruleInSync = 0 }: CheckReadine
   return `Protected in ${to}: ${ruleInSync} of ${ruleSecrets} secrets\n`;
 }
 
-function addUnprotect(region: Command): void {
-  withRule(region.command("unprotect"))
-    .description("remove a rule, and the replicas that only it asked for")
-    .option("--yes", "do not ask for the region to be typed again")
-    .action(async (flags: RuleFlags & { readonly yes?: true }, command: Command) => {
-      await runCommand(command, async (client) => {
-        const { to, prefix, tag: tags } = flags;
-        await requireTyped(flags, to, `The replicas of this rule in ${to} would be deleted.`);
-        const message = await client.regions("UnprotectRegion", { to, prefix, tags });
-        const isFailure = message.removed !== true;
-        const text = isFailure
-          ? "There is no such rule. `holdfast region rules` lists them.\n"
-          : `Removed the rule. Its replicas in ${to} are deleted in the background.\n`;
-        return { kind: "message", name: "UnprotectRegionResponse", message, text, isFailure };
-      });
-    });
-}
-
-function addRules(region: Command): void {
-  region
-    .command("rules")
-    .description("list the protection rules of this region")
-    .action(async (_options: object, command: Command) => {
-      await runCommand(command, async (client) => {
-        const message = await client.regions("ListProtection", {});
-        const lines = message.rules.map(({ to = "", prefix = "", tags }) => {
-          const flags = tags.map(
-            ({ key = "", value = "" }) => ` --tag ${quoted(`${key}=${value}`)}`,
-          );
-          return `--to ${to}${prefix === "" ? "" : ` --prefix ${quoted(prefix)}`}${flags.join("")}\n`;
-        });
-        const text = lines.length === 0 ? "There are no rules.\n" : lines.join("");
-        return { kind: "message", name: "ListProtectionResponse", message, text };
-      });
-    });
-}
-
 /** As a shell reads it, so that a listed rule can be pasted after `unprotect`. */
 function quoted(text: string): string {
   return /^[\w/+=.@:-]+$/.test(text) ? text : `'${printable(text).replaceAll("'", `'\\''`)}'`;
-}
-
-function addReadiness(region: Command): void {
-  region
-    .command("readiness")
-    .description("show what would break if this region were lost now; exits with 1 if anything")
-    .requiredOption("--to <region>", "the region that would take over")
-    .option("--max-lag <seconds>", "replication lag to tolerate; 5 unless given", wholeNumber)
-    .action(async ({ to, maxLag }: { to: string; maxLag?: number }, command: Command) => {
-      await runCommand(
-        command,
-        async (client) => {
-          const message = await client.regions("CheckReadiness", { to, maxLagSeconds: maxLag });
-          const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;
-          const verdict = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
-          const text = `${verdict} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}`;
-          const name = "CheckReadinessResponse";
-          return { kind: "message", name, message, text, isFailure: !ready };
-        },
-        scanTimeout,
-      );
-    });
 }
 
 /** `only`: fixes in other regions are left out, as when those are down. */
@@ -197,36 +188,4 @@ export function findingsText(findings: readonly ReadinessFinding[], only?: strin
     return `\n${printable(summary)}: ${count}\n${details}`;
   });
   return paragraphs.length === 0 ? "" : `${paragraphs.join("")}\n`;
-}
-
-function addStandIn(standIn: Command): void {
-  const settings = [
-    ["enable", "accept requests signed for a region, and its ARNs, with its policy decisions"],
-    ["disable", "stop accepting them"],
-  ] as const;
-  for (const [name, description] of settings) {
-    standIn
-      .command(name)
-      .description(description)
-      .argument("<region>", "the region that applications are configured for")
-      .action(async (region: string, _options: object, command: Command) => {
-        const enabled = name === "enable";
-        await runCommand(command, async (client) => ({
-          kind: "message",
-          name: "SetStandInResponse",
-          message: await client.regions("SetStandIn", { region, enabled }),
-          text: `This region ${enabled ? "accepts" : "rejects"} requests addressed to ${region}.\n`,
-        }));
-      });
-  }
-  standIn
-    .command("list")
-    .description("list the regions that this one stands in for")
-    .action(async (_options: object, command: Command) => {
-      await runCommand(command, async (client) => {
-        const message = await client.regions("ListProtection", {});
-        const text = `This region stands in for: ${message.standsInFor.join(", ") || "none"}\n`;
-        return { kind: "message", name: "ListProtectionResponse", message, text };
-      });
-    });
 }

@@ -1,84 +1,149 @@
-// The commands that tell how secrets are rotated, and what to do about a rotation that went wrong.
-import type { Command } from "commander";
+// `holdfast rotation`: the state of rotations, recovery of failed ones, and rotation functions.
 import { oneLine, printErr } from "../../base/terminal.ts";
-import type {
-  DescribeRotationResponse,
-  RotationFinding,
-  RotationMoment,
-} from "../../generated/public-contract.ts";
-import { allPages } from "../all-pages.ts";
-import { wholeNumber } from "../argument-values.ts";
-import { AnsweredNo } from "../answered-no.ts";
-import { runCommand, type Output } from "../run-command.ts";
-import { addFunctionCommands } from "./rotation-functions.ts";
+import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
+import { command, group, secretArgument, wholeNumber, type CliCommand } from "../core/command.ts";
+import { allPages } from "../core/connection.ts";
+import { UsageError } from "../core/errors.ts";
+import { readText } from "../core/input.ts";
+import { reply } from "../core/output.ts";
 
-export function addRotationOrders(rotation: Command): void {
-  addList(rotation);
-  addShow(rotation);
-  addRun(rotation);
-  addCheck(rotation);
-  addRetry(rotation);
-  addCancelRotation(rotation, "cancel");
-  addAbandon(rotation);
-  addFunctionCommands(
-    rotation.command("function").description("see and change which functions rotate secrets"),
-  );
+type RegisterOptions = Partial<Record<"url" | "grpc" | "builtin" | "trust", string>>;
+
+const risk = "The target may already have the new password and reject the current one.";
+
+export const commands = [
+  command("rotation list", "list the region's rotations, the next due first", "--failed")
+    .option("--failed", "only failed rotations")
+    .option("--limit <count>", "print one page of 1 to 100; all by default", wholeNumber)
+    .option("--next-token <token>", "continue from a NextToken")
+    .call(async (client, options: { failed?: true; limit?: number; nextToken?: string }) => {
+      const { failed, limit, nextToken } = options;
+      const page = (token = nextToken) =>
+        client.listRotations({ failed, maxResults: limit, nextToken: token });
+      const message = await (limit === undefined ? allPages("rotations", page) : page());
+      const fields = ["Name", "Enabled", "State", "Step", "DueDate", "NextRotationDate", "Problem"];
+      return reply("ListRotationsResponse", message, { columns: ["Rotations", ...fields] });
+    }),
+
+  command("rotation show", "show a secret's rotation settings and recent attempts", "prod/db")
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) => {
+      const message = await client.describeRotation({ secretId });
+      return reply("DescribeRotationResponse", message, rotationText(message));
+    }),
+
+  command("rotation run", "rotate a secret now, with its current settings", "prod/db")
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) =>
+      reply("RotateSecretResponse", await client.rotateSecret({ secretId })),
+    ),
+
+  command("rotation check", "test a rotation's prerequisites without changing anything", "prod/db")
+    .argument(...secretArgument)
+    .option("--function <name>", "the function to test; the secret's own by default")
+    .option("--strict", "also exit with 1 if a step could not be tried")
+    .call(
+      async (client, secretId: string, options: { function?: string; strict?: true }) => {
+        const message = await client.checkRotation({
+          secretId,
+          rotationLambdaArn: options.function,
+        });
+        const fails = message.findings.some(({ verdict }) => verdict === "fails");
+        const isIncomplete = !fails && message.findings.some(({ verdict }) => verdict !== "works");
+        if (isIncomplete) {
+          printErr(
+            "Warning: the check is incomplete. Nothing failed, but the rotation is not guaranteed: " +
+              'read the "untried" findings.\n',
+          );
+        }
+        return reply("CheckRotationResponse", message, {
+          columns: ["Findings", "Verdict", "Sentence"],
+          isFailure: fails || (isIncomplete && options.strict === true),
+        });
+      },
+      // The function may wait 30 seconds for a database.
+      { deadlineMs: 45_000 },
+    ),
+
+  command("rotation retry", "resume a waiting, failed or cancelled rotation now", "prod/db")
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) =>
+      reply("RetryRotationResponse", await client.retryRotation({ secretId })),
+    ),
+
+  cancelRotationCommand("rotation cancel"),
+
+  command("rotation abandon", "abandon an unfinished rotation and keep the schedule", "prod/db")
+    .details(
+      `${risk}
+Prefer "holdfast rotation retry". The abandoned version keeps its value (see
+"holdfast secret versions ID --all"), and a built-in function tries it at the next rotation.`,
+    )
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) =>
+      reply("AbandonRotationResponse", await client.abandonRotation({ secretId })),
+    ),
+
+  group("rotation function", "manage rotation functions"),
+
+  command(
+    "rotation function register",
+    "register a rotation function and print its ARN",
+    "rotate-db --url https://rotate.example.com/",
+  )
+    .argument("<name>", "1 to 64 letters, digits, hyphens and underscores")
+    .option("--url <url>", "the endpoint of a function that takes AWS Lambda rotation events")
+    .option("--grpc <host:port>", "the address of a RotationFunction gRPC service")
+    .option("--builtin <function>", "a built-in function to register under this name")
+    .option("--trust <file>", "the CA certificates for the endpoint, in PEM")
+    .call(async (client, name: string, { trust, ...target }: RegisterOptions) => {
+      const authorities = trust === undefined ? undefined : await certificatesIn(trust);
+      const message = await client.registerRotationFunction({ name, ...target, authorities });
+      return reply("RegisterRotationFunctionResponse", message);
+    }),
+
+  command("rotation function list", "list the rotation functions", "").call(async (client) =>
+    reply("ListRotationFunctionsResponse", await client.listRotationFunctions(), {
+      columns: ["Functions", "Name", "ARN", "Url", "Grpc", "Builtin"],
+    }),
+  ),
+
+  command(
+    "rotation function remove",
+    "unregister a function; its secrets stop rotating",
+    "rotate-db",
+  )
+    .argument("<name>", "the function's name")
+    .call(async (client, name: string) =>
+      reply("RemoveRotationFunctionResponse", await client.removeRotationFunction({ name })),
+    ),
+];
+
+export function cancelRotationCommand(path: string): CliCommand {
+  return command(path, "turn rotation off and cancel a rotation in progress", "prod/db")
+    .details(`${risk}\n"holdfast rotation retry ID" turns rotation on again and completes it.`)
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) =>
+      reply("CancelRotateSecretResponse", await client.cancelRotateSecret({ secretId })),
+    );
 }
 
-interface ListOptions {
-  readonly failed?: true;
-  readonly limit?: number;
-  readonly nextToken?: string;
+async function certificatesIn(file: string): Promise<string> {
+  const text = await readText(file, { what: "certificates", limitBytes: 65_536 });
+  if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
+  throw new UsageError(`Cannot use "${file}": expected certificates in PEM`);
 }
 
-function addList(rotation: Command): void {
-  rotation
-    .command("list")
-    .description("list the rotations of the region; what is due next comes first")
-    .option("--failed", "only those that failed")
-    .option("--limit <count>", "one page of so many, 1 to 100; all unless given", wholeNumber)
-    .option("--next-token <token>", "where the page before ended")
-    .action(async ({ failed, limit, nextToken }: ListOptions, command: Command) => {
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "ListRotationsResponse",
-        message: await (limit === undefined
-          ? allPages({ items: "rotations", next: "nextToken" }, (token = nextToken) =>
-              client.listRotations({ failed, nextToken: token }),
-            )
-          : client.listRotations({ failed, maxResults: limit, nextToken })),
-        columns: {
-          list: "Rotations",
-          members: ["Name", "Enabled", "State", "Step", "DueDate", "NextRotationDate", "Problem"],
-        },
-      }));
-    });
-}
-
-function addShow(rotation: Command): void {
-  rotation
-    .command("show")
-    .description("tell how a secret is rotated, and what happened in its last rotations")
-    .argument("<id>", "name or ARN")
-    .action(async (secretId: string, _options: object, command: Command) => {
-      await runCommand(command, async (client) => {
-        const message = await client.describeRotation({ secretId });
-        return { kind: "message", name: "DescribeRotationResponse", message, text: told(message) };
-      });
-    });
-}
-
-/** A line each for what there is to know, then a line for each thing that happened. */
-function told(message: DescribeRotationResponse): string {
+function rotationText(message: DescribeRotationResponse): string {
   const happened = message.timelines.flatMap(({ versionId, purpose, moments }) => [
     "",
     `${purpose === "test" ? "Test" : "Rotation"} to version ${oneLine(versionId ?? "")}`,
     ...moments.map(momentLine),
   ]);
-  return `${[...factLines(message), ...happened].join("\n")}\n`;
+  return `${[...summaryLines(message), ...happened].join("\n")}\n`;
 }
 
-function factLines({ rotation = {}, ...how }: DescribeRotationResponse): readonly string[] {
+function summaryLines({ rotation = {}, ...how }: DescribeRotationResponse): readonly string[] {
   const { scheduleExpression, automaticallyAfterDays } = how.rotationRules ?? {};
   const schedule = scheduleExpression ?? daysOf(automaticallyAfterDays) ?? "none";
   const facts: readonly (readonly [string, string | undefined])[] = [
@@ -113,111 +178,4 @@ function daysOf(days: number | undefined): string | undefined {
 
 function timeOf(date: number | undefined): string | undefined {
   return date === undefined ? undefined : new Date(date).toISOString();
-}
-
-function addRun(rotation: Command): void {
-  rotation
-    .command("run")
-    .description("rotate a secret now, as it is configured")
-    .argument("<id>", "name or ARN")
-    .action(async (secretId: string, _options: object, command: Command) => {
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "RotateSecretResponse",
-        message: await client.rotateSecret({ secretId }),
-      }));
-    });
-}
-
-/** The function itself may wait half a minute for a database. */
-const patient = { deadlineMs: 45_000 };
-
-interface CheckOptions {
-  readonly function?: string;
-  readonly strict?: true;
-}
-
-function addCheck(rotation: Command): void {
-  rotation
-    .command("check")
-    .description("try what a rotation will need, and change nothing")
-    .argument("<id>", "name or ARN")
-    .option("--function <name>", "name or ARN of the function to try, if not the secret's own")
-    .option("--strict", "also exit with 1 if a step could not be tried")
-    .action(async (secretId: string, options: CheckOptions, command: Command) => {
-      const findings: RotationFinding[] = [];
-      await runCommand(
-        command,
-        async (client): Promise<Output> => {
-          const request = { secretId, rotationLambdaArn: options.function };
-          const message = await client.checkRotation(request);
-          findings.push(...message.findings);
-          const columns = { list: "Findings", members: ["Verdict", "Sentence"] };
-          return { kind: "message", name: "CheckRotationResponse", message, columns };
-        },
-        patient,
-      );
-      if (findings.some(({ verdict }) => verdict === "fails")) throw new AnsweredNo();
-      if (findings.every(({ verdict }) => verdict === "works")) return;
-      printErr(
-        "Warning: the check is incomplete. Nothing failed, but the rotation is not guaranteed: " +
-          'read the "untried" findings.\n',
-      );
-      if (options.strict === true) throw new AnsweredNo();
-    });
-}
-
-function addRetry(rotation: Command): void {
-  rotation
-    .command("retry")
-    .description("have a rotation that waits, failed or was cancelled go on now")
-    .argument("<id>", "name or ARN")
-    .action(async (secretId: string, _options: object, command: Command) => {
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "RetryRotationResponse",
-        message: await client.retryRotation({ secretId }),
-      }));
-    });
-}
-
-/** What a person has to know who ends a rotation on its way. */
-const afterCancel = `
-The target may have the new password already, and then refuses the current one:
-"holdfast rotation retry ID" turns rotation on again and ends what was begun.`;
-
-const afterAbandon = `
-The target may have the new password already, and then refuses the current one: retry
-unless you know better. The version keeps its value, "holdfast secret versions ID --all"
-shows it, and the next rotation by a function of holdfast's own logs in with it.`;
-
-/** It is found with the secret as well as with its rotation. */
-export function addCancelRotation(parent: Command, name: string): void {
-  parent
-    .command(name)
-    .description("turn rotation off, and give up one that is under way")
-    .addHelpText("after", afterCancel)
-    .argument("<id>", "name or ARN")
-    .action(async (secretId: string, _options: object, command: Command) => {
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "CancelRotateSecretResponse",
-        message: await client.cancelRotateSecret({ secretId }),
-      }));
-    });
-}
-
-function addAbandon(rotation: Command): void {
-  rotation
-    .command("abandon")
-    .description("give up a rotation that waits, failed or was cancelled; the schedule stays")
-    .addHelpText("after", afterAbandon)
-    .argument("<id>", "name or ARN")
-    .action(async (secretId: string, _options: object, command: Command) => {
-      await runCommand(command, async (client) => ({
-        kind: "message",
-        name: "AbandonRotationResponse",
-        message: await client.abandonRotation({ secretId }),
-      }));
-    });
 }

@@ -1,60 +1,25 @@
-// The commands on what seals a region's keys. They speak to one node, on the socket that only its
-// operator can open: keys go over no port.
+// `holdfast init`, `unseal`, `seal`, `rekey` and `status`. They use one node's operator socket, so
+// keys never cross the network.
 import { resolve } from "node:path";
-import type { Command } from "commander";
-import type { KeyProof, NextSeal, SealState } from "../../contract/local/node-order.ts";
-import { printOut } from "../../base/terminal.ts";
-import { decodeText } from "../../base/text-file.ts";
-import { AnsweredNo } from "../answered-no.ts";
-import { wholeNumber } from "../argument-values.ts";
-import { askNode } from "../ask-node.ts";
-import { SecretAsker } from "../ask-secret.ts";
-import { requireNode, withNodeOptions, type FoundNode, type NodeOptions } from "../find-node.ts";
-import { inFile, readGivenFile } from "../given-file.ts";
-import type { GlobalOptions } from "../run-command.ts";
-import { printSeal } from "../seal-text.ts";
-import { UsageError } from "../usage-error.ts";
+import { Option, type Command } from "commander";
+import { HiddenPrompt } from "../../base/hidden-prompt.ts";
+import type { KeyProof, NextSeal, SealKind, SealState } from "../../contract/local/node-order.ts";
+import { command, wholeNumber, type CliCommand } from "../core/command.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { UsageError } from "../core/errors.ts";
+import { confirm, readText, yesOption } from "../core/input.ts";
+import { formatOf, print, printLine, reply, type Output } from "../core/output.ts";
+import {
+  askNode,
+  findNode,
+  nodeOptions,
+  requireNode,
+  type FoundNode,
+  type NodeOptions,
+} from "../local/operator-socket.ts";
 
-export function addSealCommands(program: Command): void {
-  addInit(program);
-  addUnseal(program);
-  addSeal(program);
-  addRekey(program);
-}
-
-interface UnsealOptions extends NodeOptions {
+export interface NextOptions extends NodeOptions {
   readonly file?: string;
-}
-
-const fileHelp = "a key file, or a passphrase or shares, a line each; - is standard input";
-
-function addUnseal(program: Command): void {
-  withNodeOptions(program.command("unseal"))
-    .description("open the region's keys on one node: with a passphrase, shares, or by itself")
-    .option("--file <file>", fileHelp)
-    .action(async (options: UnsealOptions, command: Command) => {
-      const node = requireNode(options);
-      let { seal } = await askNode(node, { kind: "status" });
-      for await (const proof of proofsFor(seal, options.file)) {
-        if (seal.isOpen) break;
-        ({ seal } = await askNode(node, { kind: "unlock", proof }));
-      }
-      printSeal(seal, command.optsWithGlobals<GlobalOptions>().output);
-      // Others may bring the shares that are missing; anything else was all there is.
-      if (!seal.isOpen && seal.shares === undefined) throw new AnsweredNo("It stays sealed");
-    });
-}
-
-function addSeal(program: Command): void {
-  withNodeOptions(program.command("seal"))
-    .description("drop the region's keys from the memory of one node: it answers no more reads")
-    .action(async (options: NodeOptions, command: Command) => {
-      const { seal } = await askNode(requireNode(options), { kind: "lock" });
-      printSeal(seal, command.optsWithGlobals<GlobalOptions>().output);
-    });
-}
-
-export interface NextOptions extends UnsealOptions {
   readonly shares?: number;
   readonly threshold?: number;
   readonly passphrase?: true;
@@ -64,80 +29,141 @@ export interface NextOptions extends UnsealOptions {
   readonly yes?: true;
 }
 
-function withNextOptions(command: Command): Command {
-  return withNodeOptions(command)
-    .option("--shares <count>", "split the new key among so many people", wholeNumber)
-    .option("--threshold <count>", "of whom so many have to come together", wholeNumber)
-    .option("--passphrase", "or derive it from a passphrase, which is asked for")
-    .option("--passphrase-file <file>", "or which a file holds")
-    .option("--key-file <file>", "or take it from a file that the node can read")
-    .option("--key-program", "or have the program wrap it that the node's configuration names")
-    .option("--yes", "do not ask whether what opens the new seal is kept");
-}
+const example = "--data-dir /var/lib/holdfast";
+const fileHelp = "a key file, or a file with the passphrase or one share per line; - is stdin";
+const nextOptions = [
+  ...nodeOptions,
+  new Option("--shares <count>", "split the new key into Shamir shares").argParser(wholeNumber),
+  new Option("--threshold <count>", "shares needed; a majority by default").argParser(wholeNumber),
+  new Option("--passphrase", "or derive the key from a passphrase, which is prompted for"),
+  new Option("--passphrase-file <file>", "or derive it from the passphrase in this file"),
+  new Option("--key-file <file>", "or use this key file, which the node must be able to read"),
+  new Option("--key-program", "or wrap it with the key program in the node's configuration"),
+  yesOption,
+];
 
-function addInit(program: Command): void {
-  withNextOptions(program.command("init"))
-    .description("make a new region's keys, and show once what opens them")
-    .action(async (options: NextOptions, command: Command) => {
+export const commands = [
+  statusCommand("status"),
+
+  command("init", "generate a new region's root key and seal it", `${example} --shares 5`)
+    .addOptions(nextOptions)
+    .run(async (options: NextOptions, self: Command) => {
       const node = requireNode(options);
       const { seal } = await askNode(node, { kind: "status" });
-      if (seal.kind !== undefined) {
-        throw new UsageError('The region has its keys already: "holdfast rekey" seals them anew');
-      }
-      await changeSeal(node, { proofs: [], options, command });
-    });
-}
+      if (seal.kind === undefined) return changeSeal(node, [], options, self);
+      throw new UsageError('The region is already initialized: "holdfast rekey" changes its seal');
+    }),
 
-function addRekey(program: Command): void {
-  withNextOptions(program.command("rekey"))
-    .description(
-      "put the region's root key under a new seal: what opened the old one no longer does",
-    )
-    .option("--file <file>", `what opens the old seal: ${fileHelp}`)
-    .action(async (options: NextOptions, command: Command) => {
+  command("unseal", "unseal a node with a passphrase, shares or its configured key", example)
+    .addOptions(nodeOptions)
+    .option("--file <file>", fileHelp)
+    .run(async (options: NextOptions) => {
+      const node = requireNode(options);
+      let { seal } = await askNode(node, { kind: "status" });
+      for await (const proof of proofsFor(seal, options.file)) {
+        if (seal.isOpen) break;
+        ({ seal } = await askNode(node, { kind: "unlock", proof }));
+      }
+      // Missing shares are no failure: other operators may supply them.
+      return { ...sealOutput(seal), isFailure: !seal.isOpen && seal.shares === undefined };
+    }),
+
+  command("seal", "erase the keys from a node's memory; it stops serving requests", example)
+    .addOptions(nodeOptions)
+    .run(async (options: NodeOptions) => {
+      const { seal } = await askNode(requireNode(options), { kind: "lock" });
+      return sealOutput(seal);
+    }),
+
+  command("rekey", "replace the unseal key, passphrase or shares", `${example} --passphrase`)
+    .addOptions(nextOptions)
+    .option("--file <file>", `the current key: ${fileHelp}`)
+    .run(async (options: NextOptions, self: Command) => {
       const node = requireNode(options);
       const { seal } = await askNode(node, { kind: "status" });
       if (seal.kind === undefined) {
-        throw new UsageError('The region has no keys yet: "holdfast init" makes them');
+        throw new UsageError('The region is not initialized: run "holdfast init" first');
       }
       const proofs: KeyProof[] = [];
-      const isOfShares = seal.shares !== undefined;
-      // Those that were given to unlock the node do not count for this.
+      // Shares that were supplied to unseal the node do not count here.
       const none = { ...seal, shares: seal.shares && { ...seal.shares, given: [] } };
       for await (const proof of proofsFor(none, options.file)) {
         proofs.push(proof);
-        if (!isOfShares || proofs.length === seal.shares.threshold) break;
+        if (proofs.length === (seal.shares?.threshold ?? 1)) break;
       }
-      await changeSeal(node, { proofs, options, command });
+      return changeSeal(node, proofs, options, self);
+    }),
+];
+
+export function statusCommand(path: string): CliCommand {
+  return command(path, "show the cluster's status and members, or one node's seal", "", example)
+    .addOptions(nodeOptions)
+    .run(async (options: NodeOptions, self: Command) => {
+      const node = findNode(options);
+      if (node !== undefined) return sealOutput((await askNode(node, { kind: "status" })).seal);
+      using client = await connect(clientOptionsOf(self));
+      const state = ["NodeId", "Standing", "Reachable", "Sealed", "Version", "FeatureLevel"];
+      return reply("StatusResponse", await client.clusterStatus(), {
+        columns: ["Members", ...state, "PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"],
+      });
     });
 }
 
-interface SealOrder {
-  readonly proofs: readonly KeyProof[];
-  readonly options: NextOptions;
-  readonly command: Command;
+const sealedWith: Readonly<Record<SealKind, string>> = {
+  key_file: "a key file",
+  passphrase: "a passphrase",
+  shares: "shares",
+  command: "a key program",
+};
+
+function sealOutput(seal: SealState): Output {
+  const { shares } = seal;
+  const fields = {
+    NodeId: seal.nodeId,
+    Region: seal.region,
+    Leader: seal.leader,
+    Sealed: !seal.isOpen,
+    Reason: seal.reason,
+    SealedWith: seal.kind && sealedWith[seal.kind],
+    SealId: seal.sealId,
+    ShareSet: shares?.setId,
+    SharesNeeded: shares && `${shares.threshold} of ${shares.count}`,
+    SharesGiven: shares && !seal.isOpen ? shares.given.length : undefined,
+  };
+  return {
+    json: Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)),
+  };
 }
 
-/** What opens the new seal is shown before the seal stands: nothing can be lost in between. */
-async function changeSeal(node: FoundNode, { proofs, options, command }: SealOrder): Promise<void> {
-  const { output } = command.optsWithGlobals<GlobalOptions>();
+/** New shares are shown before the seal is committed, so a crash in between loses nothing. */
+async function changeSeal(
+  node: FoundNode,
+  proofs: readonly KeyProof[],
+  options: NextOptions,
+  self: Command,
+): Promise<Output> {
   const next = await nextSeal(options);
   const { sealId, shares } = await askNode(node, { kind: "prepare_seal", proofs, next });
-  if (shares.length > 0 && output === "json") {
-    void printOut(`${JSON.stringify({ SealId: sealId, Shares: shares })}\n`);
-  } else if (shares.length > 0) {
-    void printOut(`${shares.join("\n")}\n`);
-  }
-  if (options.yes === undefined) {
-    using asker = new SecretAsker();
-    const what = shares.length > 0 ? "Each share is shown only here." : "The old seal goes.";
-    const isKept = await asker.confirm(
-      `${what} Without what opens the new seal, every secret is lost. Is it kept? (yes) `,
-    );
-    if (!isKept) throw new UsageError("Nothing was changed: expected yes, or --yes");
-  }
+  const isJsonLine = shares.length > 0 && formatOf(self) === "json";
+  if (isJsonLine) await printLine({ json: { SealId: sealId, Shares: shares } }, self);
+  else await print({ text: shares.join("\n") }, self);
+  const what =
+    shares.length > 0 ? "The shares are shown only once." : "The new seal replaces any old one.";
+  await confirm(
+    options,
+    "yes",
+    `${what} Store the new key safely: without it, every secret is lost.`,
+  );
   const { seal } = await askNode(node, { kind: "confirm_seal", sealId });
-  if (output === "table" || shares.length === 0) printSeal(seal, output);
+  return isJsonLine ? { text: "" } : sealOutput(seal);
+}
+
+class SecretPrompt extends HiddenPrompt {
+  override async ask(question: string): Promise<string> {
+    const typed = await super.ask(question);
+    if (typed !== "") return typed;
+    throw new UsageError("Nothing was entered, and nothing was changed");
+  }
 }
 
 export async function nextSeal(options: NextOptions): Promise<NextSeal> {
@@ -172,13 +198,13 @@ async function newPassphrase(file: string | undefined): Promise<string> {
 }
 
 async function askTwice(): Promise<string> {
-  using asker = new SecretAsker();
-  const typed = await asker.ask("New passphrase: ");
-  if ((await asker.ask("Once more: ")) === typed) return typed;
-  throw new UsageError("The two are not the same: nothing was changed");
+  using prompt = new SecretPrompt();
+  const typed = await prompt.ask("New passphrase: ");
+  if ((await prompt.ask("Repeat the passphrase: ")) === typed) return typed;
+  throw new UsageError("The passphrases do not match: nothing was changed");
 }
 
-/** What opens the seal that is there, one after the other, as long as more is wanted. */
+/** The key material for the current seal. Prompts only while the caller asks for more. */
 export async function* proofsFor(
   seal: SealState,
   file: string | undefined,
@@ -193,21 +219,18 @@ export async function* proofsFor(
 }
 
 async function* typedFor({ shares }: SealState): AsyncGenerator<string> {
-  using asker = new SecretAsker();
+  using prompt = new SecretPrompt();
   if (shares === undefined) {
-    yield await asker.ask("Passphrase: ");
+    yield await prompt.ask("Passphrase: ");
     return;
   }
   for (let given = shares.given.length; given < shares.threshold; given += 1) {
-    yield await asker.ask(`Share (${given + 1} of ${shares.threshold}): `);
+    yield await prompt.ask(`Share (${given + 1} of ${shares.threshold}): `);
   }
 }
 
 async function linesOf(file: string): Promise<readonly string[]> {
-  const given = { what: "the key", limitBytes: 16 * 1024 };
-  const bytes = await readGivenFile(file, given);
-  const lines = inFile(file, given, () => decodeText(bytes))
-    .split("\n")
-    .map((line) => line.trim());
+  const text = await readText(file, { what: "the key", limitBytes: 16 * 1024 });
+  const lines = text.split("\n").map((line) => line.trim());
   return lines.filter((line) => line !== "");
 }

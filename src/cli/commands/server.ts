@@ -1,48 +1,40 @@
-// The commands that run a node in the foreground.
+// `holdfast server`: runs a node in the foreground. Tokens and shares appear only on a terminal.
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { Option, type Command } from "commander";
-import type { LaunchEvent, LaunchOrder, NodeFlags } from "../../contract/local/launch-order.ts";
+import { Option } from "commander";
+import { shellQuoted, shellWord } from "../../base/env-file.ts";
+import type {
+  LaunchEvent,
+  LaunchOrder,
+  NodeFlags,
+  ReadyEvent,
+} from "../../contract/local/launch-order.ts";
 import type { NextSeal } from "../../contract/local/node-order.ts";
-import { writeDurableFile } from "../../base/whole-file.ts";
 import { printErr, printOut } from "../../base/terminal.ts";
-import { wholeNumber } from "../argument-values.ts";
-import { askNode } from "../ask-node.ts";
-import { requireNode } from "../find-node.ts";
-import { runServer } from "../run-server.ts";
-import { addNodeFlags, advertiseFlag, flag, location, pathFlag } from "../server-flags.ts";
-import { readyText, sealedText, sharesText } from "../server-text.ts";
-import { UsageError } from "../usage-error.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { command, wholeNumber } from "../core/command.ts";
+import { UsageError } from "../core/errors.ts";
+import { askNode, requireNode } from "../local/operator-socket.ts";
+import { runServer } from "../local/subprocess.ts";
 import { nextSeal, proofsFor, type NextOptions } from "./seal.ts";
+import { advertiseFlag, flag, joinCommand, location, nodeFlags, pathFlag } from "./server-flags.ts";
 
-type SealFlags = Pick<NextOptions, "shares" | "threshold" | "passphrase" | "passphraseFile">;
+type SealFlags = Pick<NextOptions, "shares" | "threshold" | "passphrase" | "passphraseFile"> & {
+  readonly unsealFile?: string;
+};
 type Flags = NodeFlags & SealFlags & { readonly region?: string; readonly account?: string };
 type ManagedOrder = Exclude<LaunchOrder, { kind: "run" }>;
 
 const dataDirHelp = "where the node keeps its data, keys, certificates and configuration";
 
-export function addServerCommands(server: Command): void {
-  addDev(server);
-  addInit(server);
-  addJoin(server);
-  addRestore(server);
-  server
-    .command("run")
-    .description("run a node from a hand-written configuration")
-    .addOption(pathFlag("--config <file>", "the node's configuration").makeOptionMandatory())
-    .addHelpText("after", example("run --config /etc/holdfast/config.json"))
-    .action(async ({ config }: { readonly config: string }) => {
-      await runServer({ kind: "run", config }, async (event) => {
-        if (event.kind === "notice") printErr(`${event.message}\n`);
-      });
-    });
-}
+const requiredFlags = [
+  pathFlag("--data-dir <dir>", dataDirHelp).makeOptionMandatory(),
+  advertiseFlag().makeOptionMandatory(),
+];
 
-function addDev(server: Command): void {
-  const dev = server
-    .command("dev")
-    .description("run one persistent node on this machine, for development")
+export const commands = [
+  command("server dev", "run one persistent node on this machine, for development", "")
     .addOption(
       pathFlag("--data-dir <dir>", dataDirHelp).default(
         join(homedir(), ".holdfast", "dev"),
@@ -51,81 +43,74 @@ function addDev(server: Command): void {
     )
     // Without its variable, which the admin.env of any region sets.
     .option("--region <name>", "the region's name; us-east-1 by default")
-    .addOption(advertiseFlag());
-  addNodeFlags(dev)
-    .addHelpText("after", example("dev"))
-    .action((flags: Flags) =>
+    .addOptions([advertiseFlag(), ...nodeFlags()])
+    .run((flags: Flags) =>
       launch({ ...flags, kind: "dev", isUnsealedManually: isManual(flags) }, flags),
-    );
-}
+    ),
 
-function addInit(server: Command): void {
-  const init = nodeCommand(server, "init")
-    .description("create a region and run its first node")
-    .addOption(
+  command(
+    "server init",
+    "create a region and run its first node",
+    "--data-dir /var/lib/holdfast --region eu-west-1 --advertise 10.0.0.11",
+  )
+    .addOptions([
+      ...requiredFlags,
       flag("--region <name>", "the region's name, such as eu-west-1").makeOptionMandatory(),
-    )
-    .addOption(flag("--account <id>", "the 12-digit account ID in ARNs; 000000000000 by default"));
-  addNodeFlags(init)
-    .addOption(
+      flag("--account <id>", "the 12-digit account ID in ARNs; 000000000000 by default"),
+      ...nodeFlags(),
       new Option("--passphrase", "seal with a passphrase, which is prompted for").conflicts(
         "shares",
       ),
-    )
-    .addOption(flag("--shares <count>", "seal with this many Shamir shares").argParser(wholeNumber))
-    .addOption(
+      flag("--shares <count>", "seal with this many Shamir shares").argParser(wholeNumber),
       flag("--threshold <count>", "how many shares unseal; a majority by default").argParser(
         wholeNumber,
       ),
-    )
-    .addHelpText(
-      "after",
-      example("init --data-dir /var/lib/holdfast --region eu-west-1 --advertise 10.0.0.11"),
-    )
-    .action(async (flags: Flags) => {
+    ])
+    .run(async (flags: Flags) => {
       if (flags.threshold !== undefined && flags.shares === undefined) {
         throw new UsageError("--threshold needs --shares");
       }
       await launch({ ...flags, kind: "init", isUnsealedManually: isManual(flags) }, flags);
-    });
-}
+    }),
 
-function addJoin(server: Command): void {
-  addNodeFlags(nodeCommand(server, "join"))
-    .description("join a region and run a further node")
+  command(
+    "server join",
+    "join a region and run another node",
+    "hfj_…@10.0.0.11:7403 --data-dir /var/lib/holdfast --advertise 10.0.0.12",
+  )
     .argument("[token]", "the join token, or HOLDFAST_JOIN_TOKEN; only the first start needs it")
-    .addHelpText(
-      "after",
-      example("join hfj_…@10.0.0.11:7403 --data-dir /var/lib/holdfast --advertise 10.0.0.12"),
-    )
-    .action((given: string | undefined, flags: Flags) =>
-      launch({ ...flags, kind: "join", token: given ?? process.env["HOLDFAST_JOIN_TOKEN"] }, flags),
-    );
-}
+    .addOptions([...requiredFlags, ...nodeFlags()])
+    .run((token: string | undefined, flags: Flags) =>
+      launch({ ...flags, kind: "join", token: token ?? process.env["HOLDFAST_JOIN_TOKEN"] }, flags),
+    ),
 
-function addRestore(server: Command): void {
-  addNodeFlags(nodeCommand(server, "restore"))
-    .description("restore a backup into an empty directory and run it as a region's first node")
+  command(
+    "server restore",
+    "restore a backup into an empty directory and run it as a region's first node",
+    "eu.hfb --unseal-file unseal.key --data-dir /var/lib/holdfast --advertise 10.0.0.21",
+  )
     .argument("<backup>", "a file, an s3:// URL, or - for standard input", location)
-    .addHelpText(
-      "after",
-      example(
-        "restore eu-west-1.hfb --key-file unseal.key --data-dir /var/lib/holdfast --advertise 10.0.0.21",
-      ),
+    .addOptions([...requiredFlags, ...nodeFlags()])
+    .addOption(
+      pathFlag(
+        "--unseal-file <file>",
+        "the backup's key file, or a file with its passphrase or shares",
+      ).conflicts(["keyFile", "keyProgram", "passphraseFile"]),
     )
-    .action((file: string, flags: Flags) => launch({ ...flags, kind: "restore", file }, flags));
-}
+    .run((file: string, flags: Flags) => launch({ ...flags, kind: "restore", file }, flags)),
 
-function nodeCommand(server: Command, name: string): Command {
-  return server
-    .command(name)
-    .addOption(pathFlag("--data-dir <dir>", dataDirHelp).makeOptionMandatory())
-    .addOption(advertiseFlag().makeOptionMandatory());
-}
-
-function example(words: string): string {
-  return `\nExample:\n  holdfast server ${words}`;
-}
+  command(
+    "server run",
+    "run a node from a configuration file",
+    "--config /etc/holdfast/config.json",
+  )
+    .addOption(pathFlag("--config <file>", "the node's configuration").makeOptionMandatory())
+    .run(({ config }: { config: string }) =>
+      runServer({ kind: "run", config }, async (event) => {
+        if (event.kind === "notice") printErr(`${event.message}\n`);
+      }),
+    ),
+];
 
 function isManual({ shares, passphrase, passphraseFile }: SealFlags): boolean {
   return (shares ?? passphrase ?? passphraseFile) !== undefined;
@@ -134,7 +119,7 @@ function isManual({ shares, passphrase, passphraseFile }: SealFlags): boolean {
 async function launch(order: ManagedOrder, flags: SealFlags): Promise<void> {
   const { dataDir } = order;
   if ((order.tlsCert === undefined) !== (order.tlsKey === undefined)) {
-    throw new UsageError("--tls-cert and --tls-key go together");
+    throw new UsageError("--tls-cert and --tls-key must be used together");
   }
   // Before the node starts, so that a bad passphrase changes nothing and no log hides the prompt.
   const isNew =
@@ -149,7 +134,7 @@ async function launch(order: ManagedOrder, flags: SealFlags): Promise<void> {
         seal = undefined;
         return;
       case "sealed":
-        if (!(await unsealFrom(flags.passphraseFile, dataDir))) {
+        if (!(await unsealFrom(flags.unsealFile ?? flags.passphraseFile, dataDir))) {
           printErr(sealedText(dataDir));
         }
         return;
@@ -184,4 +169,77 @@ async function unsealFrom(file: string | undefined, dataDir: string): Promise<bo
     if (!seal.isOpen) ({ seal } = await askNode(node, { kind: "unlock", proof }));
   }
   return seal.isOpen;
+}
+
+function readyText(ready: ReadyEvent, order: ManagedOrder, output: "terminal" | "log"): string {
+  const { nodeId, region, grpc, https, bootstrap, keyBesideData } = ready;
+  const source = `. ${shellWord(join(order.dataDir, "admin.env"))}`;
+  const paragraphs = [
+    `Holdfast is ready: node ${nodeId} of region ${region}.\n  AWS API  https://${https}\n  gRPC     ${grpc}`,
+  ];
+  if (order.kind === "dev") paragraphs.push(thingsToTry(source));
+  else if (bootstrap !== undefined) {
+    paragraphs.push(`To act as the user "${bootstrap.user}", who may do everything:\n  ${source}`);
+    paragraphs.push(joinInstructions(bootstrap.joinTokens, order, output));
+    if (keyBesideData !== undefined) paragraphs.push(keyWarning(keyBesideData));
+    if (order.kind === "restore") paragraphs.push(restoreNote);
+  }
+  return `\n${paragraphs.join("\n\n")}\n\n`;
+}
+
+function thingsToTry(source: string): string {
+  return `In another terminal, load the credentials:
+  ${source}
+
+Then try:
+  1. printf s3cret | holdfast secret create demo/password --value-stdin
+  2. holdfast secret get demo/password
+  3. aws secretsmanager get-secret-value --secret-id demo/password
+
+Ctrl-C stops the node. Its data is kept.`;
+}
+
+function joinInstructions(
+  tokens: readonly string[],
+  order: ManagedOrder,
+  output: "terminal" | "log",
+): string {
+  const file = join(order.dataDir, "join-tokens");
+  if (output === "log") {
+    return `Two single-use join tokens, valid for 24 hours, are in ${file}. On each further machine:
+  holdfast server join TOKEN --data-dir DIR --advertise HOST`;
+  }
+  const program = order.keyProgram?.map((word) => (/\s/.test(word) ? shellQuoted(word) : word));
+  const flags = program === undefined ? [] : ["--key-program", program.join(" ")];
+  const commands = tokens.map((token) => `  ${joinCommand(token, order.dataDir, flags)}`);
+  return `Run one of these on each of two further machines, within 24 hours. --advertise is the
+address at which the others reach that machine. The tokens are also in ${file}.
+
+${commands.join("\n\n")}`;
+}
+
+function keyWarning(file: string): string {
+  return `The unseal key is ${file}. Copy it to a safe place: no backup can be
+restored without it. A key beside the data protects backups and copies of the data/ directory. It
+does not protect against anyone who can read this whole directory, its disk or a snapshot of it.
+For that, use --passphrase, --shares or --key-program ("holdfast rekey" changes the seal).`;
+}
+
+const restoreNote = `The region is as it was when the backup was taken, and it is on hold: it rotates and purges
+nothing and contacts no other region until you run "holdfast cluster resume".`;
+
+function sealedText(dataDir: string): string {
+  return `The node is sealed. Unseal it with: holdfast unseal --data-dir ${shellWord(dataDir)}\n`;
+}
+
+function sharesText(
+  shares: readonly string[],
+  threshold: number,
+  file: string | undefined,
+): string {
+  const where =
+    file === undefined
+      ? `They are shown only this once:\n\n${shares.map((share) => `  ${share}\n`).join("")}`
+      : `They are in ${file}.\nHand them out and delete that file: until then it unseals the region.\n`;
+  return `\nAny ${threshold} of ${shares.length} shares unseal a node. With fewer, every secret is lost.\n${where}\n`;
 }

@@ -45,6 +45,8 @@ export interface JoinOrder extends NodeFlags {
 export interface RestoreOrder extends NodeFlags {
   readonly kind: "restore";
   readonly file: string;
+  /** The key file, or a file with the passphrase or shares: the backup says which. */
+  readonly unsealFile?: string | undefined;
 }
 
 export type LaunchOrder =

@@ -34,7 +34,7 @@ export async function restoreInto(
 ): Promise<ConfigurationFile> {
   await requireNoRegionAt(addressesOf(order).listen.peer, directory);
   const ownKey = existsSync(directory.unsealKey) ? directory.unsealKey : undefined;
-  const rootKeyFile = order.keyFile ?? ownKey;
+  const rootKeyFile = order.keyFile ?? order.unsealFile ?? ownKey;
   const { restoreBackup } = await import("../offline/restore-backup.ts");
   let file: ConfigurationFile | undefined;
   try {
@@ -51,7 +51,10 @@ export async function restoreInto(
         const identity = { clusterId, region, nodeId: numberedNodeId(region, 1) };
         const account = backup.account ?? defaults.account;
         const unseal = unsealOf(backup, { ...order, keyFile: rootKeyFile });
-        file = withFlags(newConfiguration({ ...stored, ...identity, account, ...unseal }), order);
+        const keyFile =
+          order.keyFile ?? (unseal.unseal === undefined ? order.unsealFile : undefined);
+        const configuration = newConfiguration({ ...stored, ...identity, account, ...unseal });
+        file = withFlags(configuration, { ...order, keyFile });
         // The data comes last and atomically: a crash before it restores again.
         createPendingCredentials(directory);
         writeDurableFile(directory.restoredFrom, order.file, "owner");

@@ -1,4 +1,4 @@
-// A backup on its way into a file: whole and durable under its name, or not there at all.
+// Saves a backup. A file appears under its name only when it is complete and durable.
 // Standard output, a pipe or a device is written as the backup arrives, and is never replaced.
 import { createHash } from "node:crypto";
 import {
@@ -12,15 +12,14 @@ import {
 } from "node:fs";
 import { open, rename, rm, type FileHandle } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { printValue } from "../base/terminal.ts";
-import type { BackupSummary, CreateBackupResponse } from "../generated/public-contract.ts";
-import { UsageError } from "./usage-error.ts";
+import { printValue } from "../../base/terminal.ts";
+import type { BackupSummary, CreateBackupResponse } from "../../generated/public-contract.ts";
+import { CommandError, UsageError } from "../core/errors.ts";
 
-/** The file is not what was sent, or the disk refused. The message is a sentence. */
-export class DownloadError extends Error {
+/** The download is incomplete or corrupt, or a write failed. */
+class DownloadError extends CommandError {
   override readonly name = "DownloadError";
-  /** What became of the bytes that had arrived. */
-  remains = "nothing is left";
+  hint = "No file was kept. Fix the cause and run the command again.";
 }
 
 interface Destination {
@@ -29,7 +28,7 @@ interface Destination {
   readonly existing: "kept" | "replaced";
 }
 
-/** Writes the pieces and gives what they come to. Throws `UsageError`, `DownloadError`. */
+/** Throws `UsageError`, `DownloadError`. */
 export async function saveBackup(
   pieces: AsyncIterable<CreateBackupResponse>,
   { file, existing }: Destination,
@@ -78,7 +77,7 @@ async function stream(
     return await writeAll(write, pieces);
   } catch (cause) {
     const error = asDownloadError(cause, file);
-    if (error instanceof DownloadError) error.remains = "discard what was written";
+    if (error instanceof DownloadError) error.hint = "Discard what was written.";
     throw error;
   }
 }
@@ -106,7 +105,7 @@ async function saveFile(
     const summary = await writeAll((bytes) => handle.writeFile(bytes), pieces);
     await handle.sync();
     await handle.close();
-    // Somebody may have come first meanwhile.
+    // Another process may have created it in the meantime.
     if (existing === "kept") refuseExisting(file);
     await rename(partial, file);
     await syncFolder(dirname(resolve(file)));
@@ -138,16 +137,18 @@ async function writeAll(
     }
     summary = piece.summary ?? summary;
   }
-  if (summary === undefined) throw new DownloadError("The backup broke off before its end");
+  if (summary === undefined) throw new DownloadError("The backup stream ended early");
   if (summary.sha256 !== hash.digest("hex") || summary.sizeBytes !== sizeBytes) {
-    throw new DownloadError("The backup that arrived is not the one that was sent");
+    throw new DownloadError("The downloaded backup does not match its checksum");
   }
   return summary;
 }
 
 function refuseExisting(file: string): void {
   if (!existsSync(file)) return;
-  throw new UsageError(`Cannot write a backup to "${file}": it is there already; --force replaces`);
+  throw new UsageError(
+    `Cannot write a backup to "${file}": it already exists; use --force to replace it`,
+  );
 }
 
 async function openPartial(
@@ -160,8 +161,8 @@ async function openPartial(
   } catch (error) {
     if (codeOf(error) !== "EEXIST") throw asDownloadError(error, partial);
     throw new UsageError(
-      `Cannot write a backup to "${partial}": another one is under way there, or was broken off; ` +
-        "--force replaces it",
+      `Cannot write a backup to "${partial}": another download is in progress or was interrupted; ` +
+        "use --force to replace it",
     );
   }
 }

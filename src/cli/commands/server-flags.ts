@@ -2,13 +2,14 @@
 // variable, for containers and systemd: `--backup-to` is HOLDFAST_BACKUP_TO.
 import { isIPv6 } from "node:net";
 import { resolve } from "node:path";
-import { InvalidArgumentError, Option, type Command } from "commander";
+import { InvalidArgumentError, Option } from "commander";
+import { shellWord } from "../../base/env-file.ts";
 import {
   defaultBasePort,
   type HostAndBasePort,
   type NodeFlags,
-} from "../contract/local/launch-order.ts";
-import { wholeNumber } from "./argument-values.ts";
+} from "../../contract/local/launch-order.ts";
+import { wholeNumber } from "../core/command.ts";
 
 export function flag(flags: string, description: string): Option {
   const option = new Option(flags, description);
@@ -48,23 +49,23 @@ export function advertiseFlag(): Option {
   });
 }
 
-export function addNodeFlags(command: Command): Command {
+export function nodeFlags(): Option[] {
   const sealing = ["keyFile", "keyProgram", "passphrase", "passphraseFile", "shares"];
   const only = (option: Option): Option =>
     option.conflicts(sealing.filter((name) => name !== option.attributeName()));
-  const options = [
+  return [
     flag("--listen <host[:port]>", "the address to bind, if not the advertised one").argParser(
       hostAndBasePort,
     ),
     listFlag(
       "--host-name <name>",
-      "a further name that clients use, such as a load balancer's",
+      "another name that clients use, such as a load balancer's",
       String,
     ),
     pathFlag("--tls-cert <file>", "your own certificate for clients, instead of the region's"),
     pathFlag("--tls-key <file>", "its private key"),
     pathFlag("--tls-ca <file>", "its CA, for admin.env, unless the system trusts it"),
-    listFlag("--trusted-proxy <cidr>", "a proxy whose X-Forwarded-For is believed", String),
+    listFlag("--trusted-proxy <cidr>", "a proxy whose X-Forwarded-For is trusted", String),
     flag("--backup-to <dir|s3-url>", "take scheduled backups, and store them here").argParser(
       location,
     ),
@@ -92,8 +93,6 @@ export function addNodeFlags(command: Command): Command {
     ),
     only(pathFlag("--passphrase-file <file>", "unseal with the passphrase in this file")),
   ];
-  for (const option of options) command.addOption(option);
-  return command;
 }
 
 /** A path is made absolute; a URL and `-` stay as they are. */
@@ -126,4 +125,10 @@ export function words(text: string): readonly [string, ...string[]] {
   );
   if (program === undefined) throw new InvalidArgumentError("Expected a program.");
   return [program.includes("/") ? resolve(program) : program, ...rest];
+}
+
+/** The command for another machine. The shell there fills in that machine's own host name. */
+export function joinCommand(token: string, dataDir: string, flags: readonly string[] = []): string {
+  const words = [token, "--data-dir", dataDir, ...flags].map(shellWord);
+  return `holdfast server join ${words.join(" ")} --advertise "$(hostname -f)"`;
 }

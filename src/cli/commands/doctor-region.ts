@@ -1,13 +1,69 @@
-// What `holdfast doctor` concludes from the status of a region's members.
+// The status of a region from each member directly, and what `holdfast doctor` concludes from it.
+// What one node knows of the others is a second old, and a restart takes less.
 import {
   errorOf,
   findingsOf,
   warningOf,
   type Finding,
   type Problem,
-} from "../contract/local/doctor-finding.ts";
-import type { BackupStatus, StatusResponse } from "../generated/public-contract.ts";
-import type { MemberSurvey, RegionSurvey } from "./region-survey.ts";
+} from "../../contract/local/doctor-finding.ts";
+import type { ClientOptions } from "../../client/client.ts";
+import type {
+  BackupStatus,
+  ClusterMember,
+  StatusResponse,
+} from "../../generated/public-contract.ts";
+import { connect } from "../core/connection.ts";
+import { isCallError } from "../core/errors.ts";
+
+export interface MemberSurvey {
+  /** As the first node lists it. */
+  readonly member: ClusterMember;
+  /** Its own response; absent when there was none from this member. */
+  readonly status: StatusResponse | undefined;
+  /** Why there was none. */
+  readonly failure: string | undefined;
+}
+
+export interface RegionSurvey {
+  /** From the node that responded at the configured endpoints. */
+  readonly first: StatusResponse;
+  readonly members: readonly MemberSurvey[];
+}
+
+const deadlineMs = 3_000;
+
+/** Throws `HoldfastError` when no configured endpoint gives a status. */
+export async function surveyRegion(options: ClientOptions): Promise<RegionSurvey> {
+  const first = await statusAt(options, options.endpoints);
+  const members = first.members.map(async (member): Promise<MemberSurvey> => {
+    const failed = (failure: string): MemberSurvey => ({ member, status: undefined, failure });
+    if (member.nodeId === first.nodeId) return { member, status: first, failure: undefined };
+    if (member.grpcAddress === undefined) return failed("It has not announced its address");
+    try {
+      const status = await statusAt(options, [member.grpcAddress]);
+      if (status.nodeId === member.nodeId) return { member, status, failure: undefined };
+      return failed(`${member.grpcAddress} is the address of ${status.nodeId ?? "another node"}`);
+    } catch (error) {
+      if (!isCallError(error)) throw error;
+      return failed(error.message);
+    }
+  });
+  return { first, members: await Promise.all(members) };
+}
+
+async function statusAt(
+  options: ClientOptions,
+  endpoints: readonly string[],
+): Promise<StatusResponse> {
+  using client = await connect({
+    ...options,
+    endpoints,
+    otherRegions: [],
+    deadlineMs: deadlineMs * endpoints.length,
+  });
+  return await client.clusterStatus();
+}
 
 /** As `ClusterMember.clock_skew_ms` documents it. */
 const toleratedSkewMs = 10_000;
@@ -121,7 +177,7 @@ function expiryProblem(each: MemberSurvey, now: number): Problem | undefined {
   );
 }
 
-/** Each member's own word counts: a responding node of 0.1.0 knows no versions. */
+/** A member's own report takes precedence: a responding node of 0.1.0 knows no versions. */
 function versionOf({ member, status }: MemberSurvey): string {
   const own = status?.members.find(({ nodeId }) => nodeId === member.nodeId);
   return own?.version ?? member.version ?? "0.1.0";

@@ -1,10 +1,10 @@
 // The plan for putting one secret from a backup into the running region. Every step is an API call
 // made with the caller's own token, so it is authorized and audited like any other. The plan comes
 // from the region's present state: a run that was interrupted is finished by running it again.
-import type { BackedUpSecret, BackedUpVersion } from "../contract/local/offline-order.ts";
-import { HoldfastError } from "../client/call-errors.ts";
-import type { HoldfastClient, ReplyFrom } from "../client/client.ts";
-import { UsageError } from "./usage-error.ts";
+import type { BackedUpSecret, BackedUpVersion } from "../../contract/local/offline-order.ts";
+import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
+import { allPages } from "../core/connection.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
 
 export interface RestoreStep {
   readonly description: string;
@@ -43,7 +43,7 @@ export async function planRestore(
 ): Promise<RestorePlan> {
   const { region, clusterId = "" } = await client.clusterStatus();
   const live = await client.describeSecret({ secretId: secret.name }).catch((error: unknown) => {
-    if (error instanceof HoldfastError && error.code === "secret_not_found") return undefined;
+    if (isCallError(error) && error.code === "secret_not_found") return undefined;
     throw error;
   });
   requireSameSecret(secret, live, region);
@@ -175,20 +175,10 @@ async function stagesByVersion(
   client: HoldfastClient,
   secretId: string,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
-  const found = new Map<string, readonly string[]>();
-  let nextToken: string | undefined;
-  do {
-    const page = await client.listSecretVersionIds({
-      secretId,
-      includeDeprecated: true,
-      nextToken,
-    });
-    for (const { versionId = "", versionStages = [] } of page.versions) {
-      found.set(versionId, versionStages);
-    }
-    ({ nextToken } = page);
-  } while (nextToken !== undefined);
-  return found;
+  const { versions } = await allPages("versions", (nextToken) =>
+    client.listSecretVersionIds({ secretId, includeDeprecated: true, nextToken }),
+  );
+  return new Map(versions.map(({ versionId = "", versionStages }) => [versionId, versionStages]));
 }
 
 function putStep(client: HoldfastClient, secretId: string, version: BackedUpVersion): RestoreStep {

@@ -1,0 +1,227 @@
+// `holdfast access`: access keys, tokens, role sessions and identity providers.
+import type { HoldfastClient } from "../../client/client.ts";
+import {
+  collectTag,
+  command,
+  group,
+  wholeNumber,
+  type CliCommand,
+  type KeyValue,
+} from "../core/command.ts";
+import { allPages } from "../core/connection.ts";
+import { readText, warnOfPolicy } from "../core/input.ts";
+import { reply } from "../core/output.ts";
+import { principalArgument } from "./access-policies.ts";
+
+type ProviderOptions = Partial<
+  Record<"issuer" | "audience" | "keys" | "keysUrl" | "authorities", string>
+>;
+
+interface AssumeOptions {
+  readonly sessionName: string;
+  readonly duration?: number;
+  readonly policy?: string;
+  readonly externalId?: string;
+  readonly tag?: readonly KeyValue[];
+}
+
+/** A session policy or a trust policy. */
+export const inlinePolicy = { what: "the policy", limitBytes: 8_192 };
+const providerArgument = ["<name>", "the provider's name"] as const;
+const github = "https://token.actions.githubusercontent.com";
+
+export const credentialCommands = [
+  group("access key", "manage access keys for the AWS-compatible API"),
+
+  command("access key create", "create an access key; its secret is shown only once", "role/shop")
+    .argument(...principalArgument)
+    .call(async (client, principal: string) =>
+      reply("CreateAccessKeyResponse", await client.access("CreateAccessKey", { principal })),
+    ),
+
+  ...lifecycleCommands("key", (client, principal, accessKeyId, active) =>
+    active === undefined
+      ? client.access("DeleteAccessKey", { principal, accessKeyId })
+      : client.access("UpdateAccessKey", { principal, accessKeyId, active }),
+  ),
+
+  group("access token", "manage tokens for gRPC and the command line"),
+
+  command(
+    "access token create",
+    "create a token; it is shown only once",
+    "user/alice --valid 86400",
+  )
+    .argument(...principalArgument)
+    .option("--valid <seconds>", "the token's lifetime; unlimited by default", wholeNumber)
+    .option("--description <text>", "a description")
+    .call(async (client, principal: string, options: { valid?: number; description?: string }) => {
+      const request = {
+        principal,
+        lifetimeSeconds: options.valid,
+        description: options.description,
+      };
+      return reply("CreateTokenResponse", await client.access("CreateToken", request));
+    }),
+
+  ...lifecycleCommands("token", (client, principal, tokenId, active) =>
+    active === undefined
+      ? client.access("DeleteToken", { principal, tokenId })
+      : client.access("UpdateToken", { principal, tokenId, active }),
+  ),
+
+  command(
+    "access assume-role",
+    "print temporary credentials for a role as shell exports",
+    'eval "$(holdfast access assume-role deployer)"',
+  )
+    .argument("<role>", "the role's name or ARN")
+    .option("--session-name <name>", "identifies the session in the audit log", "holdfast")
+    .option("--duration <seconds>", "900 to 43200; 3600 by default", wholeNumber)
+    .option("--policy <file>", "a session policy that further limits the permissions")
+    .option("--external-id <text>", "the external ID, if the trust policy requires one")
+    .option("--tag <key=value>", "a session tag; repeatable", collectTag)
+    .call(async (client, name: string, options: AssumeOptions) => {
+      const { sessionName, duration: durationSeconds, externalId, tag: tags = [] } = options;
+      const policy =
+        options.policy === undefined ? undefined : await readText(options.policy, inlinePolicy);
+      const request = { sessionName, durationSeconds, externalId, tags, policy };
+      const message = await client.access("AssumeRole", { role: idOf("role", name), ...request });
+      await warnOfPolicy(client, "session", policy);
+      // No credential contains a quote.
+      const lines = Object.entries({
+        AWS_ACCESS_KEY_ID: message.accessKeyId,
+        AWS_SECRET_ACCESS_KEY: message.secretAccessKey,
+        AWS_SESSION_TOKEN: message.sessionToken,
+        HOLDFAST_TOKEN: message.token,
+      }).map(([variable, value = ""]) => `export ${variable}='${value}'`);
+      return reply("AssumeRoleResponse", message, lines.join("\n"));
+    }),
+
+  group("access provider", "manage workload identity providers (OIDC, mTLS)").details(
+    "A bound workload calls gRPC with its platform's JWT as HOLDFAST_TOKEN, or with its certificate.",
+  ),
+
+  command(
+    "access provider put",
+    "trust an OIDC issuer, or a CA for client certificates",
+    `github --issuer ${github} --audience holdfast \\\n    --keys-url ${github}/.well-known/jwks`,
+    "mesh --authorities mesh-ca.pem",
+  )
+    .argument(...providerArgument)
+    .option("--issuer <url>", "the iss claim of its tokens")
+    .option("--audience <text>", "the aud claim; a token must have no other audience")
+    .option("--keys <file>", "its public keys, as a JSON Web Key Set (JWKS)")
+    .option("--keys-url <url>", "the JWKS URL, instead of --keys")
+    .option("--authorities <file>", "the CA bundle for client certificates, or for --keys-url")
+    .call(async (client, name: string, options: ProviderOptions) => {
+      const read = async (file: string | undefined, what: string): Promise<string | undefined> =>
+        file === undefined ? undefined : readText(file, { what, limitBytes: 65_536 });
+      const keys = await read(options.keys, "the keys");
+      const authorities = await read(options.authorities, "the CA bundle");
+      const provider = idOf("provider", name);
+      const request = { provider, ...options, keys, authorities };
+      const text = `${provider} is trusted. Bind it to a principal with "holdfast access provider bind".`;
+      return reply(
+        "PutIdentityProviderResponse",
+        await client.access("PutIdentityProvider", request),
+        text,
+      );
+    }),
+
+  command("access provider list", "list the providers and their bindings", "").call(
+    async (client) => {
+      const message = await allPages("providers", (nextToken) =>
+        client.access("ListIdentityProviders", { nextToken }),
+      );
+      return reply("ListIdentityProvidersResponse", message);
+    },
+  ),
+
+  command(
+    "access provider delete",
+    "delete a provider; its credentials stop working immediately",
+    "github",
+  )
+    .argument(...providerArgument)
+    .call(async (client, name: string) => {
+      const provider = idOf("provider", name);
+      const message = await client.access("DeleteIdentityProvider", { provider });
+      return reply("DeleteIdentityProviderResponse", message, `Deleted ${provider}.`);
+    }),
+
+  command(
+    "access provider bind",
+    "authenticate callers that have all these claims as a principal",
+    "github role/deployer --claim repository=acme/shop --claim ref=refs/heads/main",
+    "mesh role/shop --claim uri=spiffe://acme/shop",
+  )
+    .argument(...providerArgument)
+    .argument(...principalArgument)
+    .requiredOption("--claim <name=value>", "a claim to match exactly; repeatable", collectTag)
+    .call(async (client, name: string, principal: string, { claim }: { claim: KeyValue[] }) => {
+      const request = { principal, provider: idOf("provider", name), claims: claim };
+      return reply("BindIdentityResponse", await client.access("BindIdentity", request));
+    }),
+
+  command(
+    "access provider unbind",
+    "remove a binding, effective immediately",
+    "github role/deployer --id BINDING-ID",
+  )
+    .argument(...providerArgument)
+    .argument(...principalArgument)
+    .requiredOption("--id <id>", 'the binding\'s ID, from "access provider list"')
+    .call(async (client, name: string, principal: string, { id }: { id: string }) => {
+      const request = { provider: idOf("provider", name), principal, identityId: id };
+      const message = await client.access("UnbindIdentity", request);
+      return reply("UnbindIdentityResponse", message, `Removed the binding of ${principal}.`);
+    }),
+];
+
+export function idOf(kind: "user" | "role" | "group" | "provider", name: string): string {
+  return name.includes("/") ? name : `${kind}/${name}`;
+}
+
+/** `change` deletes the credential when `active` is undefined. */
+function lifecycleCommands(
+  kind: "key" | "token",
+  change: (
+    client: HoldfastClient,
+    principal: string,
+    id: string,
+    active?: boolean,
+  ) => Promise<object>,
+): CliCommand[] {
+  const verbs = [
+    ["off", false, `deactivate a ${kind}`, "Deactivated"],
+    ["on", true, `reactivate a ${kind}`, "Activated"],
+    ["delete", undefined, `revoke a ${kind} permanently`, "Deleted"],
+  ] as const;
+  return [
+    command(`access ${kind} list`, "list a principal's access keys and tokens", "role/shop")
+      .argument(...principalArgument)
+      .call(async (client, principal: string) => {
+        const dates = ["CreatedDate", "LastUsedDate", "ExpiresDate"];
+        return reply(
+          "ListCredentialsResponse",
+          await client.access("ListCredentials", { principal }),
+          {
+            columns: ["Credentials", "Kind", "Id", "Active", ...dates, "Description"],
+          },
+        );
+      }),
+    ...verbs.map(([verb, active, description, done]) =>
+      command(`access ${kind} ${verb}`, description, `role/shop ${kind.toUpperCase()}-ID`)
+        .argument(...principalArgument)
+        .argument("<id>", `the ${kind}'s ID, from "access ${kind} list"`)
+        .call(async (client, principal: string, id: string) =>
+          reply(
+            "DeleteTokenResponse",
+            await change(client, principal, id, active),
+            `${done} ${id}.`,
+          ),
+        ),
+    ),
+  ];
+}

@@ -1,0 +1,200 @@
+// `holdfast access`: identity policies, and the decisions that they lead to.
+import { Option, type Command } from "commander";
+import type { LintPolicyOrder } from "../../contract/local/offline-order.ts";
+import { parseYaml } from "../../base/structured-text.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { maxFileBytes } from "../../base/text-file.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { collectTag, command, group, type KeyValue } from "../core/command.ts";
+import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
+import { UsageError } from "../core/errors.ts";
+import { inFile, printWarnings, readText } from "../core/input.ts";
+import { reply } from "../core/output.ts";
+import { runOffline } from "../local/subprocess.ts";
+
+export const principalArgument = ["<principal>", "user/<name> or role/<name>"] as const;
+const policyArgument = ["<name>", "the policy's name"] as const;
+const ofOption = new Option("--of <holder>", "an inline policy of this user, role or group");
+const kinds = ["identity", "resource", "session", "trust"];
+const testFormat = `The file is a list in YAML or JSON:
+  - principal: user/alice
+    action: secretsmanager:GetSecretValue
+    resource: payments/db
+    with: { aws:SourceIp: 10.0.0.1 }
+    expect: allow`;
+
+export const policyCommands = [
+  group("access policy", "manage identity policies"),
+
+  command(
+    "access policy put",
+    "create or replace a policy, effective immediately",
+    "read-payments --file policy.json",
+  )
+    .argument(...policyArgument)
+    .requiredOption("--file <file>", "the policy, in AWS's JSON policy language")
+    .addOption(ofOption)
+    .call(
+      async (client, policyName: string, { file, of: holder }: { file: string; of?: string }) => {
+        const input = { what: "the policy", limitBytes: maxFileBytes.policy };
+        const policyDocument = await readText(file, input);
+        const message = await client.access("PutPolicy", { policyName, policyDocument, holder });
+        printWarnings(message);
+        return reply("PutPolicyResponse", message, `Saved the policy ${policyName}.`);
+      },
+    ),
+
+  command(
+    "access policy lint",
+    "check policy files offline; exits with 1 on a finding",
+    "policy.json",
+  )
+    .argument("<file...>", "JSON policies; - is standard input")
+    .addOption(new Option("--kind <kind>", "the policy type; inferred by default").choices(kinds))
+    .run((files: string[], { kind }: { kind?: LintPolicyOrder["policyKind"] }, self: Command) =>
+      runOffline(self, { kind: "lint_policy", files, policyKind: kind }),
+    ),
+
+  command("access policy list", "list the shared policies", "").call(async (client) => {
+    const message = await allPages("policies", (nextToken) =>
+      client.access("ListPolicies", { nextToken }),
+    );
+    return reply("ListPoliciesResponse", message, {
+      columns: ["Policies", "PolicyName", "UseCount", "ChangedDate"],
+    });
+  }),
+
+  ...(
+    [
+      ["show", "DescribePolicy"],
+      ["delete", "DeletePolicy"],
+    ] as const
+  ).map(([verb, method]) =>
+    command(`access policy ${verb}`, `${verb} a policy`, "read-payments")
+      .argument(...policyArgument)
+      .addOption(ofOption)
+      .call(async (client, policyName: string, { of: holder }: { of?: string }) =>
+        reply(`${method}Response`, await client.access(method, { policyName, holder })),
+      ),
+  ),
+
+  ...(
+    [
+      ["attach", "AttachPolicy", "to", "has"],
+      ["detach", "DetachPolicy", "from", "does not have"],
+    ] as const
+  ).map(([verb, method, preposition, state]) =>
+    command(
+      `access policy ${verb}`,
+      `${verb} a shared policy ${preposition} a user, role or group`,
+      "read-payments user/alice",
+    )
+      .argument(...policyArgument)
+      .argument("<holder>", "user/<name>, role/<name> or group/<name>")
+      .call(async (client, policyName: string, holder: string) => {
+        const message = await client.access(method, { policyName, holder });
+        return reply(`${method}Response`, message, `${holder} ${state} the policy ${policyName}.`);
+      }),
+  ),
+
+  command("access explain", "explain why a request was denied", "us-east-1-n2/4f9c2a61b7d0e358")
+    .argument("<decision>", "the decision ID in the error message")
+    .call(async (client, decisionId: string, _options: object, self: Command) => {
+      // Only the node that made the decision has it.
+      const [nodeId = ""] = decisionId.split("/");
+      const { members } = await client.clusterStatus();
+      const address = members.find((member) => member.nodeId === nodeId)?.grpcAddress;
+      if (address === undefined) {
+        throw new UsageError(`Cannot query ${nodeId}: the region has no such member`);
+      }
+      using node = await connect({ ...clientOptionsOf(self), endpoints: [address] });
+      const message = await node.access("ExplainDecision", { decisionId });
+      return reply("ExplainDecisionResponse", message, message.reasons.map(oneLine).join("\n"));
+    }),
+
+  command(
+    "access can",
+    "simulate a request and explain the decision",
+    "user/alice secretsmanager:GetSecretValue prod/db",
+  )
+    .argument(...principalArgument)
+    .argument("<action>", "the action, such as secretsmanager:GetSecretValue")
+    .argument("[resource]", "a secret's name or ARN, or another ARN")
+    .option(
+      "--with <key=value>",
+      "a condition key, such as aws:SourceIp=10.0.0.1; repeatable",
+      collectTag,
+    )
+    .call(async (client, ...args: [string, string, string | undefined, { with?: KeyValue[] }]) => {
+      const [principal, action, resource, { with: context = [] }] = args;
+      const message = await client.access("TestAccess", { principal, action, resource, context });
+      return reply("TestAccessResponse", message, message.reasons.map(oneLine).join("\n"));
+    }),
+
+  command(
+    "access test",
+    "check decisions against a file; exits with 1 if any differs",
+    "access.yaml",
+  )
+    .details(testFormat)
+    .argument("<file>", "the expected decisions")
+    .call(async (client, file: string) => {
+      const input = { what: "the expectations", limitBytes: 1_048_576 };
+      const text = await readText(file, input);
+      const expectations = parseExpectations(
+        file,
+        inFile(file, input, () => parseYaml(text)),
+      );
+      const failures: string[] = [];
+      for (const expectation of expectations) {
+        const failure = await mismatchOf(client, expectation);
+        if (failure !== undefined) failures.push(failure);
+      }
+      const total = `${expectations.length - failures.length} of ${expectations.length} are as expected.`;
+      return { text: [...failures, total].join("\n"), isFailure: failures.length > 0 };
+    }),
+];
+
+type ContextValue = string | number | boolean;
+
+interface Expectation {
+  readonly principal: string;
+  readonly action: string;
+  readonly resource?: string;
+  readonly with?: Readonly<Record<string, ContextValue | readonly ContextValue[]>>;
+  /** `allow` or `deny`, in any letter case. */
+  readonly expect: string;
+}
+
+async function mismatchOf(
+  client: HoldfastClient,
+  { principal, action, resource, with: given = {}, expect }: Expectation,
+): Promise<string | undefined> {
+  const context = Object.entries(given).flatMap(([key, values]) =>
+    [values].flat().map((value) => ({ key, value: String(value) })),
+  );
+  const request = { principal, action, resource, context };
+  const { allowed, reasons } = await client.access("TestAccess", request);
+  if (allowed === (expect.toLowerCase() === "allow")) return undefined;
+  return `Expected to ${expect}: ${reasons.map(oneLine).join("\n  ")}`;
+}
+
+/** Throws a `UsageError` that names the first invalid entry. */
+function parseExpectations(file: string, content: unknown): readonly Expectation[] {
+  if (!Array.isArray(content)) throw new UsageError(`Cannot read "${file}": expected a list`);
+  const wrong = content.findIndex((entry) => !isExpectation(entry));
+  if (wrong === -1) return content as readonly Expectation[];
+  throw new UsageError(
+    `Cannot read "${file}": entry ${wrong + 1} needs principal, action, and expect: allow or deny`,
+  );
+}
+
+function isExpectation(entry: unknown): entry is Expectation {
+  if (typeof entry !== "object" || entry === null) return false;
+  const { principal, action, resource = "", expect } = entry as Record<string, unknown>;
+  return (
+    [principal, action, resource].every((text) => typeof text === "string") &&
+    typeof expect === "string" &&
+    /^(?:allow|deny)$/i.test(expect)
+  );
+}

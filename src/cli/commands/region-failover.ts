@@ -1,0 +1,176 @@
+// `holdfast region switchover`, `failover` and `failback`: they change secrets' primary region.
+import { setTimeout as pause } from "node:timers/promises";
+import { Option, type Command } from "commander";
+import { printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import type {
+  FailBackRequest,
+  FailBackResponse,
+  FailOverResponse,
+  SwitchOverResponse,
+} from "../../generated/public-contract.ts";
+import { command, wholeNumber } from "../core/command.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
+import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
+import { reply, type Output } from "../core/output.ts";
+import { findingsText } from "./region-protection.ts";
+
+interface MoveFlags extends PlanOptions {
+  readonly prefix?: string;
+  readonly secret?: string;
+  readonly wait: number;
+}
+type FailoverFlags = MoveFlags & { readonly to: string; readonly from?: string };
+
+/** One call works for some seconds, and the next continues. */
+export const regionTimeout = { deadlineMs: 20_000 };
+
+const moveOptions = [
+  new Option("--prefix <text>", "only secrets whose names start with this"),
+  new Option("--secret <name>", "only this secret").conflicts("prefix"),
+  ...planOptions,
+  new Option("--wait <seconds>", "how long to wait for completion")
+    .argParser(wholeNumber)
+    .default(300),
+];
+
+export const failoverCommands = [
+  command(
+    "region switchover",
+    "make another region the primary, without data loss",
+    "--to eu-west-1",
+  )
+    .requiredOption("--to <region>", "the new primary region")
+    .addOptions(moveOptions)
+    .call(async (client, flags: FailoverFlags) => {
+      const { to } = flags;
+      await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
+      const moved = await untilComplete(flags, (scope) =>
+        client.regions("SwitchOver", { to, ...scope }),
+      );
+      return moveOutput("SwitchOverResponse", flags, moved, movedText(flags, moved, to));
+    }, regionTimeout),
+
+  command(
+    "region failover",
+    "promote replicas whose primary region is unavailable",
+    "--to eu-west-1 --dry-run",
+  )
+    .requiredOption("--to <region>", "the region that takes over; the request is sent there")
+    .option("--from <region>", "the unavailable region, if there are several others")
+    .addOptions(moveOptions)
+    .run(async (flags: FailoverFlags, self: Command) => {
+      const { otherRegions = [], ...first } = clientOptionsOf(self);
+      let unreachable: Error | undefined;
+      for (const access of [first, ...otherRegions]) {
+        using client = await connect({ ...access, ...regionTimeout });
+        try {
+          const { region } = await client.regions("ListRegions", {});
+          if (region === flags.to) return await failOver(client, flags);
+        } catch (error) {
+          if (!isCallError(error) || error.code !== "unreachable") throw error;
+          unreachable = error;
+        }
+      }
+      const cause = "neither HOLDFAST_ENDPOINT nor HOLDFAST_OTHER_REGIONS names it";
+      throw unreachable ?? new UsageError(`Cannot fail over to ${flags.to}: ${cause}`);
+    }),
+
+  command("region failback", "return secrets to their former primary region, without data loss", "")
+    .addOptions(moveOptions)
+    .call(async (client, flags: MoveFlags) => {
+      const { to } = await client.regions("FailBack", { ...scopeOf(flags), dryRun: true });
+      const back = to.join(", ");
+      if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
+      const moved = await untilComplete(flags, (scope) => client.regions("FailBack", scope));
+      return moveOutput("FailBackResponse", flags, { ...moved, to }, movedText(flags, moved, back));
+    }, regionTimeout),
+];
+
+async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<Output> {
+  const { to, from } = flags;
+  const preview = await client.regions("FailOver", { from, ...scopeOf(flags), dryRun: true });
+  printErr(`${reportText(preview)}${riskText(preview)}`);
+  await confirm(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
+  const moved = await untilComplete(flags, (scope) =>
+    client.regions("FailOver", { from, ...scope }),
+  );
+  return moveOutput(
+    "FailOverResponse",
+    flags,
+    moved,
+    movedText(flags, moved, to) + lossText(moved),
+  );
+}
+
+/** A name is sent as a prefix too: a release that knows only those must not move everything. */
+function scopeOf({ prefix, secret, dryRun }: MoveFlags): FailBackRequest {
+  return { prefix: secret ?? prefix, name: secret, dryRun };
+}
+
+type Moved = SwitchOverResponse | FailOverResponse | FailBackResponse;
+
+/** Each call continues where the last one stopped. Lagging replicas get time to catch up. */
+async function untilComplete<Response extends Moved>(
+  flags: MoveFlags,
+  send: (scope: FailBackRequest) => Promise<Response>,
+): Promise<Response> {
+  const { dryRun, wait } = flags;
+  const end = performance.now() + wait * 1_000;
+  let secrets = 0;
+  for (;;) {
+    const response = await send(scopeOf(flags));
+    secrets += response.secrets ?? 0;
+    if (response.complete === true || dryRun === true || performance.now() > end) {
+      return { ...response, secrets };
+    }
+    await pause(200);
+  }
+}
+
+function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
+  const { secrets = 0, complete } = response;
+  if (secrets === 0 && complete === true) {
+    return "Nothing to do: the secrets have already moved, or none matches.\n";
+  }
+  if (dryRun === true) return `Secrets that would move to ${to}: ${secrets}\n`;
+  const waiting = "waiting" in response ? response.waiting : [];
+  const left = waiting.map((name) => `Waiting for its replica: ${name}\n`).join("");
+  const rest = complete === true ? "" : "Incomplete: run the same command again to continue.\n";
+  return `Secrets moved to ${to}: ${secrets}\n${left}${rest}`;
+}
+
+function riskText({ from = "", heardAt }: FailOverResponse): string {
+  const last = heardAt === undefined ? "never" : new Date(heardAt).toISOString();
+  return (
+    `Last contact with ${from}: ${last}. Later writes, and those listed as announced, are missing ` +
+    "here. If it is still running, it accepts writes until it learns of the failover; they become orphans.\n"
+  );
+}
+
+/** Before the operator confirms: what `region readiness` last said in the lost region. */
+function reportText({ region, from = "", findings, findingsAt }: FailOverResponse): string {
+  if (findingsAt === undefined) {
+    return `${from} never reported its readiness: secrets without a replica cannot be counted.\n`;
+  }
+  const report = `${from}'s last readiness report (unchanged since ${new Date(findingsAt).toISOString()})`;
+  if (findings.length === 0) return `${report} had no findings.\n`;
+  return `${report} found:\n${findingsText(findings, region)}`;
+}
+
+function lossText({ announced, from = "" }: FailOverResponse): string {
+  const names = announced
+    .map((name) => `Announced by ${from}, but not received: ${name}\n`)
+    .join("");
+  return (
+    `${names}When ${from} is back, \`holdfast region orphans list\` there lists the writes that were not ` +
+    "replicated.\n"
+  );
+}
+
+/** A script must not go on to stop a region that is still the primary of a secret. */
+function moveOutput(name: string, { dryRun }: MoveFlags, message: Moved, text: string): Output {
+  const isFailure = dryRun !== true && message.complete !== true;
+  return reply(name, message, { text, isFailure });
+}

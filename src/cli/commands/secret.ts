@@ -1,0 +1,251 @@
+// `holdfast secret`: values, versions and deletion. Also `holdfast random-password`.
+import { Option } from "commander";
+import { textOf } from "../../base/bytes.ts";
+import { printErr } from "../../base/terminal.ts";
+import type { ReplicaRegion } from "../../generated/public-contract.ts";
+import {
+  collect,
+  collectTag,
+  command,
+  secretArgument,
+  wholeNumber,
+  type KeyValue,
+} from "../core/command.ts";
+import { allPages } from "../core/connection.ts";
+import { UsageError } from "../core/errors.ts";
+import { readBytes } from "../core/input.ts";
+import { reply } from "../core/output.ts";
+import { searchCommands } from "./secret-search.ts";
+import { collectReplica, settingsCommands, tokenOption } from "./secret-settings.ts";
+
+interface WriteOptions {
+  readonly valueFile?: string;
+  readonly valueStdin?: true;
+  readonly binary?: true;
+  readonly value?: unknown;
+  readonly description?: string;
+  readonly kmsKey?: string;
+  readonly type?: string;
+  readonly token?: string;
+  readonly stage?: readonly string[];
+  readonly tag?: readonly KeyValue[];
+  readonly replica?: readonly ReplicaRegion[];
+  readonly overwriteReplica?: true;
+}
+
+const valueOptions = [
+  new Option("--value-file <file>", "read the value from a file, byte for byte"),
+  new Option("--value-stdin", "read the value from standard input, including a final newline"),
+  new Option("--binary", "store the value as SecretBinary"),
+  new Option("--value [text]").hideHelp(),
+  tokenOption,
+];
+
+export const commands = [
+  command(
+    "secret create",
+    "create a secret",
+    "prod/db --value-file db.json --tag team=payments",
+    "printf s3cret | holdfast secret create prod/api-key --value-stdin",
+  )
+    .argument("<name>", "1 to 512 characters of A-Z a-z 0-9 / _ + = . @ - !")
+    .addOptions(valueOptions)
+    .option("--description <text>", "a description")
+    .option("--kms-key <id>", "the key that encrypts the value")
+    .option("--tag <key=value>", "a tag; repeatable", collectTag)
+    .option("--type <type>", "the type of a partner-managed secret")
+    .option("--replica <region>", "a replica region, or region=key; repeatable", collectReplica)
+    .option("--overwrite-replica", "replace a secret of the same name in a replica region")
+    .call(async (client, name: string, options: WriteOptions) => {
+      const value = await readValue(options);
+      const { description, kmsKey: kmsKeyId, tag: tags, type, token: clientRequestToken } = options;
+      const { replica: addReplicaRegions, overwriteReplica: forceOverwriteReplicaSecret } = options;
+      const request = { name, description, kmsKeyId, tags, type, clientRequestToken, ...value };
+      const replicas = { addReplicaRegions, forceOverwriteReplicaSecret };
+      const created = await client.createSecret({ ...request, ...replicas });
+      if (value === undefined) {
+        const cause = "Standard input is read only with --value-stdin";
+        printErr(`The secret has no value yet: add one with "holdfast secret put". ${cause}.\n`);
+      }
+      return reply("CreateSecretResponse", created);
+    }),
+
+  command(
+    "secret get",
+    "read a secret's value",
+    "prod/db --value-only",
+    "prod/db --stage AWSPREVIOUS",
+  )
+    .argument(...secretArgument)
+    .option("--version-id <id>", "the version; the current one by default")
+    .option("--stage <label>", "the version's staging label, such as AWSPREVIOUS")
+    .option("--value-only", "print only the value, byte for byte")
+    .call(
+      async (
+        client,
+        secretId: string,
+        options: { versionId?: string; stage?: string; valueOnly?: true },
+      ) => {
+        const { versionId, stage: versionStage, valueOnly } = options;
+        const found = await client.getSecretValue({ secretId, versionId, versionStage });
+        if (valueOnly === undefined) return reply("GetSecretValueResponse", found);
+        return { raw: found.secretBinary ?? found.secretString ?? "" };
+      },
+    ),
+
+  command("secret put", "store a value as a new version", "prod/db --value-file db.json")
+    .argument(...secretArgument)
+    .addOptions(valueOptions)
+    .option("--stage <label>", "a staging label; AWSCURRENT by default; repeatable", collect)
+    .call(async (client, secretId: string, options: WriteOptions) => {
+      const value = await readValue(options);
+      if (value === undefined) {
+        throw new UsageError("No value was given: use --value-file or --value-stdin");
+      }
+      const { stage: versionStages, token: clientRequestToken } = options;
+      const request = { secretId, versionStages, clientRequestToken, ...value };
+      return reply("PutSecretValueResponse", await client.putSecretValue(request));
+    }),
+
+  command(
+    "secret update",
+    "change a secret's description, key or value",
+    "prod/db --kms-key alias/payments",
+  )
+    .argument(...secretArgument)
+    .addOptions(valueOptions)
+    .option("--description <text>", "the new description; an empty string removes it")
+    .option("--kms-key <id>", "the key that encrypts the value; an empty string means the default")
+    .option("--type <type>", "the type of a partner-managed secret")
+    .call(async (client, secretId: string, options: WriteOptions) => {
+      const value = await readValue(options);
+      const { description, kmsKey: kmsKeyId, type, token: clientRequestToken } = options;
+      const request = { secretId, description, kmsKeyId, type, clientRequestToken, ...value };
+      return reply("UpdateSecretResponse", await client.updateSecret(request));
+    }),
+
+  command("secret describe", "show a secret's metadata, without its value", "prod/db")
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) =>
+      reply("DescribeSecretResponse", await client.describeSecret({ secretId })),
+    ),
+
+  ...searchCommands,
+
+  command("secret versions", "list a secret's versions", "prod/db --all")
+    .argument(...secretArgument)
+    .option("--all", "include versions that have no staging label")
+    .call(async (client, secretId: string, { all = false }: { all?: boolean }) => {
+      const versions = await allPages("versions", (nextToken) =>
+        client.listSecretVersionIds({ secretId, includeDeprecated: all, nextToken }),
+      );
+      return reply("ListSecretVersionIdsResponse", versions, {
+        columns: ["Versions", "VersionId", "VersionStages", "CreatedDate", "LastAccessedDate"],
+      });
+    }),
+
+  command(
+    "secret move-label",
+    "move, attach or remove a staging label",
+    "prod/db AWSCURRENT --from NEW-VERSION-ID --to OLD-VERSION-ID",
+  )
+    .argument(...secretArgument)
+    .argument("<label>", "the staging label, such as AWSCURRENT")
+    .option("--from <version>", "the version to remove it from")
+    .option("--to <version>", "the version to attach it to")
+    .call(
+      async (
+        client,
+        secretId: string,
+        label: string,
+        { from, to }: { from?: string; to?: string },
+      ) => {
+        if ((from ?? to) === undefined) {
+          throw new UsageError("No version was given: use --from, --to or both");
+        }
+        const request = {
+          secretId,
+          versionStage: label,
+          removeFromVersionId: from,
+          moveToVersionId: to,
+        };
+        return reply(
+          "UpdateSecretVersionStageResponse",
+          await client.updateSecretVersionStage(request),
+        );
+      },
+    ),
+
+  command(
+    "secret delete",
+    "schedule a secret's deletion, with a recovery window",
+    "prod/db --window 7",
+  )
+    .argument(...secretArgument)
+    .option("--window <days>", "the recovery window, 7 to 30 days; 30 by default", wholeNumber)
+    .option("--force", "delete immediately and permanently")
+    .call(
+      async (client, secretId: string, { window, force }: { window?: number; force?: true }) => {
+        if (window !== undefined && force !== undefined) {
+          throw new UsageError("A forced deletion has no window: use --window or --force");
+        }
+        const request = {
+          secretId,
+          recoveryWindowInDays: window,
+          forceDeleteWithoutRecovery: force,
+        };
+        return reply("DeleteSecretResponse", await client.deleteSecret(request));
+      },
+    ),
+
+  command("secret restore", "cancel a secret's scheduled deletion", "prod/db")
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) =>
+      reply("RestoreSecretResponse", await client.restoreSecret({ secretId })),
+    ),
+
+  ...settingsCommands,
+
+  command("random-password", "generate a random password; nothing is stored", "--length 24")
+    .option("--length <count>", "1 to 4096 characters; 32 by default", wholeNumber)
+    .option("--exclude-characters <characters>", "exclude these characters")
+    .option("--exclude-numbers", "exclude 0-9")
+    .option("--exclude-punctuation", "exclude punctuation")
+    .option("--exclude-uppercase", "exclude A-Z")
+    .option("--exclude-lowercase", "exclude a-z")
+    .option("--include-space", "allow spaces")
+    .option("--any-types", "do not require a character of every included type")
+    .call(async (client, { length, anyTypes, ...rest }: { length?: number; anyTypes?: true }) => {
+      const requireEachIncludedType = anyTypes === undefined ? undefined : false;
+      const request = { ...rest, passwordLength: length, requireEachIncludedType };
+      const message = await client.getRandomPassword(request);
+      return reply("GetRandomPasswordResponse", message, message.randomPassword ?? "");
+    }),
+];
+
+/** The value that the options name, if any. Throws `UsageError`. */
+async function readValue({
+  value,
+  valueFile,
+  valueStdin,
+  binary,
+}: WriteOptions): Promise<{ secretString: string } | { secretBinary: Uint8Array } | undefined> {
+  if (value !== undefined) {
+    throw new UsageError(
+      "Cannot take a value from the command line, because the process list and the shell history " +
+        "would show it: use --value-file or --value-stdin",
+    );
+  }
+  if (valueFile !== undefined && valueStdin !== undefined) {
+    throw new UsageError("Cannot read a value twice: use one of --value-file and --value-stdin");
+  }
+  if ((valueFile ?? valueStdin) === undefined) {
+    if (binary === undefined) return undefined;
+    throw new UsageError("There are no bytes to store: use --value-file or --value-stdin");
+  }
+  const bytes = await readBytes(valueFile ?? "-", { what: "the value", limitBytes: 65_536 });
+  if (binary !== undefined) return { secretBinary: bytes };
+  const secretString = textOf(bytes);
+  if (secretString !== undefined) return { secretString };
+  throw new UsageError("Cannot store the value as text: it is not UTF-8; use --binary for bytes");
+}

@@ -1,0 +1,113 @@
+// How a command fails: one line that says what failed and what to do, and an exit code.
+import type { Command } from "commander";
+import { oneLine, printErr, withoutCredentials } from "../../base/terminal.ts";
+import type { CallErrorCode, HoldfastError } from "../../client/call-errors.ts";
+
+export const exitCodes = { success: 0, failure: 1, usage: 2, unreachable: 3 } as const;
+
+/** The command line or an input is invalid. The message says what was expected. */
+export class UsageError extends Error {
+  override readonly name = "UsageError";
+}
+
+/** A failure on this machine. */
+export abstract class CommandError extends Error {
+  readonly exitCode: number = exitCodes.failure;
+  /** What to do next, as a sentence. */
+  abstract readonly hint: string;
+}
+
+/** Ends the command with an exit code, after it has printed everything there is to say. */
+export class SilentExit extends Error {
+  override readonly name = "SilentExit";
+  readonly exitCode: number;
+
+  constructor(exitCode: number) {
+    super(`Exit code ${exitCode}`);
+    this.exitCode = exitCode;
+  }
+}
+
+/** Compares the name, because importing the class would load grpc-js for every command. */
+export function isCallError(error: unknown): error is HoldfastError {
+  return error instanceof Error && error.name === "HoldfastError";
+}
+
+/** A HOLDFAST_… variable, or the flag that overrides it, is missing or invalid. */
+export function isSettingsError(error: unknown): error is Error {
+  return error instanceof Error && error.name === "SettingsError";
+}
+
+const members = 'Run "holdfast cluster members" to see';
+const validate = 'Run "holdfast secret policy validate" for details.';
+
+const hints: Partial<Record<CallErrorCode, string>> = {
+  secret_not_found: 'Run "holdfast secret list" to see the secrets.',
+  version_not_found: 'Run "holdfast secret versions ID --all" to see the versions.',
+  label_not_found: 'Run "holdfast secret versions ID" to see the labels.',
+  label_holder_required: 'Run "holdfast secret versions ID" to see which version has the label.',
+  secret_exists: 'Run "holdfast secret put" to add a version to it.',
+  secret_deleted: 'Run "holdfast secret restore" to cancel the deletion.',
+  secret_has_orphans: 'Run "holdfast region orphans list" to see them.',
+  policy_malformed: validate,
+  policy_too_broad: validate,
+  rotation_not_configured: 'Run "holdfast secret rotate ID --function ARN" to configure it.',
+  rotation_unfinished: 'Run "holdfast secret versions ID" to see which version is AWSPENDING.',
+  region_unknown: 'Run "holdfast region invite" and "holdfast region join" to link two regions.',
+  unknown_node: `${members} the members.`,
+  node_id_used: `${members} the IDs in use. The ID of a removed node cannot be reused.`,
+  not_a_learner: `${members} the voters and learners.`,
+  not_a_voter: `${members} the voters and learners.`,
+  learner_behind: `${members} its progress.`,
+  membership_changing: `${members} the change in progress.`,
+  quorum_at_risk: `${members} which members are active, or use --force to remove it anyway.`,
+  transfer_failed: `${members} the leader and the active members.`,
+  missing_authentication: "Provide an access token in HOLDFAST_TOKEN or --token-file.",
+  unrecognized_client: "Provide a valid access token in HOLDFAST_TOKEN or --token-file.",
+  unreachable: "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE.",
+};
+
+/** Prints the error and returns the exit code. A bug is rethrown, so that its stack is shown. */
+export function reportFailure(error: unknown, command: Command): number {
+  if (error instanceof SilentExit) return error.exitCode;
+  if (error instanceof CommandError) {
+    printErr(`${errorLine(error.message, error.hint)}\n`);
+    return error.exitCode;
+  }
+  if (isCallError(error)) {
+    const request = error.requestId === undefined ? "" : `, request ${error.requestId}`;
+    const type = oneLine(`(${error.awsType}${request})`);
+    printErr(`${errorLine(error.message, hintFor(error, command))} ${type}\n`);
+    return error.code === "unreachable" ? exitCodes.unreachable : exitCodes.failure;
+  }
+  if (!(error instanceof UsageError || isSettingsError(error))) throw error;
+  printErr(`${errorLine(error.message, helpHint(command))}\n`);
+  return exitCodes.usage;
+}
+
+function hintFor({ code, decisionId }: HoldfastError, command: Command): string {
+  if (decisionId !== undefined) return `Run "holdfast access explain ${decisionId}" to see why.`;
+  if (code === "policy_malformed" && command.parent?.parent?.name() === "access") {
+    return 'Run "holdfast access policy lint FILE" for details.';
+  }
+  if (code !== "outcome_unknown") return hints[code] ?? helpHint(command);
+  return command.parent?.name() === "cluster"
+    ? `${members} the outcome.`
+    : 'Run "holdfast secret describe ID" to see the outcome.';
+}
+
+/** Commander's error text in our format. */
+export function usageMessage(text: string, command: Command): string {
+  const plain = text.replace(/^error: /, "").trim();
+  return `${errorLine(plain.charAt(0).toUpperCase() + plain.slice(1), helpHint(command))}\n`;
+}
+
+function errorLine(message: string, hint: string): string {
+  return `${withoutCredentials(message.replaceAll("\n", " ")).replace(/\.$/, "")}. ${hint}`;
+}
+
+function helpHint(command: Command): string {
+  const names: string[] = [];
+  for (let at: Command | null = command; at !== null; at = at.parent) names.unshift(at.name());
+  return `See "${names.join(" ")} --help".`;
+}

@@ -1,0 +1,133 @@
+// What a command reads besides its arguments: files, standard input, policies and confirmations.
+import { open } from "node:fs/promises";
+import { Option } from "commander";
+import { concat } from "../../base/bytes.ts";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import { decodeText, TextError } from "../../base/text-file.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import type { PolicyFinding } from "../../generated/public-contract.ts";
+import { isCallError, UsageError } from "./errors.ts";
+
+export interface Input {
+  /** Its name in error messages, such as `the value`. */
+  readonly what: string;
+  readonly limitBytes: number;
+}
+
+/** The exact bytes of a file, or of standard input for `-`. Throws `UsageError`. */
+export async function readBytes(file: string, input: Input): Promise<Uint8Array> {
+  if (file === "-" || file === "/dev/stdin") return readLimited(process.stdin, input);
+  try {
+    await using handle = await open(file);
+    return await readLimited(handle.createReadStream(), input);
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    const code = error instanceof Error && "code" in error ? String(error.code) : "unreadable";
+    throw new UsageError(`Cannot read ${input.what} from "${file}": ${code}`, { cause: error });
+  }
+}
+
+async function readLimited(source: AsyncIterable<Uint8Array>, input: Input): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const bytes of source) {
+    length += bytes.length;
+    if (length > input.limitBytes) {
+      throw new UsageError(`Cannot use ${input.what}: it is longer than ${input.limitBytes} bytes`);
+    }
+    chunks.push(bytes);
+  }
+  return concat(chunks);
+}
+
+/** A text file in any encoding that editors write (base/text-file.ts). Throws `UsageError`. */
+export async function readText(file: string, input: Input): Promise<string> {
+  const bytes = await readBytes(file, input);
+  return inFile(file, input, () => decodeText(bytes));
+}
+
+/** Turns a `TextError` of `parse` into a `UsageError` that names the file. */
+export function inFile<Content>(file: string, { what }: Input, parse: () => Content): Content {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    throw new UsageError(`Cannot use ${what}: ${error.message} (in "${file}")`);
+  }
+}
+
+export interface PolicyOptions {
+  readonly policyFile?: string;
+  readonly policyStdin?: true;
+}
+
+export const policyOptions = [
+  new Option("--policy-file <file>", "read the JSON policy from a file"),
+  new Option("--policy-stdin", "read the JSON policy from standard input"),
+];
+
+export async function readPolicy({ policyFile, policyStdin }: PolicyOptions): Promise<string> {
+  if (policyFile !== undefined && policyStdin !== undefined) {
+    throw new UsageError("Cannot read a policy twice: use one of --policy-file and --policy-stdin");
+  }
+  if (policyFile === undefined && policyStdin === undefined) {
+    throw new UsageError("No policy was given: use --policy-file or --policy-stdin");
+  }
+  // The server allows 20,480 characters, of up to four bytes each.
+  return await readText(policyFile ?? "-", { what: "the policy", limitBytes: 4 * 20_480 });
+}
+
+/** After a put. The policy is in force either way, so a node that cannot lint is no failure. */
+export async function warnOfPolicy(
+  client: HoldfastClient,
+  policyKind: "resource" | "session" | "trust",
+  policyDocument: string | undefined,
+): Promise<void> {
+  if (policyDocument === undefined) return;
+  try {
+    printWarnings(await client.access("LintPolicy", { policyDocument, policyKind }));
+  } catch (error) {
+    if (!isCallError(error)) throw error;
+  }
+}
+
+export function printWarnings({ findings }: { readonly findings: readonly PolicyFinding[] }): void {
+  for (const { message = "" } of findings) printErr(`Warning: ${oneLine(message)}\n`);
+}
+
+export interface PlanOptions {
+  readonly dryRun?: true;
+  readonly yes?: true;
+}
+
+export const dryRunOption = new Option("--dry-run", "show the plan and change nothing");
+export const yesOption = new Option("--yes", "do not prompt for confirmation");
+export const planOptions = [dryRunOption, yesOption];
+
+/** Shows the plan on standard error. Throws `UsageError` unless the operator agrees. */
+export async function confirmPlan(plan: string, options: PlanOptions): Promise<void> {
+  printErr(`${plan}\n`);
+  await confirm(options, "yes");
+}
+
+/** Throws `UsageError` unless the operator types `expected`, or the options skip the prompt. */
+export async function confirm(
+  { yes, dryRun }: PlanOptions,
+  expected: string,
+  consequence?: string,
+): Promise<void> {
+  if (yes === true || dryRun === true) return;
+  const { createInterface } = await import("node:readline");
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  const question = `Type ${expected} to continue: `;
+  const typed = await new Promise<string>((resolve) => {
+    // A pipe may end without a line.
+    lines.once("line", resolve).once("close", () => {
+      resolve("");
+    });
+    lines.question(oneLine(`${consequence ?? ""} ${question}`).trimStart(), resolve);
+  });
+  lines.close();
+  if (typed.trim() === expected) return;
+  throw new UsageError(`Nothing was changed: type "${expected}" to confirm, or use --yes`);
+}

@@ -1,0 +1,143 @@
+// The programs that the command line starts: the offline tools, which know the storage format, and
+// the node itself.
+import { spawn, type StdioOptions } from "node:child_process";
+import { fstatSync, readFileSync } from "node:fs";
+import { constants } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import type { Command } from "commander";
+import {
+  nodeOptions,
+  type LaunchEvent,
+  type LaunchOrder,
+} from "../../contract/local/launch-order.ts";
+import {
+  offlineExitCodes,
+  type BackedUpSecret,
+  type ExtractSecretOrder,
+  type OfflineOrder,
+} from "../../contract/local/offline-order.ts";
+import { compiledProgram } from "../../base/package-folder.ts";
+import { SilentExit } from "../core/errors.ts";
+import { formatOf } from "../core/output.ts";
+
+const program = compiledProgram("node/offline/main");
+
+/** The tool prints its own output and errors. Throws `SilentExit`. */
+export async function runOffline(command: Command, order: OfflineOrder): Promise<void> {
+  await run(order, formatOf(command), "inherit");
+}
+
+/** The same, for a result that comes back through a pipe. */
+export async function askOffline(order: ExtractSecretOrder): Promise<BackedUpSecret> {
+  return JSON.parse(await run(order, "json", "pipe")) as BackedUpSecret;
+}
+
+/** A shell's `<(…)` is a descriptor of this process, which a child does not get by itself. */
+function stdioFor(order: string, stdout: "inherit" | "pipe"): StdioOptions {
+  const named = Array.from(order.matchAll(/"\/(?:dev|proc\/self)\/fd\/(\d{1,3})"/g), ([, fd]) =>
+    Number(fd),
+  ).filter(isOpen);
+  const more = Array.from({ length: Math.max(2, ...named) - 2 }, (_, index) =>
+    named.includes(index + 3) ? index + 3 : ("ignore" as const),
+  );
+  return ["inherit", stdout, "inherit", ...more];
+}
+
+function isOpen(descriptor: number): boolean {
+  try {
+    fstatSync(descriptor);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+async function run(order: OfflineOrder, form: string, stdout: "inherit" | "pipe"): Promise<string> {
+  const json = JSON.stringify(order);
+  const child = spawn(process.execPath, [program, json, form], { stdio: stdioFor(json, stdout) });
+  const printed = child.stdout === null ? "" : text(child.stdout);
+  // Ctrl-C reaches both: wait for the child to clean up.
+  const wait = (): void => undefined;
+  process.on("SIGINT", wait);
+  try {
+    const [exitCode] = await new Promise<readonly [number | null]>((resolve, reject) => {
+      child.once("exit", (code) => {
+        resolve([code]);
+      });
+      child.once("error", reject);
+    });
+    if (exitCode !== 0) throw new SilentExit(exitCode ?? offlineExitCodes.refused);
+    return await printed;
+  } finally {
+    process.off("SIGINT", wait);
+  }
+}
+
+const forwarded = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+
+/**
+ * Runs a node as a child process, because Node.js takes the options that a node needs only at
+ * start-up. Signals are forwarded, the child's exit code becomes ours, and the child kills itself
+ * when its IPC channel closes. Throws `SilentExit`, or what `onEvent` threw.
+ */
+export async function runServer(
+  order: LaunchOrder,
+  onEvent: (event: LaunchEvent) => Promise<void>,
+): Promise<void> {
+  // SIGUSR1 would open this process's inspector.
+  process.on("SIGUSR1", () => undefined);
+  const config = order.kind === "run" ? order.config : join(order.dataDir, "config.json");
+  const child = spawn(
+    process.execPath,
+    [...nodeOptions, compiledProgram("server/main"), "--launched"],
+    {
+      stdio: ["inherit", "inherit", "inherit", "ipc"],
+      env: nodeEnvironment(config),
+    },
+  );
+  for (const signal of forwarded) process.on(signal, () => child.kill(signal));
+  let failure: Error | undefined;
+  child.on("message", (event: LaunchEvent) => {
+    onEvent(event).catch((error: unknown) => {
+      failure ??= error as Error;
+      child.kill("SIGTERM");
+    });
+  });
+  // A child that has already ended reports why by its exit code.
+  child.send(order, () => undefined);
+  const exitCode = await new Promise<number>((resolve, reject) => {
+    child.once("error", reject).once("exit", (code, signal) => {
+      resolve(code ?? 128 + constants.signals[signal ?? "SIGKILL"]);
+    });
+  });
+  if (failure !== undefined) throw failure;
+  if (exitCode !== 0) throw new SilentExit(exitCode);
+}
+
+/**
+ * The operator's shell has often sourced admin.env. The node must not inherit its credentials, nor
+ * use them for S3 or KMS, nor trust more CAs than its configuration allows.
+ */
+function nodeEnvironment(config: string): NodeJS.ProcessEnv {
+  const { env } = process;
+  const dropped = ["HOLDFAST_TOKEN", "HOLDFAST_JOIN_TOKEN"];
+  if (env["AWS_ACCESS_KEY_ID"]?.startsWith("HFKA") === true) {
+    dropped.push("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_CA_BUNDLE");
+    dropped.push("AWS_REGION", "AWS_DEFAULT_REGION");
+  }
+  if (!trustsExtraAuthorities(config)) dropped.push("NODE_EXTRA_CA_CERTS");
+  const kept = Object.entries(env).filter(([name]) => !dropped.includes(name));
+  // Disk syncs share these threads with DNS lookups and key derivation.
+  return { UV_THREADPOOL_SIZE: "16", ...Object.fromEntries(kept) };
+}
+
+/** The node parses the file and reports what is wrong with it; this only looks for one setting. */
+function trustsExtraAuthorities(config: string): boolean {
+  try {
+    const text = readFileSync(config, "latin1").replaceAll("\0", "");
+    return /"extraAuthorities"\s*:\s*"trusted"/.test(text);
+  } catch {
+    return false;
+  }
+}
