@@ -13,7 +13,7 @@ import { NodeMetrics } from "../observability/node-metrics.ts";
 import { diskSizeAt, type SpaceSettings } from "../storage/disk-space.ts";
 import { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { startUpkeep } from "../services/upkeep/node-upkeep.ts";
-import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-proposal.ts";
+import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-change.ts";
 import type { ServiceParts } from "../services/parts.ts";
 import { openNodeAudit } from "./audit/node-audit.ts";
 import { backupFigures } from "./backups/backup-status.ts";

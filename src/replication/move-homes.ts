@@ -19,7 +19,6 @@ import { rotationDueAt, type SecretRotation } from "../secrets/rotation.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import type { OperationCall } from "../services/operation-call.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
-import { stateTime } from "../services/state-time.ts";
 
 /** How many secrets one command changes. */
 const batchSize = 100;
@@ -122,7 +121,7 @@ export function takeHomes(
     plan: (secret) => {
       if (secret.placement === undefined || !isMeant(secret)) return undefined;
       const placement = takenOver(secret.placement, { from, region, at: call.parts.clock.now() });
-      const rotation = pausedRotation(secret, stateTime(call.parts));
+      const rotation = pausedRotation(secret, call.parts.group.stateTime());
       if (rotation === undefined) return { kind: "placed", placement };
       const policy = call.parts.group.view.resourcePolicy(secret.name);
       return { kind: "document", secret: { ...secret, placement, rotation }, values: [], policy };

@@ -5,7 +5,6 @@ import { RefusedError } from "../contract/errors/errors.ts";
 import type { IndexPlace } from "../machine/state-view.ts";
 import type { SecretTarget } from "../secrets/secret.ts";
 import { isOnHold } from "../services/recovery-hold.ts";
-import { stateTime } from "../services/state-time.ts";
 import { countRotations, type RotationCounts } from "./rotation-counts.ts";
 import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
 import { targetPlace, Turns, turnsMost, type TargetPlace } from "./turns.ts";
@@ -111,7 +110,7 @@ export class RotationUpkeep {
     const { services } = this.#parts;
     const atMs = services.clock.monotonicMs();
     if (this.#counted !== undefined && atMs - this.#counted.atMs < countMs) return;
-    const counts = await countRotations(services.group.view, stateTime(services));
+    const counts = await countRotations(services.group.view, services.group.stateTime());
     this.#counted = { atMs, counts };
   }
 
@@ -119,7 +118,7 @@ export class RotationUpkeep {
   async #beginDue(signal: AbortSignal): Promise<number> {
     const { services } = this.#parts;
     if (services.keys.keyring() === undefined || isOnHold(services.group.view)) return restMs;
-    const now = stateTime(services);
+    const now = services.group.stateTime();
     let after = this.#goOnAfter;
     for (let pages = 0; pages < pagesMost; pages += 1) {
       const range = { index: "rotation", prefix: "", direction: "ascending", after } as const;

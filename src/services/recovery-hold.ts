@@ -7,7 +7,6 @@ import type { FoundRecord } from "../machine/record-place.ts";
 import type { StateView, IndexedName, QueryView } from "../machine/state-view.ts";
 import { changeRecords } from "./change-records.ts";
 import { requireAllowedNow, type Handler } from "./operation-call.ts";
-import { stateTime } from "./state-time.ts";
 import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
 import { holdPlace } from "../storage/new-cluster.ts";
 
@@ -56,7 +55,7 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
   if (hold === undefined) return { resumed: false };
   // The index is rebuilt after a restore. A plan from part of it would understate the effects.
   if (!view.isIndexComplete()) return { hold, resumed: false, indexing: true };
-  const now = stateTime(call.parts);
+  const now = call.parts.group.stateTime();
   const regions = await allRecords(view, recordTables.region.name);
   const keys = await allRecords(view, recordTables.key.name);
   const doomedKeys = keys.filter(({ content }) => recordTables.key.decode(content).deletion);

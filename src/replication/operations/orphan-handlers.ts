@@ -26,7 +26,7 @@ import {
   type OperationCall,
   type Handlers,
 } from "../../services/operation-call.ts";
-import { sealFor } from "../../services/secrets/seal-for-secret.ts";
+import { sealFor } from "../../services/secrets/request-value.ts";
 import { internal } from "../../storage/codecs/internal-codec.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { decodeSecret } from "../../storage/codecs/row-codec.ts";

@@ -1,13 +1,16 @@
-// Writes a document down as this region keeps it: under its own ARN, sealed with its own keys, with
-// what it had already and what came along.
+// Converts a received document into this region's replica: under its own ARN, encrypted with its
+// own keys, from the versions that it had and those that arrived.
 import { inRegion } from "../../base/arn.ts";
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { Plaintext } from "../../base/plaintext.ts";
 import { without } from "../../base/objects.ts";
+import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { featureLevel, returnFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
+import { identityHome } from "../identity-standing.ts";
+import { isSameVersion } from "../offered-secret.ts";
+import { admittedPlacement } from "../protection/target-status.ts";
 import type { PlacementChange } from "../../secrets/commands/place-secret.ts";
 import { owedByNewHome, type Placement } from "../../secrets/placement.ts";
 import type { SecretRotation } from "../../secrets/rotation.ts";
@@ -18,8 +21,10 @@ import type {
   VersionId,
   VersionRecord,
 } from "../../secrets/secret.ts";
+import { PlannedRecords } from "../../services/change-records.ts";
 import type { KeySearch } from "../../services/keys/find-key.ts";
 import { materialThatSeals } from "../../services/keys/key-material-of.ts";
+import { principalsNamedIn } from "../../services/named-principals.ts";
 import { principalIn } from "../../services/principal-codec.ts";
 import { sealVersion, type VersionHome } from "../../services/secrets/request-value.ts";
 import {
@@ -29,13 +34,10 @@ import {
   type Fields,
 } from "../../storage/codecs/internal-codec.ts";
 import { decodeSecret } from "../../storage/codecs/row-codec.ts";
-import { isSameVersion } from "../offered-secret.ts";
-import { principalsHere } from "./principals-here.ts";
-import { admittedPlacement } from "../protection/target-status.ts";
 
-/** A document as it came, with its values still in the clear. */
+/** A document as received, with its values in plaintext. */
 export interface HeardDocument {
-  /** As its home has it. */
+  /** As its primary region has it. */
   readonly secret: SecretRecord;
   readonly placement: Placement;
   readonly message: Fields<"RegionDocument">;
@@ -44,31 +46,31 @@ export interface HeardDocument {
 export interface Receiver {
   readonly view: StateView;
   readonly region: string;
-  /** Whose word it is. */
+  /** The sending region. */
   readonly from: string;
   readonly keyring: Keyring;
-  /** Of this region: a copy is sealed under the one that was chosen for it here. */
+  /** This region's keys: a replica is encrypted under the one chosen for it here. */
   readonly keys: KeySearch;
   readonly now: EpochMs;
 }
 
 export interface TakenDocument {
   readonly change: PlacementChange;
-  /** Whether every version is there. One without a label may come later. */
+  /** Whether every version is present. Unlabelled ones may arrive later. */
   readonly isWhole: boolean;
 }
 
 /** Throws `MalformedBytesError`. */
 export function heardDocument(message: Fields<"RegionDocument">): HeardDocument {
-  // What is decoded are views, and the parcel is wiped before the secret is written down.
+  // Decoded bytes are views, and the batch is wiped before the secret is written.
   const row = new Uint8Array(present(message.secret, "the secret of a document"));
   const secret = decodeSecret(row);
   return { secret, placement: present(secret.placement, "the placement of a document"), message };
 }
 
 /**
- * Whether a value came along that is here as well. Its region has had a copy then, although this
- * one was away when it was made, and does not know of it.
+ * Whether a received value is here as well. If so, the sender held a replica, although this region
+ * has no record of it.
  */
 export function bringsKnownValue(
   { keyring }: Pick<Receiver, "keyring">,
@@ -85,8 +87,8 @@ export function bringsKnownValue(
 }
 
 /**
- * Nothing, when a version with a label is missing: it is to be sent along. Throws
- * `kms_key_not_found`, `kms_key_elsewhere` and `encryption_failed`.
+ * Undefined if a labelled version is missing and must be sent. Throws `kms_key_not_found`,
+ * `kms_key_elsewhere` and `encryption_failed`.
  */
 export function takeDocument(
   receiver: Receiver,
@@ -136,7 +138,7 @@ function namedHere(
   return policyPrincipals === undefined ? {} : { policyPrincipals };
 }
 
-/** What is here already stays under its key, even while that is disabled. */
+/** Existing versions stay under their key, even while it is disabled. */
 function needsKey(
   local: SecretRecord | undefined,
   { values, kmsKeyId }: HeardDocument["message"],
@@ -150,7 +152,7 @@ interface AvailableVersions {
   readonly valueless: readonly VersionId[];
 }
 
-/** In the order of the document; those whose value is neither here nor came along are left out. */
+/** In the document's order, without those whose value is neither here nor received. */
 function versionsHere(
   { versions }: SecretRecord,
   { known, brought, valueless }: AvailableVersions,
@@ -169,7 +171,7 @@ function versionsHere(
   return here;
 }
 
-/** A function is that of the region a secret is rotated in: it is called only by the home. */
+/** The function's ARN is translated to this region; only the primary calls it. */
 function rotationHere(
   { arn, rotation }: SecretRecord,
   local: SecretRecord | undefined,
@@ -184,10 +186,10 @@ function rotationHere(
 }
 
 /**
- * Whoever is in records may do here what the records of this region say. An administrator or a node
- * may do everything, but in its own region: nobody is that by another region's word. What this
- * region's administrator set up stays in its name while the secret is away, unless a user sets it
- * up again or the function changes.
+ * A user or role has the permissions that this region's records give it. An administrator or a node
+ * is privileged only in its own region, so another region cannot claim to be one. A rotation that
+ * this region's administrator configured keeps that principal while the secret is away, unless a
+ * user configures it again or the function changes.
  */
 function principalHere(
   { principal }: SecretRotation,
@@ -199,7 +201,7 @@ function principalHere(
   return isOwn ? known.principal : new Uint8Array();
 }
 
-/** Whoever is made the home owes every other region the document from now on. */
+/** A new primary must send the document to every other holder. */
 function placementHere(told: Placement, { view, region, now }: Receiver): Placement {
   const placement = featureLevel(view) < returnFeatureLevel ? without(told, "returned") : told;
   if (placement.home !== region) return placement;
@@ -229,4 +231,33 @@ export function kindFrom(code: Fields<"PlainValue">["kind"]): ValueKind {
   if (code === internal.ValueKind.VALUE_KIND_STRING) return "string";
   if (code === internal.ValueKind.VALUE_KIND_BINARY) return "binary";
   throw new MalformedBytesError("Invalid replicated secret: a value has an unknown type");
+}
+
+// Regions that share identities use the same unique IDs. In any other region, the names in a
+// replicated policy mean that region's own principals.
+
+export interface HeardPolicy {
+  /** The sending region. */
+  readonly from: string;
+  /** Unique IDs in that region; absent: a name matches its current owner. */
+  readonly principals: readonly string[] | undefined;
+  readonly policy: string;
+}
+
+/**
+ * The unique IDs to store with the policy. Names are resolved when the policy first arrives, not on
+ * every change, so a principal that gets such a name later does not match.
+ */
+function principalsHere(
+  view: StateView,
+  local: SecretRecord | undefined,
+  { from, principals, policy }: HeardPolicy,
+): readonly string[] | undefined {
+  if (identityHome(view)?.regions.includes(from) === true) return principals;
+  const isKnown = local !== undefined && view.resourcePolicy(local.name) === policy;
+  const own =
+    (isKnown ? local.policyPrincipals : undefined) ??
+    principalsNamedIn(new PlannedRecords(view), policy, "resource").uniqueIds;
+  // The other region's IDs match no principal here until the two share identities.
+  return [...new Set([...(principals ?? []), ...own])].sort();
 }

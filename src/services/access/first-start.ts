@@ -1,22 +1,18 @@
-// What a new region is given before anybody can ask it for anything: principals, groups, policies
-// and keys. Taken up once, by the first leader that has the region's keys.
+// Bootstraps a new region with principals, groups, policies and keys. The first unsealed leader
+// applies them, once.
 import type { AuditFields } from "../../audit/audit-event.ts";
-import { utf8 } from "../../base/bytes.ts";
 import { assert } from "../../base/assert.ts";
+import { utf8 } from "../../base/bytes.ts";
 import { Plaintext } from "../../base/plaintext.ts";
+import type { WaitOptions } from "../../consensus/raft-group.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import { readToken, type AccessKeyPair } from "../../crypto/credential-text.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { AccessTag, NamedPolicy } from "../../generated/record-types.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { type PlannedRecords, changeRecords } from "../change-records.ts";
-import { putKey } from "../keys/change-key.ts";
-import { giveAlias } from "../keys/key-aliases.ts";
-import { newKey } from "../keys/new-key.ts";
-import type { OperationCall } from "../operation-call.ts";
-import { requireKeyring } from "../parts.ts";
-import { stateTime } from "../state-time.ts";
-import { addAccessKey, addToken } from "./plan-credentials.ts";
+import { entityId } from "./names.ts";
 import {
+  addAccessKey,
+  addToken,
   addGroup,
   addPrincipal,
   needPrincipal,
@@ -27,7 +23,13 @@ import {
   withTrust,
   type ChangeSetting,
 } from "./plan-entities.ts";
-import { entityId } from "./names.ts";
+import type { Caller } from "../authorization/caller.ts";
+import { type PlannedRecords, changeRecords } from "../change-records.ts";
+import { putKey, newKey } from "../keys/change-key.ts";
+import { giveAlias } from "../keys/key-aliases.ts";
+import type { OperationCall } from "../operation-call.ts";
+import { requireKeyring, type ServiceParts } from "../parts.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 
 export interface FirstStart {
   readonly policies: readonly NamedPolicy[];
@@ -35,7 +37,7 @@ export interface FirstStart {
   readonly users: readonly FirstUser[];
   readonly roles: readonly FirstRole[];
   readonly keys: readonly FirstKey[];
-  /** Whether what users sign in with is for the beginning only: it is good for an hour then. */
+  /** Whether the users' credentials are only for bootstrap, and expire after an hour. */
   readonly oneTime: boolean;
 }
 
@@ -54,7 +56,7 @@ export interface FirstPrincipal extends FirstGroup {
 
 export interface FirstUser extends FirstPrincipal {
   readonly accessKey?: AccessKeyPair | undefined;
-  /** The whole text, `hft_...`. */
+  /** The whole token, `hft_...`. */
   readonly token?: string | undefined;
 }
 
@@ -71,18 +73,17 @@ export interface FirstKey {
 }
 
 const done = "done";
-/** How long credentials are good that are for the beginning only. */
+/** The lifetime of one-time credentials. */
 const beginningMs = 60 * 60 * 1_000;
 
-/** Whether the region has taken up what it was given, or was begun without. */
+/** Whether the region was bootstrapped, with or without a bootstrap file. */
 export function isTakenUp(view: Parameters<typeof readRecord>[0]): boolean {
   return readRecord(view, recordTables.firstStart, done) !== undefined;
 }
 
 /**
- * All of it in one change, and never a second time. Throws what any change of records does,
- * and `node_locked`. A restored region passes a `marker` of its own, because
- * its backup already has the usual one.
+ * Applies everything in one change, and only once. Throws `node_locked` and what `changeRecords`
+ * throws. A restored region passes its own `marker`, because its backup already has the usual one.
  */
 export async function takeUp(
   call: Pick<OperationCall, "parts" | "caller">,
@@ -93,7 +94,7 @@ export async function takeUp(
   const keyring = requireKeyring(keys);
   const isNew = await changeRecords(call, (records) => {
     if (records.get(recordTables.firstStart, marker) !== undefined) return false;
-    const setting = { account: identity.account, now: stateTime(call.parts), entropy };
+    const setting = { account: identity.account, now: call.parts.group.stateTime(), entropy };
     planPrincipals(records, first, { ...setting, keyring });
     for (const wish of first.keys) {
       const id = entropy.uuid();
@@ -154,7 +155,7 @@ function planGroup(
   records.put(recordTables.group, name, group);
 }
 
-/** Gives its id. */
+/** Returns its ID. */
 function planPrincipal(
   records: PlannedRecords,
   kind: "user" | "role",
@@ -190,5 +191,59 @@ function planSignIns(
     assert(claim !== undefined, "a token was checked when the file was read");
     const description = "given at the first start";
     addToken(records, { ...claim, principal, createdAt, expiresAt, description });
+  }
+}
+
+// Applies the bootstrap file as soon as this node leads and is unsealed.
+
+export interface FirstStartDeps {
+  readonly services: ServiceParts;
+  /** Called only before bootstrap. Absent: the region starts with only its administrator. */
+  readonly firstStart: (() => FirstStart) | undefined;
+  /** The node itself, for one call. */
+  readonly caller: (options: WaitOptions) => Caller;
+  readonly onFatal: (error: unknown) => void;
+}
+
+const timeoutMs = 10_000;
+
+export class FirstStartUpkeep {
+  readonly #parts: FirstStartDeps;
+  #isOver: boolean;
+  #underWay: Promise<void> | undefined;
+
+  constructor(parts: FirstStartDeps) {
+    this.#parts = parts;
+    this.#isOver = parts.firstStart === undefined;
+  }
+
+  /** Called when leadership may have changed, the node was unsealed, or entries were applied. */
+  poll(): void {
+    const { services, firstStart } = this.#parts;
+    if (this.#isOver || this.#underWay !== undefined || firstStart === undefined) return;
+    const { group, keys } = services;
+    this.#isOver = isTakenUp(group.view);
+    if (this.#isOver || group.leadership().kind !== "leader") return;
+    if (keys.keyring() === undefined) return;
+    this.#underWay = this.#takeUp(firstStart).finally(() => {
+      this.#underWay = undefined;
+    });
+  }
+
+  /** Resolves when no attempt is in progress. */
+  async close(): Promise<void> {
+    this.#isOver = true;
+    await this.#underWay;
+  }
+
+  async #takeUp(firstStart: () => FirstStart): Promise<void> {
+    const { services, caller, onFatal } = this.#parts;
+    const options = { deadlineMs: services.clock.monotonicMs() + timeoutMs };
+    try {
+      await takeUp({ parts: services, caller: caller(options) }, firstStart());
+    } catch (error) {
+      // Such as lost leadership: the next poll retries.
+      if (!(error instanceof RefusedError)) onFatal(error);
+    }
   }
 }

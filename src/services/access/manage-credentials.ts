@@ -8,8 +8,7 @@ import type { AccessKeyRecord, AccessTokenRecord } from "../../generated/record-
 import { dayMs } from "../../secrets/limits.ts";
 import { changeAccess, requireAccess, type AccessChange } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
-import { addAccessKey, addToken, removeCredential } from "./plan-credentials.ts";
-import { needPrincipal } from "./plan-entities.ts";
+import { addAccessKey, addToken, removeCredential, needPrincipal } from "./plan-entities.ts";
 import { PlannedRecords, changeRecords } from "../change-records.ts";
 import { type Handler, type OperationCall, requireAllowed } from "../operation-call.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";

@@ -1,11 +1,12 @@
-// Principals, groups and shared policies come and go, one change at a time. Each function is part
-// of a plan: it reads and writes what `changeRecords` hands it, and throws what cannot be.
+// Changes to principals, groups, shared policies and credentials. Each function is a step of a
+// plan: it reads and writes the records that `changeRecords` passes, and throws for an invalid
+// change.
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { mintId } from "../../crypto/credential-text.ts";
 import type {
   AccessTag,
@@ -13,11 +14,13 @@ import type {
   NamedPolicy,
   PrincipalRecord,
   SharedPolicy,
+  AccessKeyRecord,
+  AccessTokenRecord,
 } from "../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { entityArn, entityId, type EntityKind } from "./names.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { principalsNamedIn } from "../named-principals.ts";
-import { entityArn, entityId, type EntityKind } from "./names.ts";
+import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 
 /** Where and when a change is made. */
 export interface ChangeSetting {
@@ -27,7 +30,7 @@ export interface ChangeSetting {
 }
 
 /** Of one principal or group (AWS: IAM quotas). */
-const policiesMost = 10;
+const maxPolicies = 10;
 const uniqueIdKinds = { user: "AIDA", role: "AROA" } as const;
 
 export interface NewPrincipal {
@@ -36,7 +39,7 @@ export interface NewPrincipal {
   readonly tags: readonly AccessTag[];
 }
 
-/** Throws `entity_exists`. It can do nothing yet. */
+/** Throws `entity_exists`. The new principal has no permissions. */
 export function addPrincipal(
   records: PlannedRecords,
   { kind, name, tags }: NewPrincipal,
@@ -95,7 +98,7 @@ export function addGroup(
   return group;
 }
 
-/** A new text for a policy that is there counts at once for all who have it. */
+/** Replacing a policy takes effect immediately for everything that it is attached to. */
 export function putSharedPolicy(
   records: PlannedRecords,
   { name, document }: NamedPolicy,
@@ -137,34 +140,34 @@ export function needPolicy(records: PlannedRecords, name: string): SharedPolicy 
 
 export type PolicyHolder = Pick<PrincipalRecord, "policies" | "attachedPolicies">;
 
-/** The names with one more, and the policy counts its use. Throws `entity_not_found`. */
+/** Attaches a policy, and counts the reference. Throws `entity_not_found`. */
 export function withAttached<Holder extends PolicyHolder>(
   records: PlannedRecords,
   holder: Holder,
   name: string,
 ): Holder {
   if (holder.attachedPolicies.includes(name)) return holder;
-  if (holder.attachedPolicies.length >= policiesMost) {
-    throw refuseCall("access_limit", { what: "attached_policies", limit: policiesMost });
+  if (holder.attachedPolicies.length >= maxPolicies) {
+    throw refuseCall("access_limit", { what: "attached_policies", limit: maxPolicies });
   }
   countUse(records, name, 1);
   return { ...holder, attachedPolicies: [...holder.attachedPolicies, name] };
 }
 
-/** Takes the place of one with the same name. Throws `policy_malformed`. */
+/** Replaces an inline policy of the same name. Throws `policy_malformed`. */
 export function withOwnPolicy<Holder extends PolicyHolder>(
   holder: Holder,
   policy: NamedPolicy,
 ): Holder {
   requireSoundPolicy(policy.document, "identity");
   const others = holder.policies.filter(({ name }) => name !== policy.name);
-  if (others.length >= policiesMost) {
-    throw refuseCall("access_limit", { what: "own_policies", limit: policiesMost });
+  if (others.length >= maxPolicies) {
+    throw refuseCall("access_limit", { what: "own_policies", limit: maxPolicies });
   }
   return { ...holder, policies: [...others, policy] };
 }
 
-/** One more or one fewer has the policy. Throws `entity_not_found`. */
+/** Changes a policy's reference count. Throws `entity_not_found`. */
 export function countUse(records: PlannedRecords, name: string, by: 1 | -1): void {
   const policy = needPolicy(records, name);
   records.put(recordTables.policy, name, { ...policy, useCount: policy.useCount + by });
@@ -177,15 +180,15 @@ export function withGroup(
   name: string,
 ): PrincipalRecord {
   if (principal.groups.includes(name)) return principal;
-  if (principal.groups.length >= policiesMost) {
-    throw refuseCall("access_limit", { what: "groups", limit: policiesMost });
+  if (principal.groups.length >= maxPolicies) {
+    throw refuseCall("access_limit", { what: "groups", limit: maxPolicies });
   }
   const group = needGroup(records, name);
   records.put(recordTables.group, name, { ...group, memberCount: group.memberCount + 1 });
   return { ...principal, groups: [...principal.groups, name] };
 }
 
-/** The principal without the group, which counts one fewer. */
+/** Removes the principal from the group, and updates the group's member count. */
 export function withoutGroup(
   records: PlannedRecords,
   principal: PrincipalRecord,
@@ -197,7 +200,7 @@ export function withoutGroup(
   return { ...principal, groups: principal.groups.filter((each) => each !== name) };
 }
 
-/** The holder without the shared policy, which counts one fewer. */
+/** Detaches a shared policy, and updates its reference count. */
 export function withDetached<Holder extends PolicyHolder>(
   records: PlannedRecords,
   holder: Holder,
@@ -209,7 +212,7 @@ export function withDetached<Holder extends PolicyHolder>(
   return { ...holder, attachedPolicies };
 }
 
-/** Nothing takes the boundary away. Each of the two policies counts its use. */
+/** Undefined removes the boundary. Updates the reference counts of both policies. */
 export function withBoundary(
   records: PlannedRecords,
   principal: PrincipalRecord,
@@ -220,7 +223,7 @@ export function withBoundary(
   return { ...principal, boundary };
 }
 
-/** The role with another trust policy; the empty text takes it away. Throws what the next does. */
+/** Replaces a role's trust policy; the empty string removes it. Throws `policy_malformed`. */
 export function withTrust(
   records: PlannedRecords,
   principal: PrincipalRecord,
@@ -248,4 +251,53 @@ function requireSoundPolicy(document: string, kind: PolicyKind): void {
 
 function notFound(kind: EntityKind, name: string): Error {
   return refuseCall("entity_not_found", { kind, name });
+}
+
+/** Two, so that a key can be replaced without downtime (AWS: IAM quotas). */
+const maxAccessKeys = 2;
+const maxTokens = 10;
+
+/** Throws `entity_not_found`, and `access_limit` when the principal has two already. */
+export function addAccessKey(
+  records: PlannedRecords,
+  key: Omit<AccessKeyRecord, "active">,
+): PrincipalRecord {
+  const holder = needPrincipal(records, key.principal);
+  if (holder.accessKeys.length >= maxAccessKeys) {
+    throw refuseCall("access_limit", { what: "access_keys", limit: maxAccessKeys });
+  }
+  records.put(recordTables.accessKey, key.id, { ...key, active: true });
+  const accessKeys = [...holder.accessKeys, key.id];
+  records.put(recordTables.principal, key.principal, { ...holder, accessKeys });
+  return holder;
+}
+
+/** Throws `entity_not_found` and `access_limit`. */
+export function addToken(
+  records: PlannedRecords,
+  token: Omit<AccessTokenRecord, "active">,
+): PrincipalRecord {
+  const holder = needPrincipal(records, token.principal);
+  if (holder.tokens.length >= maxTokens) {
+    throw refuseCall("access_limit", { what: "access_tokens", limit: maxTokens });
+  }
+  records.put(recordTables.accessToken, token.id, { ...token, active: true });
+  const tokens = [...holder.tokens, token.id];
+  records.put(recordTables.principal, token.principal, { ...holder, tokens });
+  return holder;
+}
+
+/** Throws `entity_not_found`. */
+export function removeCredential(
+  records: PlannedRecords,
+  table: Pick<RecordTable<unknown>, "name">,
+  { id, principal }: Pick<AccessTokenRecord, "id" | "principal">,
+): void {
+  records.remove(table, id);
+  const holder = needPrincipal(records, principal);
+  records.put(recordTables.principal, principal, {
+    ...holder,
+    accessKeys: holder.accessKeys.filter((each) => each !== id),
+    tokens: holder.tokens.filter((each) => each !== id),
+  });
 }

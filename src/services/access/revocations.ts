@@ -7,8 +7,7 @@ import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, type RecordTable, readRecord } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../identity-home.ts";
-import { removeCredential } from "./plan-credentials.ts";
-import { removePrincipal } from "./plan-entities.ts";
+import { removeCredential, removePrincipal } from "./plan-entities.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
 const { revocation: table } = recordTables;

@@ -1,30 +1,31 @@
-// A change to one key: found, allowed, planned on what it is, and written with all that belongs to
-// it.
-import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
+// Creating and changing one key: look up, authorize, plan, and write it with its related records.
+import type { RegionIdentity } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
+import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
+import type { KeyOperationName } from "../../contract/operations.ts";
+import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import type { Key } from "../../generated/record-types.ts";
+import { accountPolicy } from "../../keys/default-key.ts";
 import { parseKeyId } from "../../keys/key-name.ts";
 import { newestVersion, mayDo, type KeyAction } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
-import { keyRefFor } from "../../crypto/keyring.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import { requireAllowed, type OperationCall } from "../operation-call.ts";
-import type { KeyOperationName } from "../../contract/operations.ts";
-import { stateTime } from "../state-time.ts";
 import { requireDecidesHere } from "../identity-home.ts";
 import { findKey, keyResource, keySearch, type KeySearch } from "./find-key.ts";
+import { principalsNamedIn } from "../named-principals.ts";
+import { requireAllowed, type OperationCall } from "../operation-call.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 
 export interface KeyPlan {
   readonly key: Key;
   readonly records: PlannedRecords;
-  /** In the time of the state. */
+  /** In state time. */
   readonly now: EpochMs;
 }
 
 /**
- * Throws `access_denied`, `kms_key_not_found`, `kms_key_elsewhere`, and what `change` throws. What
- * `change` gives back is the key from now on.
+ * Stores the key that `change` returns. Throws `access_denied`, `kms_key_not_found`,
+ * `kms_key_elsewhere`, and what `change` throws.
  */
 export function changeKey(
   call: Pick<OperationCall, "parts" | "caller">,
@@ -34,19 +35,19 @@ export function changeKey(
   return changeRecords(call, (records) => {
     const key = allowedKey(call, { ...keySearch(call.parts), records }, { action, keyId });
     if (toldToOthers.has(action)) requireUnlinked(call, records, key);
-    const changed = change({ key, records, now: stateTime(call.parts) });
-    if (changed !== key) putKey(records, changed, stateTime(call.parts));
+    const changed = change({ key, records, now: call.parts.group.stateTime() });
+    if (changed !== key) putKey(records, changed, call.parts.group.stateTime());
     return changed;
   });
 }
 
-/** What regions that have their keys alike tell each other; a key's state is each region's own. */
+/** The changes that regions with shared identities replicate; a key's state is per region. */
 const toldToOthers: ReadonlySet<KeyOperationName> = new Set([
   ...(["UpdateKeyDescription", "PutKeyPolicy", "TagKey", "UntagKey"] as const),
   ...(["CreateAlias", "UpdateAlias"] as const),
 ]);
 
-/** Throws `identities_elsewhere` for what another region says of a key. */
+/** Throws `identities_elsewhere` for a change that another region manages. */
 export function requireUnlinked(
   { parts }: Pick<OperationCall, "parts">,
   records: PlannedRecords,
@@ -55,7 +56,7 @@ export function requireUnlinked(
   if (linked === true) requireDecidesHere(records, parts.identity.region);
 }
 
-/** Throws `access_denied` before anything that tells whether the key is there. */
+/** Throws `access_denied` before any error that reveals whether the key exists. */
 export function allowedKey(
   call: Pick<OperationCall, "parts" | "caller">,
   search: KeySearch,
@@ -75,8 +76,8 @@ export function noSuchKey({ identity }: Pick<KeySearch, "identity">, keyId: stri
 }
 
 /**
- * Writes the key, and closes the version that seals unless the key is enabled: a value that was
- * sealed before that is applied is not written after it.
+ * Writes the key. Unless it is enabled, also closes its newest version, so that a value encrypted
+ * before this change cannot be committed after it.
  */
 export function putKey(records: PlannedRecords, key: Key, now: EpochMs): void {
   records.put(recordTables.key, key.id, key);
@@ -90,7 +91,7 @@ export function putKey(records: PlannedRecords, key: Key, now: EpochMs): void {
   }
 }
 
-/** Throws `kms_key_of_region`: the default key is not the callers'. */
+/** Throws `kms_key_of_region`: callers cannot change the default key. */
 export function requireOwn(key: Key): void {
   if (key.aliases.includes(defaultKeyAlias)) throw refuseCall("kms_key_of_region", {});
 }
@@ -104,4 +105,37 @@ export function requireChangeable(key: Key, action: KeyAction): void {
 export function accepted<State>(outcome: Outcome<State, unknown>): State {
   if (!outcome.ok) throw new RefusedError(outcome.refusal);
   return outcome.state;
+}
+
+export interface KeyWish extends Pick<Key, "description" | "tags"> {
+  /** Without one, the policies of the account's principals decide (AWS: "Default key policy"). */
+  readonly policy?: string | undefined;
+}
+
+export interface KeySetting {
+  readonly id: string;
+  readonly createdAt: EpochMs;
+  readonly keyring: Keyring;
+  readonly identity: RegionIdentity;
+}
+
+/** A key with its first version. The caller's plan must still write it. */
+export function newKey(
+  records: PlannedRecords,
+  { description, tags, policy }: KeyWish,
+  { id, createdAt, keyring, identity }: KeySetting,
+): Key {
+  const { version, sealedMaterial } = keyring.drawMaterial(id, 1);
+  const given = policy ?? accountPolicy(identity);
+  return {
+    id,
+    createdAt,
+    description,
+    tags,
+    state: "Enabled",
+    versions: [{ version, createdAt, sealedMaterial }],
+    aliases: [],
+    policy: given,
+    policyPrincipals: principalsNamedIn(records, given, "resource"),
+  };
 }

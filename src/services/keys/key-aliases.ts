@@ -7,7 +7,6 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import { requireAllowed, type Handler } from "../operation-call.ts";
 import { changeKey, putKey, requireChangeable, requireOwn, requireUnlinked } from "./change-key.ts";
-import { stateTime } from "../state-time.ts";
 import { findKey, keyResource, keySearch } from "./find-key.ts";
 
 const aliasesMax = 50;
@@ -49,7 +48,7 @@ export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) =
     if (key === undefined) throw refuseCall("kms_alias_not_found", { alias: aliasName });
     requireOwn(key);
     requireUnlinked(call, records, key);
-    putKey(records, withoutAlias(key, aliasName), stateTime(call.parts));
+    putKey(records, withoutAlias(key, aliasName), call.parts.group.stateTime());
     records.remove(keyAlias, aliasName);
   });
   return {};

@@ -8,7 +8,6 @@ import type { Caller } from "../authorization/caller.ts";
 import { LeaderRounds, lookMs } from "../leader-rounds.ts";
 import type { ServiceParts } from "../parts.ts";
 import { putKey } from "./change-key.ts";
-import { stateTime } from "../state-time.ts";
 import { defaultKey, keySearch, keyWithId } from "./find-key.ts";
 import { rewrapSome } from "./rewrap.ts";
 import { rotated } from "./rotate-key.ts";
@@ -114,7 +113,8 @@ export class KeyUpkeep {
     }
     const { services } = this.#parts;
     const keyring = services.keys.keyring();
-    const isDue = (each: Key): boolean => (nextRotationAt(each) ?? Infinity) <= stateTime(services);
+    const isDue = (each: Key): boolean =>
+      (nextRotationAt(each) ?? Infinity) <= services.group.stateTime();
     if (keyring === undefined || !isDue(key)) return;
     const last = { isRotated: false };
     await this.#change(key, (current, plan) => {
@@ -127,7 +127,7 @@ export class KeyUpkeep {
 
   /** Nothing is written for a key that only waits, but for each hour. */
   async #seeToDoomed(doomed: Key, waitedMs: number): Promise<void> {
-    const now = stateTime(this.#parts.services);
+    const now = this.#parts.services.group.stateTime();
     if (waitedMs === 0 && !isToBeDestroyed(doomed, now)) return;
     const last = { isOver: false };
     await this.#change(doomed, (key, { records }) => {
@@ -149,7 +149,7 @@ export class KeyUpkeep {
     return changeRecords(call, (records) => {
       const key = keyWithId({ ...keySearch(call.parts), records }, id);
       if (key === undefined) return;
-      const now = stateTime(call.parts);
+      const now = call.parts.group.stateTime();
       const changed = change(key, { records, now });
       if (changed !== key) putKey(records, changed, now);
     });

@@ -1,28 +1,40 @@
-// The operations that make keys, tell of them, and change what is known of them.
+// The operations that create, describe and list keys, and change their metadata and policies.
+import { compilePolicy } from "../../access/compiled-policy.ts";
+import { decide, type AttachedPolicy } from "../../access/decide.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
 import { parseResourcePolicy } from "../../access/policy-parse.ts";
+import { assert } from "../../base/assert.ts";
+import { epochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { keyArn } from "../../keys/key-name.ts";
+import { nextRotationAt } from "../../keys/key-states.ts";
+import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { mergeTags } from "../../secrets/tags.ts";
-import { principalsNamedIn } from "../named-principals.ts";
+import { standingOf } from "../authorization/known-principals.ts";
+import { questionOf } from "../authorization/question.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
+import {
+  accepted,
+  allowedKey,
+  changeKey,
+  putKey,
+  requireChangeable,
+  newKey,
+} from "./change-key.ts";
+import { defaultKey, keyResource, keySearch, type KeySearch } from "./find-key.ts";
+import { giveAlias } from "./key-aliases.ts";
+import { principalsNamedIn } from "../named-principals.ts";
 import {
   requireAllowed,
   requireAllowedNow,
   type Handler,
   type OperationCall,
 } from "../operation-call.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { accepted, allowedKey, changeKey, putKey, requireChangeable } from "./change-key.ts";
-import { stateTime } from "../state-time.ts";
-import { defaultKey, keyResource, keySearch } from "./find-key.ts";
-import { giveAlias } from "./key-aliases.ts";
-import { requireRepairable } from "./key-lockout.ts";
-import { newKey } from "./new-key.ts";
-import { shownKey } from "./shown-key.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 
 const keysMax = 10_000;
 const countedAtOnce = 1_000;
@@ -42,7 +54,7 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
 
   const { identity } = parts;
   const key = await changeRecords(call, (records) => {
-    const createdAt = stateTime(parts);
+    const createdAt = parts.group.stateTime();
     const setting = { id: parts.entropy.uuid(), createdAt, keyring, identity };
     const created = newKey(records, { description, tags, policy }, setting);
     requireRepairable(call, created);
@@ -54,7 +66,7 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
   return { keyMetadata: shownKey(keySearch(parts), key) };
 };
 
-/** AWS: DescribeKey. Tells of a destroyed key too, which AWS does not find any more. */
+/** AWS: DescribeKey. Unlike AWS, it also describes a destroyed key. */
 export const describeKey: Handler<"DescribeKey"> = async (call, { keyId }) => {
   await call.parts.group.readBarrier(call.caller);
   const search = keySearch(call.parts);
@@ -69,7 +81,7 @@ export const listKeys: Handler<"ListKeys"> = async (call, { limit = standardPage
   await requireAllowedNow(call, "ListKeys", undefined);
 
   const listing = { operation: "ListKeys", query: [] } as const;
-  // Sealed by this very function.
+  // The token was encrypted by this function.
   const after = openPosition(call, listing, marker) as string | undefined;
   const search = keySearch(call.parts);
   const first = defaultKey(search);
@@ -169,7 +181,7 @@ function mergedTags(
   return accepted(mergeTags(before, tags, parts.limits.secret.tags));
 }
 
-/** Throws `too_many_of_keys`. Two that come at once may both find the last place free. */
+/** Throws `too_many_of_keys`. Two concurrent requests may both take the last free slot. */
 async function requireRoom({ parts }: OperationCall): Promise<void> {
   const { view } = parts.group;
   let count = 0;
@@ -182,4 +194,69 @@ async function requireRoom({ parts }: OperationCall): Promise<void> {
     if (page.length < countedAtOnce) return;
     after = page.at(-1)?.id;
   }
+}
+
+// The caller must still be able to change a key's policy afterwards (AWS: PutKeyPolicy,
+// BypassPolicyLockoutSafetyCheck). Otherwise the key, and the values under it, could become
+// unusable.
+
+const action = "kms:PutKeyPolicy";
+
+/**
+ * Throws `policy_malformed`. The caller's own policies do not count, because they may change. The
+ * configuration file's administrator can always repair a policy.
+ */
+function requireRepairable({ parts, caller, asked }: OperationCall, key: Key): void {
+  const { known, region, clock } = parts.access;
+  const now = clock.now();
+  const standing = standingOf(caller.principal, known, now);
+  // An invalid credential is rejected by the next authorization.
+  if (typeof standing === "string") return;
+  const { tags, roleArn } = standing;
+  const grounds = {
+    known,
+    region,
+    now,
+    standing: { tags, roleArn, identity: [allowingAll()], boundary: undefined },
+  };
+  const resource = keyResource(parts.identity, key.id, key);
+  const { request, policies } = questionOf(
+    { asker: { ...caller, asked }, action, resource },
+    grounds,
+  );
+  if (decide(request, policies).allowed) return;
+  // AWS's message for MalformedPolicyDocumentException.
+  const problem = "The new key policy will not allow you to update the key policy in the future.";
+  throw refuseCall("policy_malformed", { problems: [problem] });
+}
+
+function allowingAll(): AttachedPolicy {
+  const statement = { Effect: "Allow", Action: "*", Resource: "*" };
+  const compilation = compilePolicy(JSON.stringify({ Statement: statement }), "identity");
+  assert(compilation.ok, "it is a policy");
+  return { name: "everything", policy: compilation.policy };
+}
+
+type KeyMetadata = NonNullable<ResponseOf<"DescribeKey">["keyMetadata"]>;
+
+function shownKey({ identity, records }: KeySearch, key: Key): KeyMetadata {
+  const { id, deletion, versions } = key;
+  return {
+    keyId: id,
+    arn: keyArn(identity, id),
+    aliases: key.aliases,
+    description: key.description,
+    keyState: key.state,
+    keyManager: key.aliases.includes(defaultKeyAlias) ? "AWS" : "CUSTOMER",
+    creationDate: epochMs(key.createdAt),
+    deletionDate: deletion && epochMs(deletion.scheduledFor),
+    rotationPeriodInDays: key.rotationPeriodDays,
+    nextRotationDate: nextRotationAt(key),
+    versions: versions.map(({ version, createdAt }) => ({
+      version,
+      creationDate: epochMs(createdAt),
+    })),
+    tags: key.tags,
+    rewrapping: records.get(recordTables.keyRewrap, id) !== undefined,
+  };
 }

@@ -1,37 +1,41 @@
-// After a rotation: data keys that versions before the newest have sealed are sealed again under
-// it, a few at a time. A record keeps the place, so that whoever leads next goes on there. Values
-// stay as they are, and a secret that is written meanwhile is under the newest version anyway.
-import { keyRefFor } from "../../crypto/keyring.ts";
+// After a key rotation, rewraps data keys under the newest version, in batches. A record holds the
+// cursor, so that the next leader continues. Values are not re-encrypted, and concurrent writes
+// already use the newest version.
+import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
+import { OpenError } from "../../crypto/open-error.ts";
+import { keyRefOf } from "../../crypto/sealed-blob.ts";
 import type { Key, KeyRewrap } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { propose } from "../operation-call.ts";
-import { WorkSlices } from "../search/work-slices.ts";
-import { putKey } from "./change-key.ts";
-import { newestMaterial, orphansUnder } from "./key-material-of.ts";
-import { stateTime } from "../state-time.ts";
-import { keySearch, keyWithId } from "./find-key.ts";
-import { RewrapBatch, type RewrapCall } from "./rewrap-batch.ts";
+import {
+  rewrapDataKeysMax,
+  type RewrappedSecret,
+} from "../../secrets/commands/rewrap-data-keys.ts";
+import { keyIdOf, markOf, type RewrappedDataKey } from "../../secrets/data-keys.ts";
+import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { changeRecords } from "../change-records.ts";
+import { putKey } from "./change-key.ts";
+import { keySearch, keyWithId } from "./find-key.ts";
+import { newestMaterial, orphansUnder, materialWithRef } from "./key-material-of.ts";
+import { propose, type OperationCall } from "../operation-call.ts";
+import { WorkSlices } from "../search/work-slices.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 
-/** How far one step goes at most when it finds nothing to do. */
-const pagesMost = 16;
+/** How many pages one step scans at most without finding work. */
+const maxPages = 16;
 const pageSize = 256;
-/**
- * More rotations than that are not under way at a time; if they are, they have their turn later.
- */
-const walksMost = 100;
+/** How many rewraps are considered at a time; others wait for their turn. */
+const maxWalks = 100;
 
 const { keyRewrap } = recordTables;
 
-/** Takes the next step for the first key that has one to take; false when there is none. */
+/** Takes one step for the first key that needs it; false if none does. */
 export async function rewrapSome(call: RewrapCall): Promise<boolean> {
   const { view } = call.parts.group;
-  const range = { table: keyRewrap.name, prefix: "", after: undefined, limit: walksMost };
+  const range = { table: keyRewrap.name, prefix: "", after: undefined, limit: maxWalks };
   for (const { content } of await view.records(range)) {
     const walk = keyRewrap.decode(content);
     const key = keyWithId(keySearch(call.parts), walk.keyId);
-    // A key that is disabled opens nothing; its walk goes on when it is enabled again.
+    // A disabled key cannot unwrap; its scan resumes when it is enabled.
     if (key === undefined || !mayDo(key, "use")) continue;
     await takeStep(call, key, walk);
     return true;
@@ -49,7 +53,7 @@ async function takeStep(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<vo
   const isNeeded = isLast && walk.destroysRetired && (await opensOrphans(call, key));
   const ended = await changeRecords(call, (records) => {
     const known = records.get(keyRewrap, key.id);
-    // The key was rotated again meanwhile, and all begins anew.
+    // The key was rotated again, which restarted the scan.
     if (known?.version !== walk.version) return undefined;
     const next = {
       ...known,
@@ -67,14 +71,18 @@ async function takeStep(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<vo
     const current = keyWithId({ ...keySearch(call.parts), records }, key.id);
     const keepsAll = !next.destroysRetired || next.failed > 0 || isNeeded;
     if (keepsAll || current === undefined) return { ...told, destroyedVersions: [] };
-    putKey(records, { ...current, versions: current.versions.slice(-1) }, stateTime(call.parts));
+    putKey(
+      records,
+      { ...current, versions: current.versions.slice(-1) },
+      call.parts.group.stateTime(),
+    );
     const retired = current.versions.slice(0, -1);
     return { ...told, destroyedVersions: retired.map((each) => each.version) };
   });
   if (ended !== undefined) call.parts.trail.tell("RewrapDataKeys", ended);
 }
 
-/** Whether a retired version of the key is all that opens a value that was kept aside. */
+/** Whether an orphan can be decrypted only with a retired version of the key. */
 async function opensOrphans({ parts }: RewrapCall, key: Key): Promise<boolean> {
   const newest = keyRefFor(key.id, newestMaterial(key).version);
   for await (const { keyRef } of orphansUnder(parts.group.view, key)) {
@@ -85,19 +93,19 @@ async function opensOrphans({ parts }: RewrapCall, key: Key): Promise<boolean> {
 
 interface Progress {
   readonly batch: RewrapBatch;
-  /** The place in the order of creation up to which every secret was seen. */
+  /** The position in creation order up to which every secret was scanned. */
   readonly seenThrough: number;
   /** Whether there is no secret beyond. */
   readonly isLast: boolean;
 }
 
-/** Looks at secrets until one command has enough, or none is left. */
+/** Scans secrets until the batch is full or none is left. */
 async function lookOn(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<Progress> {
   const { group, clock } = call.parts;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const batch = new RewrapBatch(call, key);
   let { seenThrough } = walk;
-  for (let pages = 0; pages < pagesMost; pages += 1) {
+  for (let pages = 0; pages < maxPages; pages += 1) {
     const range = { direction: "ascending", after: seenThrough, limit: pageSize } as const;
     const page = await group.view.namesByOrder(range);
     for (const { name, order } of page) {
@@ -109,4 +117,72 @@ async function lookOn(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<Prog
     if (page.length < pageSize) return { batch, seenThrough, isLast: true };
   }
   return { batch, seenThrough, isLast: false };
+}
+
+// A batch holds the rewrapped data keys of one command.
+
+export interface RewrapCall extends Pick<OperationCall, "parts" | "caller"> {
+  readonly keyring: Keyring;
+}
+
+/** Each value is rewritten with its data key, so a command is limited by their total size. */
+const valuesMostBytes = 1_048_576;
+
+class RewrapBatch {
+  readonly secrets: RewrappedSecret[] = [];
+  readonly #call: RewrapCall;
+  readonly #key: Key;
+  #count = 0;
+  #valueBytes = 0;
+  #failed = 0;
+
+  constructor(call: RewrapCall, key: Key) {
+    this.#call = call;
+    this.#key = key;
+  }
+
+  /** How many data keys failed to unwrap. They are left unchanged, and reading them fails. */
+  get failed(): number {
+    return this.#failed;
+  }
+
+  /** Adds all of a secret's outdated data keys; false if they do not fit. */
+  add(secret: SecretRecord): boolean {
+    const outdated = this.#outdated(secret);
+    const isFull =
+      this.#count + outdated.length > rewrapDataKeysMax || this.#valueBytes > valuesMostBytes;
+    if (outdated.length === 0) return true;
+    if (isFull && this.#count > 0) return false;
+    const dataKeys = outdated.flatMap((versionId) => this.#rewrapped(secret, versionId) ?? []);
+    this.secrets.push({ name: secret.name, arn: secret.arn, dataKeys });
+    this.#count += outdated.length;
+    this.#failed += outdated.length - dataKeys.length;
+    return true;
+  }
+
+  /** The versions that are wrapped by an older version of the key. */
+  #outdated({ versions }: SecretRecord): readonly VersionId[] {
+    const { keyId, version } = newestMaterial(this.#key);
+    const newest = keyRefFor(keyId, version);
+    return [...versions]
+      .filter(([, { keyRef }]) => keyIdOf(keyRef) === keyId && keyRef !== newest)
+      .map(([versionId]) => versionId);
+  }
+
+  #rewrapped({ name, arn }: SecretRecord, versionId: VersionId): RewrappedDataKey | undefined {
+    const { parts, keyring } = this.#call;
+    const stored = parts.group.view.sealedValue(name, versionId);
+    if (stored === undefined) return undefined;
+    const { sealedDataKey, sealedValue } = stored;
+    this.#valueBytes += sealedValue.length;
+    try {
+      const from = materialWithRef(this.#key, keyRefOf(sealedDataKey));
+      const to = newestMaterial(this.#key);
+      const sealed = keyring.rewrapDataKey({ arn, versionId }, sealedDataKey, { from, to });
+      return { versionId, ...sealed, replaces: markOf(sealedDataKey) };
+    } catch (error) {
+      if (error instanceof OpenError) return undefined;
+      throw error;
+    }
+  }
 }

@@ -9,7 +9,6 @@ import { planUntilApplied } from "../change-records.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
 import { auditAbandoned } from "../secrets/audit-events.ts";
-import { stateTime } from "../state-time.ts";
 
 export interface PlannedRotation {
   readonly rotation: SecretRotation;
@@ -33,7 +32,7 @@ export async function changeRotation(
   await parts.group.readBarrier(caller);
   return planUntilApplied(async () => {
     const secret = currentRecord(call, target);
-    const now = stateTime(parts);
+    const now = parts.group.stateTime();
     const planned = plan(secret, now);
     if (planned === undefined) return secret;
     await proposeRotation(call, secret, planned, now);

@@ -14,7 +14,6 @@ import { functionAddress, type FunctionRules } from "../function-address.ts";
 import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { rotationFunctionArn } from "./rotation-functions.ts";
-import { stateTime } from "../state-time.ts";
 
 const { rotationFunction: table, identityHome } = recordTables;
 
@@ -29,7 +28,7 @@ export const registerRotationFunction: Handler<"RegisterRotationFunction"> = asy
   if (problem !== undefined) throw refuseCall("rotation_function_place_invalid", { problem });
   await changeRecords(call, (records) => {
     const scope = scopeHere(records, parts.identity.region);
-    records.put(table, request.name, { ...request, scope, createdAt: stateTime(parts) });
+    records.put(table, request.name, { ...request, scope, createdAt: parts.group.stateTime() });
   });
   return { arn: rotationFunctionArn(parts.identity, request.name) };
 };

@@ -34,7 +34,7 @@ import type { RequestOf } from "../../contract/operations.ts";
 import { encodePrincipal } from "../principal-codec.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { requireRotatable } from "../keys/key-of-secret.ts";
-import { sealFor } from "../secrets/seal-for-secret.ts";
+import { sealFor } from "../secrets/request-value.ts";
 import { openStored } from "../secrets/read-secret.ts";
 import { findRotationFunction, resolveFunctionName } from "./rotation-functions.ts";
 

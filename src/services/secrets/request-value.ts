@@ -1,22 +1,24 @@
-// The value in a request, from the wire to the seal: in the clear only inside a `using`.
+// A request's value, from decoding to encryption. It is plaintext only inside a `using`.
 import type { SecretArn } from "../../base/arn.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
 import { Plaintext, valueUtf8 } from "../../base/plaintext.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import type { NewVersion, ValueKind, VersionId } from "../../secrets/secret.ts";
+import type { NewVersion, ValueKind, VersionId, SecretRecord } from "../../secrets/secret.ts";
+import { sealingMaterial } from "../keys/key-of-secret.ts";
+import type { OperationCall } from "../operation-call.ts";
 
-/** The members that carry a value. A string cannot be wiped; bytes are. */
+/** The fields that carry a value. A string cannot be wiped; bytes are. */
 export interface ValueMembers {
   readonly secretString?: string | undefined;
   readonly secretBinary?: Uint8Array | undefined;
 }
 
-export class RequestValue implements Disposable {
+class RequestValue implements Disposable {
   readonly kind: ValueKind;
   readonly plaintext: Plaintext;
 
-  /** Takes the bytes over. */
+  /** Takes ownership of the bytes. */
   constructor(kind: ValueKind, bytes: Uint8Array) {
     this.kind = kind;
     this.plaintext = Plaintext.take(bytes);
@@ -27,7 +29,7 @@ export class RequestValue implements Disposable {
   }
 }
 
-/** Takes the value over, if there is one. Throws `value_ambiguous` for two. */
+/** Takes ownership of the value, if there is one. Throws `value_ambiguous` for two. */
 export function takeValue(request: ValueMembers): RequestValue | undefined {
   const { secretString, secretBinary } = request;
   if (secretString !== undefined && secretBinary !== undefined) {
@@ -50,11 +52,11 @@ export interface VersionHome {
   readonly name: string;
   readonly arn: SecretArn;
   readonly versionId: VersionId;
-  /** What seals it; absent: the default key as the region began with it. */
+  /** The key material that encrypts it; absent for the initial default key. */
   readonly under: SealedMaterial | undefined;
 }
 
-/** Seals the value for its version, with the digest that tells a retry from another value. */
+/** Encrypts the value for its version, with the digest that distinguishes a retry. */
 export function sealVersion(
   keyring: Keyring,
   { name, arn, versionId, under }: VersionHome,
@@ -71,4 +73,18 @@ export function sealVersion(
     fingerprint: keyring.fingerprint({ name, versionId, kind }, plaintext),
     value: { kind, sealedValue, sealedDataKey },
   };
+}
+
+export interface NewValueHome extends Pick<SecretRecord, "name" | "arn" | "kmsKeyId"> {
+  readonly versionId: VersionId;
+}
+
+/** Encrypts under the secret's chosen key. Throws `kms_access_denied` and `encryption_failed`. */
+export function sealFor(
+  call: OperationCall,
+  { name, arn, kmsKeyId, versionId }: NewValueHome,
+  value: Pick<RequestValue, "kind" | "plaintext">,
+): NewVersion {
+  const under = sealingMaterial(call, kmsKeyId, { arn, versionId });
+  return sealVersion(call.keyring, { name, arn, versionId, under }, value);
 }

@@ -24,8 +24,7 @@ import {
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
-import { requireValue, takeValue } from "./request-value.ts";
-import { sealFor } from "./seal-for-secret.ts";
+import { requireValue, takeValue, sealFor } from "./request-value.ts";
 import { auditAbandoned, auditPruned } from "./audit-events.ts";
 import { standInPlacement } from "../stand-in.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";

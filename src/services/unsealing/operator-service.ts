@@ -9,10 +9,10 @@ import type {
 import type { NodeId } from "../../base/ids.ts";
 import type { KeyringService } from "./keyring-service.ts";
 import { keyFromProof, WrongTries, OperatorRefusal } from "./key-proofs.ts";
-import { SealChange, type SealChangeParts } from "./seal-change.ts";
+import { SealChange, type SealChangeDeps } from "./seal-change.ts";
 import { ShareCollection } from "./share-collection.ts";
 
-export interface OperatorParts extends Omit<SealChangeParts, "wrongTries" | "keys"> {
+export interface OperatorParts extends Omit<SealChangeDeps, "wrongTries" | "keys"> {
   readonly keys: KeyringService;
   readonly nodeId: NodeId;
 }

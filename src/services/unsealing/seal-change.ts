@@ -1,33 +1,40 @@
-// Putting the root key under another seal, and making a region's first keys by hand, in two steps:
-// the new seal is made and shown, and stands only once somebody has confirmed that they keep what
-// opens it. Until then the old one does; from then on only the new one.
+// Rekeying, and the manual initialization of a region's keys, in two steps: the new seal is
+// generated and shown, and takes effect only when the operator confirms that they have stored its
+// unseal key. Until then the old seal is valid; afterwards only the new one is.
+import { textOf, utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
-import { RefusedError } from "../../contract/errors/errors.ts";
+import type {
+  RaftGroup,
+  ForwardedAnswer,
+  ForwardedRequest,
+  WaitOptions,
+} from "../../consensus/raft-group.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { KeyProof, NextSeal } from "../../contract/local/node-order.ts";
-import type { RaftGroup } from "../../consensus/raft-group.ts";
-import { KeyringError, type KeyringHome } from "../../crypto/keyring-fields.ts";
 import { splitKey } from "../../crypto/key-shares.ts";
+import { KeyringError, type KeyringHome } from "../../crypto/keyring-fields.ts";
 import { createKeyring, openRootKey, resealRootKey } from "../../crypto/open-keyring.ts";
 import { newPassphraseSource, passphraseKey } from "../../crypto/passphrase-key.ts";
-import { loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
+import { loadUnsealKeyFile } from "../../crypto/unseal-key-file.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
+import type { Command } from "../../machine/command.ts";
 import type { KeysCommand } from "../../machine/keyring-commands.ts";
-import type { KeyringService } from "./keyring-service.ts";
 import { keyFromProof, type ProofParts, OperatorRefusal } from "./key-proofs.ts";
-import { isKeySourceError, type SealingKey } from "./unseal-key-sources.ts";
-import { proposeSeal } from "./seal-proposal.ts";
+import type { KeyringService } from "./keyring-service.ts";
 import { ShareCollection } from "./share-collection.ts";
+import { isKeySourceError, type SealingKey } from "./unseal-key-sources.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../storage/codecs/command-codec.ts";
 
-export interface SealChangeParts extends Omit<ProofParts, "shares"> {
+export interface SealChangeDeps extends Omit<ProofParts, "shares"> {
   readonly group: RaftGroup;
   readonly home: KeyringHome;
   readonly keys: Pick<KeyringService, "homeOf" | "unlock">;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly later: (ms: number, callback: () => void) => () => void;
-  /** scrypt's cost for new passphrases; the usual one unless a test has no time. */
+  /** scrypt's cost for new passphrases; tests lower it. */
   readonly passphraseCostLog2?: number | undefined;
 }
 
@@ -36,7 +43,7 @@ export interface PreparedSeal {
   readonly shares: readonly string[];
 }
 
-/** What waits to be confirmed. A new region's unseal key is kept, to open its keys with. */
+/** A seal that awaits confirmation. A new region's unseal key is kept, to unseal the node. */
 interface Pending {
   readonly command: KeysCommand;
   readonly unsealKey: SecretKey | undefined;
@@ -52,11 +59,11 @@ const pendingMax = 8;
 const catchUpMs = 5_000;
 
 export class SealChange implements Disposable {
-  readonly #parts: SealChangeParts;
-  /** By the id of the new seal, which nobody but who prepared it knows. */
+  readonly #parts: SealChangeDeps;
+  /** By the new seal's ID, which only the operator who prepared it knows. */
   readonly #pending = new Map<string, Pending>();
 
-  constructor(parts: SealChangeParts) {
+  constructor(parts: SealChangeDeps) {
     this.#parts = parts;
   }
 
@@ -68,7 +75,7 @@ export class SealChange implements Disposable {
     await this.#catchUp();
     const record = this.#parts.group.view.keyring();
     if (record === undefined) return this.#prepareFirst(await this.#draw(next));
-    // Before anything new is drawn: who cannot open the old seal cannot make another.
+    // The operator must prove the old seal before a new one is generated.
     using currentKey = await this.#currentKey(record, proofs);
     const { shares, source, unsealKey } = await this.#draw(next);
     using nextKey = unsealKey;
@@ -83,8 +90,8 @@ export class SealChange implements Disposable {
   }
 
   /**
-   * Resolves when the new seal stands. Throws `OperatorRefusal` when it does not, or when that is
-   * not known: then it may be confirmed again.
+   * Resolves when the new seal is in effect. Throws `OperatorRefusal` if it is not, or if the
+   * outcome is unknown; it may then be confirmed again.
    */
   async confirm(sealId: string): Promise<void> {
     const pending = this.#pending.get(sealId);
@@ -116,7 +123,7 @@ export class SealChange implements Disposable {
     return { sealId: keyring.sealId, shares };
   }
 
-  /** Wrong proofs are counted; shares are collected apart from those that unlock the node. */
+  /** Wrong proofs are counted. Shares are collected separately from those that unseal the node. */
   async #currentKey(record: KeyringRecord, proofs: readonly KeyProof[]): Promise<SecretKey> {
     using shares = new ShareCollection(this.#parts.later);
     for (const proof of proofs) {
@@ -174,7 +181,7 @@ export class SealChange implements Disposable {
     }
   }
 
-  /** The seal that stands afterwards. */
+  /** Returns the seal that is in effect afterwards. */
   async #carryOut(command: KeysCommand): Promise<string | undefined> {
     try {
       return await proposeSeal(this.#parts, command);
@@ -212,4 +219,76 @@ export class SealChange implements Disposable {
       throw new OperatorRefusal("The region has no leader at the moment: retry later", { cause });
     }
   }
+}
+
+// A new seal is made on the operator's node, because unseal keys never leave it. Only wrapped keys
+// are sent to the leader.
+
+export interface ProposalDeps {
+  readonly group: RaftGroup;
+  readonly clock: Clock;
+  readonly entropy: Pick<Entropy, "uuid">;
+}
+
+const operation = "ProposeSeal";
+const proposalMs = 10_000;
+
+/**
+ * Resolves with the ID of the seal in effect, once this node has applied it; undefined for a rekey
+ * of a region without keys. Throws `RefusedError`.
+ */
+async function proposeSeal(
+  { group, clock, entropy }: ProposalDeps,
+  command: KeysCommand,
+): Promise<string | undefined> {
+  const options = { deadlineMs: clock.monotonicMs() + proposalMs };
+  if (group.leadership().kind === "leader") return standingAfter(group, command, options);
+  const answer = await group.forward({
+    ...options,
+    operation,
+    body: encodeEnvelope({ at: clock.now(), command }),
+    principal: new Uint8Array(),
+    requestId: entropy.uuid(),
+  });
+  if (!answer.ok) throw new RefusedError(answer.refusal);
+  await group.readBarrier(options);
+  return textOf(answer.body);
+}
+
+/** Whether it is for `answerSealProposal`, which a sealed leader can serve too. */
+export function isSealProposal(request: Pick<ForwardedRequest, "operation">): boolean {
+  return request.operation === operation;
+}
+
+/** On the leader. Only a node of the region can hand it such a request. */
+export async function answerSealProposal(
+  group: RaftGroup,
+  { body, deadlineMs }: ForwardedRequest,
+): Promise<ForwardedAnswer> {
+  const { command } = decodeEnvelope(body);
+  try {
+    if (!isOfSeal(command)) throw refuseCall("unknown_operation", {});
+    const standing = await standingAfter(group, command, { deadlineMs });
+    return { ok: true, body: utf8(standing ?? "") };
+  } catch (error) {
+    if (error instanceof RefusedError) return { ok: false, refusal: error.refusal };
+    throw error;
+  }
+}
+
+function isOfSeal(command: Command): command is KeysCommand {
+  return command.kind === "initialize_keys" || command.kind === "replace_seal";
+}
+
+async function standingAfter(
+  group: RaftGroup,
+  command: KeysCommand,
+  options: WaitOptions,
+): Promise<string | undefined> {
+  if (command.kind === "initialize_keys") {
+    const outcome = await group.propose(command, options);
+    return outcome.ok ? outcome.reply.keyring.sealId : undefined;
+  }
+  const outcome = await group.propose(command, options);
+  return outcome.ok ? outcome.reply.sealId : undefined;
 }

@@ -16,7 +16,6 @@ import {
 } from "./recovery-windows.ts";
 import { placeSecrets } from "../secrets/place-secrets.ts";
 import { tellVersions } from "../secrets/audit-events.ts";
-import { stateTime } from "../state-time.ts";
 
 export interface DeletionUpkeepParts extends RecoveryWindowsDeps {
   readonly services: ServiceParts;
@@ -70,7 +69,7 @@ export class DeletionUpkeep {
     let after: { readonly term: string; readonly order: number } | undefined;
     for (;;) {
       const entries = await view.indexed({ ...page, after });
-      const now = stateTime(this.#parts.services);
+      const now = this.#parts.services.group.stateTime();
       const due = entries.filter(({ term }) => Number(term) <= now);
       // Time is accounted for while any secret waits, not only when one is due.
       if (!(await this.#purge(entries.slice(0, Math.max(due.length, 1))))) return lookMs;
@@ -134,7 +133,7 @@ async function emptyUnheard(
     secret.placement !== undefined && !isReplica(secret) && !isEmptied(secret);
   const names = due.filter(isUnheard).map(({ name }) => name);
   return placeSecrets(call, names, (secret) => {
-    const now = stateTime(call.parts);
+    const now = call.parts.group.stateTime();
     if (!isOver(secret) || !isUnheard(secret)) return undefined;
     return { kind: "document", secret: emptied(secret, now), values: [], policy: undefined };
   });

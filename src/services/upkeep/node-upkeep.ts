@@ -6,7 +6,7 @@ import type { NodeId } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/curve-keys.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { FirstStartUpkeep, type FirstStartParts } from "../access/first-start-upkeep.ts";
+import { FirstStartUpkeep, type FirstStartDeps } from "../access/first-start.ts";
 import { AccessReport } from "../access-notes.ts";
 import { AuditHeadReport, type AuditHeadReportDeps } from "./audit-heads.ts";
 import type { Caller } from "../authorization/caller.ts";
@@ -22,7 +22,7 @@ export interface NodeUpkeepParts extends RecoveryWindowsDeps {
   readonly dispatcher: Dispatcher;
   readonly nodeId: NodeId;
   /** What a new region takes up; asked only then. */
-  readonly firstStart: FirstStartParts["firstStart"];
+  readonly firstStart: FirstStartDeps["firstStart"];
   readonly onFatal: (error: unknown) => void;
   readonly audit: {
     readonly head: AuditHeadReportDeps["head"];

@@ -7,7 +7,6 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
 import type { OperationCall } from "../operation-call.ts";
-import { stateTime } from "../state-time.ts";
 
 export interface RecoveryWindowsDeps {
   /** Whether the clocks of a majority of the voters, and of at least two, agree. */
@@ -48,7 +47,7 @@ export class RecoveryWindows {
   /** Accounts for the time up to now, on the leader. The result judges by that moment. */
   async update(call: Call): Promise<IsWindowOver> {
     const { view } = call.parts.group;
-    const now = stateTime(call.parts);
+    const now = call.parts.group.stateTime();
     const isConfirmed = this.#deps.isTimeConfirmed();
     const isAlone = !isConfirmed && view.configuration().voters.size === 1;
     const { accountedUntil, gaps: before } = readRecord(view, table, recordId) ?? noGaps;

@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
-import { FirstStartUpkeep } from "../../../src/services/access/first-start-upkeep.ts";
-import { isTakenUp, takeUp, type FirstStart } from "../../../src/services/access/first-start.ts";
+import {
+  FirstStartUpkeep,
+  isTakenUp,
+  takeUp,
+  type FirstStart,
+} from "../../../src/services/access/first-start.ts";
 import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { policyText } from "../../access/example-policy.ts";

@@ -4,8 +4,8 @@ import { systemEntropy } from "../../../src/base/entropy.ts";
 import { mintToken } from "../../../src/crypto/credential-text.ts";
 import type { AccessTag, PrincipalRecord } from "../../../src/generated/record-types.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
-import { addToken } from "../../../src/services/access/plan-credentials.ts";
 import {
+  addToken,
   addPrincipal,
   needPrincipal,
   withOwnPolicy,

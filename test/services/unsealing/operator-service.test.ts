@@ -15,7 +15,7 @@ import {
   type UnsealKeySource,
 } from "../../../src/services/unsealing/unseal-key-sources.ts";
 import { OperatorService } from "../../../src/services/unsealing/operator-service.ts";
-import { answerSealProposal } from "../../../src/services/unsealing/seal-proposal.ts";
+import { answerSealProposal } from "../../../src/services/unsealing/seal-change.ts";
 import { encodeEnvelope } from "../../../src/storage/codecs/command-codec.ts";
 import { numberedEntropy } from "../../support/numbered-entropy.ts";
 import { SetClock } from "../../support/set-clock.ts";
