@@ -1,46 +1,46 @@
-// What a cache can be told, what it does when it is told nothing, and what it tells.
+// The cache's options, their defaults, and its events.
 import type { CallErrorCode } from "./call-errors.ts";
 
 export interface CacheOptions {
-  /** How many secrets, or versions of them, are kept at most. 1,024 unless given. */
+  /** The most secret versions to cache. Default: 1,024. */
   readonly maxEntries?: number;
-  /** How many bytes of values and what is known of them. 16 MiB unless given. */
+  /** The most bytes of values and metadata to cache. Default: 16 MiB. */
   readonly maxBytes?: number;
-  /** How long a value is taken for good; the last tenth is drawn. 5 minutes unless given. */
+  /** How long a value is fresh, less up to 10% of jitter. Default: 5 minutes. */
   readonly ttlMs?: number;
-  /** How old a value may be that is handed out because no node answers. A day unless given. */
+  /** The age of the oldest value to return while no node responds. Default: 1 day. */
   readonly maxStaleMs?: number;
-  /** How long a refusal, such as that there is no such secret, is kept. 5 seconds unless given. */
+  /** How long an error, such as `secret_not_found`, is cached. Default: 5 seconds. */
   readonly negativeTtlMs?: number;
-  /** Between two readings because a value was not accepted. 5 seconds unless given. */
+  /** The minimum interval between refreshes after authentication failures. Default: 5 seconds. */
   readonly authRefreshMs?: number;
-  /** `on`, unless given: a secret that changes is read again at once. Needs `ListSecrets`. */
+  /** `on` (default): refresh a secret as soon as it changes. Requires `ListSecrets`. */
   readonly watch?: "on" | "off";
-  /** Only secrets whose names begin with one of these are watched. All unless given. */
+  /** Watch only secrets with one of these name prefixes. Default: all secrets. */
   readonly watchPrefixes?: readonly string[];
-  /** Told of everything that happens, for metrics. Must not throw. */
+  /** Called for every cache event, for metrics. Must not throw. */
   readonly onEvent?: (event: CacheEvent) => void;
 }
 
-/** Why a value is asked for although there is one, or was. */
+/** Why the cache read a secret from the server. */
 export type ReadCause = "missing" | "expired" | "changed" | "auth_failure";
 
-/** Never has a value, nor anything made from one. */
+/** Never contains a secret value, or anything derived from one. */
 export type CacheEvent =
-  /** The value was there. */
+  /** A fresh value was returned from the cache. */
   | { readonly kind: "hit"; readonly secretId: string }
-  /** The region was asked, and gave a value. */
+  /** A value was read from the server. */
   | { readonly kind: "read"; readonly secretId: string; readonly cause: ReadCause }
-  /** No node answers, and the last good value was handed out. */
+  /** No node responded, so the last good value was returned. */
   | { readonly kind: "stale"; readonly secretId: string; readonly ageMs: number }
-  /** The region was asked in vain: no answer, or a refusal. */
+  /** A read from the server failed. */
   | { readonly kind: "failed"; readonly secretId: string; readonly code: CallErrorCode }
-  /** A refusal of a moment ago was given again. */
+  /** A cached error was returned. */
   | { readonly kind: "refused"; readonly secretId: string; readonly code: CallErrorCode }
-  /** The region says that a secret changed. */
+  /** The watch reported a change. */
   | { readonly kind: "changed"; readonly name: string }
   | { readonly kind: "evicted"; readonly secretId: string; readonly why: "entries" | "bytes" }
-  /** Whether changes are heard of at once. */
+  /** The watch connected or disconnected. */
   | { readonly kind: "watch"; readonly state: "live" | "lost" };
 
 type Needed = "watch" | "watchPrefixes" | "onEvent";

@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { textOf, utf8 } from "../base/bytes.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 
-/** What is known of a version besides its value. */
+/** The metadata of a version. */
 export interface VersionFacts {
   readonly arn: string;
   readonly name: string;
@@ -51,9 +51,9 @@ export class KeptValue implements Disposable {
 }
 
 export interface Freshness {
-  /** How long ago, in milliseconds, the region said that this is the value. */
+  /** Milliseconds since the server returned this value. */
   readonly ageMs: number;
-  /** Whether it should have been read again, and no node of the region answers. */
+  /** Whether the value has expired and could not be refreshed because no node responds. */
   readonly isStale: boolean;
 }
 
@@ -63,8 +63,8 @@ interface OwnValue {
 }
 
 /**
- * One value, for one user: a copy that the cache does not touch again. `using`, or `dispose`, wipes
- * it; reading it afterwards throws. A text that was read from it is out of anybody's hands.
+ * The caller's own copy of a value. `using` or `dispose()` wipes it, after which reading it throws.
+ * A string that was read from it cannot be wiped.
  */
 export class CachedSecret implements VersionFacts, Freshness, Disposable {
   readonly arn: string;
@@ -87,13 +87,13 @@ export class CachedSecret implements VersionFacts, Freshness, Disposable {
     this.#value = value;
   }
 
-  /** The value, if it was written as text. */
+  /** The value, if it was stored as a string. */
   get secretString(): string | undefined {
     const { kind, bytes } = this.#own();
     return kind === "text" ? textOf(bytes) : undefined;
   }
 
-  /** The value, if it was written as bytes: these very bytes, which end with this object. */
+  /** The value, if it was stored as binary. Not a copy: `dispose()` wipes these bytes. */
   get secretBinary(): Uint8Array | undefined {
     const { kind, bytes } = this.#own();
     return kind === "binary" ? bytes : undefined;

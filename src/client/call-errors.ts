@@ -1,22 +1,22 @@
-// What a call can come to besides an answer, and whether it may be made again.
+// How a call fails, and whether it may be retried.
 import { status, type ServiceError } from "@grpc/grpc-js";
 import type { RefusalCode } from "../contract/errors/errors.ts";
-import { retryWishMs } from "./retry-wish.ts";
+import { google } from "../generated/rpc-status.js";
 
-/** Refusals of the server, and what only a caller can see: nobody answers, or not in our words. */
+/** The server's error codes, and two for failures without a response from Holdfast. */
 export type CallErrorCode = RefusalCode | "unreachable" | "internal_error";
 
 export interface CallErrorFacts {
   readonly code: CallErrorCode;
   /** The name of the AWS exception, such as `ResourceNotFoundException`. */
   readonly awsType: string;
-  /** Absent when no node answered. */
+  /** Undefined if no node responded. */
   readonly requestId: string | undefined;
-  /** Of a denial: what `holdfast access explain` explains it by. */
+  /** For a denial: the ID to pass to `holdfast access explain`. */
   readonly decisionId?: string | undefined;
 }
 
-/** A call that failed. Branch on `code` or `awsType`, never on the message. */
+/** A failed call. Branch on `code` or `awsType`, never on the message. */
 export class HoldfastError extends Error {
   override readonly name = "HoldfastError";
   readonly code: CallErrorCode;
@@ -34,10 +34,8 @@ export class HoldfastError extends Error {
 }
 
 /**
- * What making a call twice would do.
- *
- * `read`: nothing. `token`: nothing either, because the server knows the token again. `once`: it
- * might be done twice, so only a call that was certainly not done is made again.
+ * Whether a call is idempotent. `read`: yes. `token`: yes, because the server deduplicates by its
+ * token. `once`: no, so it is retried only after a failure that guarantees no effect.
  */
 export type Repeatability = "read" | "token" | "once";
 
@@ -160,8 +158,39 @@ function factsOf(error: ServiceError, code: CallErrorCode): CallErrorFacts {
 }
 
 function firstText(error: ServiceError, name: string): string | undefined {
-  // An error that grpc-js makes up itself may come without metadata, whatever its type says.
-  const metadata = error.metadata as ServiceError["metadata"] | undefined;
-  const value = metadata?.get(name)[0];
+  const value = firstValue(error, name);
   return typeof value === "string" ? value : undefined;
+}
+
+function firstValue(error: ServiceError, name: string): unknown {
+  // An error that grpc-js creates itself may lack metadata, despite its type.
+  return (error.metadata as ServiceError["metadata"] | undefined)?.get(name)[0];
+}
+
+/** The longest delay that a server can impose. */
+const longestMs = 60_000;
+
+/**
+ * The delay in the status's `google.rpc.RetryInfo`, in milliseconds, if there is a readable one.
+ */
+export function retryWishMs(error: ServiceError): number | undefined {
+  const bytes = firstValue(error, "grpc-status-details-bin");
+  if (!(bytes instanceof Uint8Array)) return undefined;
+  try {
+    return wishIn(bytes);
+  } catch {
+    // Details are a courtesy: a status without readable ones is still a status.
+    return undefined;
+  }
+}
+
+function wishIn(bytes: Uint8Array): number | undefined {
+  for (const detail of google.rpc.Status.decode(bytes).details) {
+    if (!(detail.type_url ?? "").endsWith("/google.rpc.RetryInfo")) continue;
+    const { retryDelay } = google.rpc.RetryInfo.decode(detail.value ?? new Uint8Array());
+    if (retryDelay === null || retryDelay === undefined) return undefined;
+    const ms = (retryDelay.seconds ?? 0) * 1_000 + (retryDelay.nanos ?? 0) / 1_000_000;
+    return Math.min(Math.max(Math.ceil(ms), 0), longestMs);
+  }
+  return undefined;
 }

@@ -1,12 +1,14 @@
-// One logical call: made on one node, made again on the next when that does no harm, given up when
-// its time is over.
+// Calls to one region: each is sent to one node, retried on another where that is safe, and
+// abandoned at its deadline.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Metadata, type ServiceError } from "@grpc/grpc-js";
+import { assert } from "../base/assert.ts";
 import { backoffMs } from "../base/backoff.ts";
 import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
 import { fromWire, toWire, type Message } from "../base/message-shape.ts";
-import { publicService, type PublicService } from "../base/public-services.ts";
+import { publicService } from "../base/public-services.ts";
+import { operations, type CallName, type StreamName } from "../contract/operations.ts";
 import {
   messageShapes,
   type StatusResponse,
@@ -21,12 +23,11 @@ import {
   type HoldfastError,
   type Repeatability,
 } from "./call-errors.ts";
-import { LeaderSearch } from "./leader-search.ts";
-import { NodeConnection, type UnaryCall } from "./node-connection.ts";
-import { Routes, type ReadRouting } from "./routes.ts";
+import { LeaderSearch, Routes, type ReadRouting } from "./routes.ts";
+import { NodeConnection, type EncodedCall } from "./node-connection.ts";
 import { watchSecrets, type WatchedNode, type WatchOptions } from "./watch.ts";
 
-/** What a client needs of the world. Tests hand in their own. */
+/** The clock, randomness and timer of a client. Tests supply their own. */
 export interface World {
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -51,32 +52,22 @@ export interface CallSettings {
   readonly onAnswer: ((answer: AnswerNote) => void) | undefined;
 }
 
-/** What a node says of an answer besides the answer itself. */
+/** Metadata of a response. */
 export interface AnswerNote {
   readonly method: string;
-  /** `host:port` of the node that gave it. */
+  /** `host:port` of the node that responded. */
   readonly endpoint: string;
   /**
-   * The place in the region's log that it reflects: where a write was applied, or how far the state
-   * had come that was read. Absent for what asks no state.
+   * The Raft log index that the response reflects: where a write was applied, or the state that a
+   * read saw. Undefined for an operation that reads no state.
    */
   readonly index: number | undefined;
 }
 
 export interface LogicalCall {
-  readonly service: PublicService;
-  readonly method: string;
+  readonly method: CallName;
   readonly request: object;
   readonly repeatability: Repeatability;
-}
-
-/** A call that is answered with a stream. */
-export interface StreamCall {
-  readonly service: PublicService;
-  readonly method: string;
-  /** Under its name in the contract, as the reply. */
-  readonly request: { readonly name: string; readonly message: object };
-  readonly reply: string;
 }
 
 interface BegunStream {
@@ -96,7 +87,7 @@ type Failed =
 
 type Attempt<Reply = object> = Answered<Reply> | Failed;
 
-/** How often one logical call has failed, and of that how. */
+/** The failed attempts of one call. */
 interface FailureCounts {
   readonly all: number;
   readonly unreachable: number;
@@ -105,16 +96,16 @@ interface FailureCounts {
 
 const backoff = { firstMs: 50, mostMs: 1_000 };
 const mostAttempts = 12;
-/** Whoever asks too much comes back later, and not often. */
+/** A throttled caller waits longer, and retries less often. */
 const throttleBackoff = { firstMs: 200, mostMs: 5_000 };
 const mostThrottled = 5;
-/** How often each node may be found unreachable before the caller hears of it. */
+/** How often each node may be unreachable before the call fails. */
 const mostRounds = 2;
-/** A node that does not take a connection in this time is passed over. */
+/** A node that accepts no connection in this time is skipped. */
 const connectMs = 1_500;
 
 export class ClientCalls {
-  /** Of the region, where the settings tell it. */
+  /** The region's name, if it is configured. */
   readonly name: string | undefined;
   readonly #settings: CallSettings;
   readonly #world: World;
@@ -150,7 +141,7 @@ export class ClientCalls {
     });
   }
 
-  /** Resolves to the answer; rejects with a `HoldfastError`. */
+  /** Rejects with a `HoldfastError`. */
   async call(call: LogicalCall): Promise<object> {
     requireSendable(this.#settings.token);
     const end = this.#world.clock.monotonicMs() + this.#settings.deadlineMs;
@@ -173,22 +164,17 @@ export class ClientCalls {
   }
 
   /**
-   * The messages of one call, which is made on another node only while nothing has come yet. Throws
-   * a `HoldfastError`. Nothing but the connection's own life limits how long it takes.
+   * Retries on another node only until the first message arrives, and has no deadline. Throws a
+   * `HoldfastError`.
    */
-  async *stream({ service, method, request, reply }: StreamCall): AsyncGenerator<object> {
+  async *stream(name: StreamName, request: object): AsyncGenerator<object> {
     requireSendable(this.#settings.token);
-    const shown = {
-      service: publicService(service),
-      method,
-      request: toWire(messageShapes, request.name, request.message),
-      metadata: this.#metadata(),
-    };
+    const call = this.#encode(name, request);
     const failures = { all: 0, unreachable: 0, throttled: 0 };
     for (;;) {
-      const begun = await this.#beginStream(shown);
+      const begun = await this.#beginStream(call);
       if (begun.kind === "reply") {
-        yield* convertedMessages(begun.reply, reply);
+        yield* decodedMessages(name, begun.reply);
         return;
       }
       failures.all += 1;
@@ -200,7 +186,7 @@ export class ClientCalls {
     }
   }
 
-  /** Chooses among the nodes and goes on by itself, until its signal aborts or this is closed. */
+  /** Reconnects to any node until its signal aborts or the client is closed. */
   async *watch(options: WatchOptions): AsyncGenerator<WatchResponse> {
     requireSendable(this.#settings.token);
     const nodes = this.#connections.map((node): WatchedNode => ({
@@ -230,15 +216,8 @@ export class ClientCalls {
     request: object,
     signal: AbortSignal,
   ): AsyncGenerator<WatchResponse> {
-    const messages = node.stream({
-      service: publicService("Watch"),
-      method: "Watch",
-      request: toWire(messageShapes, "WatchRequest", request),
-      metadata: this.#metadata(),
-      signal,
-    });
-    for await (const message of messages) {
-      yield fromWire(messageShapes, "WatchResponse", message);
+    for await (const message of node.stream(this.#encode("Watch", request), signal)) {
+      yield decode("Watch", message);
     }
   }
 
@@ -248,13 +227,15 @@ export class ClientCalls {
       this.#routes.failed(node);
       return { kind: "unreachable", node };
     }
-    const result = await node.call(this.#unaryCall(call, end));
+    // An unresponsive node may use only part of the deadline if another can be tried.
+    const shareMs = call.repeatability === "once" ? Infinity : this.#settings.deadlineMs / 3;
+    const timeoutMs = Math.min(this.#leftMs(end), Math.ceil(shareMs));
+    const result = await node.call(this.#encode(call.method, call.request), timeoutMs);
     if (result.ok) {
       this.#routes.answered(node);
       const { endpoint } = node;
       this.#settings.onAnswer?.({ method: call.method, endpoint, index: result.index });
-      const reply = fromWire(messageShapes, `${call.method}Response`, result.reply);
-      return { kind: "reply", reply };
+      return { kind: "reply", reply: decode(call.method, result.reply) };
     }
     const failure = failureOf(result.error, call.repeatability);
     if (failure.node === "doubtful") this.#routes.failed(node);
@@ -270,7 +251,7 @@ export class ClientCalls {
     );
   }
 
-  /** The nodes are all asked once before anybody waits. */
+  /** Every node is tried once before the first pause. */
   #pauseMs(result: Failed, failures: FailureCounts): number {
     if (result.kind === "unreachable" && failures.all < this.#routes.size) return 0;
     const draw = this.#world.entropy.below(1_000) / 1_000;
@@ -280,28 +261,21 @@ export class ClientCalls {
     return throttle.leastMs + backoffMs(throttleBackoff, failures.throttled, draw);
   }
 
-  /** What a node says of itself, on its own: no repetition, no other node. */
+  /** One node's status, without retries. */
   async #statusOf(node: NodeConnection): Promise<StatusResponse | undefined> {
     if (!(await node.isReady(connectMs))) return undefined;
-    const result = await node.call({
-      service: publicService("Cluster"),
-      method: "Status",
-      request: {},
-      metadata: this.#metadata(),
-      timeoutMs: connectMs,
-    });
-    if (!result.ok) return undefined;
-    return fromWire(messageShapes, "StatusResponse", result.reply) as unknown as StatusResponse;
+    const result = await node.call(this.#encode("Status", {}), connectMs);
+    return result.ok ? (decode("Status", result.reply) as StatusResponse) : undefined;
   }
 
-  /** A stream of which one message has come, or its end: what fails later is not made again. */
-  async #beginStream(shown: Omit<UnaryCall, "timeoutMs">): Promise<Attempt<BegunStream>> {
+  /** Waits for the stream's first message, or its end. */
+  async #beginStream(call: EncodedCall): Promise<Attempt<BegunStream>> {
     const node = this.#routes.choose("read");
     if (!(await node.isReady(connectMs))) {
       this.#routes.failed(node);
       return { kind: "unreachable", node };
     }
-    const rest = node.stream(shown);
+    const rest = node.stream(call);
     try {
       return { kind: "reply", reply: { first: await rest.next(), rest } };
     } catch (error) {
@@ -310,24 +284,13 @@ export class ClientCalls {
     }
   }
 
-  #unaryCall(call: LogicalCall, end: number): UnaryCall {
-    return {
-      service: publicService(call.service),
-      method: call.method,
-      request: toWire(messageShapes, `${call.method}Request`, call.request),
-      metadata: this.#metadata(),
-      // A node that does not answer costs a part of the time, if another may be asked instead.
-      timeoutMs: Math.min(
-        this.#leftMs(end),
-        call.repeatability === "once" ? Infinity : Math.ceil(this.#settings.deadlineMs / 3),
-      ),
-    };
-  }
-
-  #metadata(): Metadata {
+  #encode(name: CallName, request: object): EncodedCall {
+    const { service, method } = operations[name];
+    const definition = publicService(service)[method];
+    assert(definition !== undefined, "proto/ has the RPC of every operation");
     const metadata = new Metadata();
     metadata.set("authorization", `Bearer ${this.#settings.token}`);
-    return metadata;
+    return { definition, request: toWire(messageShapes, `${name}Request`, request), metadata };
   }
 
   #leftMs(end: number): number {
@@ -335,13 +298,17 @@ export class ClientCalls {
   }
 }
 
-async function* convertedMessages(
+function decode(name: CallName, message: Message): object {
+  return fromWire(messageShapes, `${name}Response`, message);
+}
+
+async function* decodedMessages(
+  name: CallName,
   { first, rest }: BegunStream,
-  name: string,
 ): AsyncGenerator<object> {
   try {
     for (let next = first; next.done !== true; next = await rest.next()) {
-      yield fromWire(messageShapes, name, next.value);
+      yield decode(name, next.value);
     }
   } catch (error) {
     throw failureOf(error as ServiceError, "read").error;

@@ -9,15 +9,15 @@ import { maxFileBytes, readFailure, readTextFile } from "../base/text-file.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Which of them is missing or unreadable; the message is a sentence for people. */
+/** A setting is missing or unreadable. */
 export class SettingsError extends Error {
   override readonly name = "SettingsError";
 }
 
 /**
- * Reads the settings. `HOLDFAST_CA_FILE` may be absent: the system's authorities are trusted then.
- *
- * Throws a `SettingsError` that names the setting and says what was expected.
+ * Reads the client's options from HOLDFAST_ENDPOINT, HOLDFAST_TOKEN, and optionally
+ * HOLDFAST_CA_FILE, HOLDFAST_REGION and HOLDFAST_OTHER_REGIONS. Throws a `SettingsError` that names
+ * the setting.
  */
 export function optionsFromEnvironment(environment: Environment): ClientOptions {
   const files = (environment["HOLDFAST_OTHER_REGIONS"] ?? "").split(":").filter(Boolean);

@@ -21,17 +21,10 @@ export interface Trust {
   readonly ca: string | undefined;
 }
 
-export interface UnaryCall {
-  readonly service: ServiceDefinition;
-  readonly method: string;
+export interface EncodedCall {
+  readonly definition: ServiceDefinition[string];
   readonly request: Message;
   readonly metadata: Metadata;
-  readonly timeoutMs: number;
-}
-
-/** A call that is answered with a stream, and cut off when the signal aborts. */
-export interface StreamedCall extends Omit<UnaryCall, "timeoutMs"> {
-  readonly signal?: AbortSignal;
 }
 
 export type UnaryResult =
@@ -118,9 +111,7 @@ export class NodeConnection {
     return true;
   }
 
-  call({ service, method, request, metadata, timeoutMs }: UnaryCall): Promise<UnaryResult> {
-    const definition = service[method];
-    if (definition === undefined) throw new TypeError(`No such method: ${method}`);
+  call({ definition, request, metadata }: EncodedCall, timeoutMs: number): Promise<UnaryResult> {
     return new Promise((resolve) => {
       let answer: Message = {};
       const sent = this.#client.makeUnaryRequest(
@@ -143,15 +134,10 @@ export class NodeConnection {
   }
 
   /** Messages as they come; reads on only as fast as it is asked. Throws a `ServiceError`. */
-  async *stream({
-    service,
-    method,
-    request,
-    metadata,
-    signal,
-  }: StreamedCall): AsyncGenerator<Message> {
-    const definition = service[method];
-    if (definition === undefined) throw new TypeError(`No such method: ${method}`);
+  async *stream(
+    { definition, request, metadata }: EncodedCall,
+    signal?: AbortSignal,
+  ): AsyncGenerator<Message> {
     const { path, requestSerialize, responseDeserialize } = definition;
     const call = this.#client.makeServerStreamRequest(
       path,

@@ -1,5 +1,5 @@
-// What is being read from the region at this moment: once for all who ask for the same, and again
-// if it changed meanwhile.
+// The cache's reads: concurrent requests share one, it is repeated if the secret changes meanwhile,
+// and refreshes after authentication failures are rate limited.
 import type { Clock } from "../base/clock.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import type { ReadCause } from "./cache-settings.ts";
@@ -109,5 +109,37 @@ export class Readings {
       if (!isOutdated || count === mostRequests || this.#isClosed) return { value, isOutdated };
       value[Symbol.dispose]();
     }
+  }
+}
+
+export interface AuthRefreshBounds {
+  /** Between two for one secret, in milliseconds. */
+  readonly everyMs: number;
+  /** For so many secrets within that time, and for no more. */
+  readonly most: number;
+}
+
+export class AuthRefreshes {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #bounds: AuthRefreshBounds;
+  /** The times of the last ones, the oldest first. */
+  readonly #times = new Map<string, number>();
+
+  constructor(clock: Pick<Clock, "monotonicMs">, bounds: AuthRefreshBounds) {
+    this.#clock = clock;
+    this.#bounds = bounds;
+  }
+
+  /** Whether it may be read now; if so, it counts. */
+  take(key: string): boolean {
+    const { everyMs, most } = this.#bounds;
+    const now = this.#clock.monotonicMs();
+    for (const [other, at] of this.#times) {
+      if (now - at < everyMs) break;
+      this.#times.delete(other);
+    }
+    if (this.#times.has(key) || this.#times.size >= most) return false;
+    this.#times.set(key, now);
+    return true;
   }
 }

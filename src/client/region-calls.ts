@@ -1,32 +1,26 @@
-// Which region is asked: the near one, and another where that does not decide about the secret, or
-// does not answer. A secret may get another home at any time, and back.
+// Routes calls on secrets between regions: to the nearest one, or to another if that is down or is
+// not the secret's primary region. The primary can change at any time.
 import { setTimeout as sleep } from "node:timers/promises";
 import { inRegion, regionOf, storedSecretArn, type SecretArn } from "../base/arn.ts";
 import { assert } from "../base/assert.ts";
 import { LruCache } from "../base/lru-cache.ts";
+import { operations } from "../contract/operations.ts";
 import type { DescribeSecretResponse, StatusResponse } from "../generated/public-contract.ts";
 import { finalError, HoldfastError, isOutage, type CallErrorCode } from "./call-errors.ts";
 import type { ClientCalls, LogicalCall } from "./client-calls.ts";
 
 type Region = Pick<ClientCalls, "call" | "name">;
 
-/** What is said of a region itself. Done in another one, it would be something else. */
-const nearOnly: ReadonlySet<string> = new Set([
-  "CreateSecret",
-  "DeleteSecret",
-  "StopReplicationToReplica",
-]);
-
-/** The region serves nothing at the moment. */
+/** The region is unavailable. */
 const down: ReadonlySet<CallErrorCode> = new Set([
   "unreachable",
   "no_leader",
   "timed_out",
   "node_locked",
 ]);
-/** The region could not do it, and has done nothing: another one may. */
+/** The request had no effect, and another region may be able to serve it. */
 const elsewhere: ReadonlySet<CallErrorCode> = new Set(["replica_read_only", ...down]);
-/** Of a region that is only tried: it has no copy, or does not know who asks. */
+/** A fallback region has no replica, or does not know the caller. */
 const notThere: ReadonlySet<CallErrorCode> = new Set([
   ...elsewhere,
   "access_denied",
@@ -45,9 +39,9 @@ function untilNextProbe(): Promise<void> {
 export class RegionCalls {
   readonly #near: Region;
   readonly #others: readonly Region[];
-  /** Of each secret that was changed, the region that did it. */
+  /** For each secret written, the region that accepted the write. */
   readonly #homes = new LruCache<string, Region>(rememberedHomes);
-  /** Asked last, until a call or a probe succeeds there. */
+  /** Tried last, until a call or a probe succeeds there. */
   readonly #down = new Set<Region>();
   readonly #probed = new Set<Region>();
   readonly #pause: () => Promise<void>;
@@ -64,15 +58,16 @@ export class RegionCalls {
     this.#isClosed = true;
   }
 
-  /** Resolves to the answer; rejects with the `HoldfastError` that tells most. */
+  /** Rejects with the most informative `HoldfastError`. */
   call(call: LogicalCall): Promise<object> {
-    if (this.#others.length === 0 || nearOnly.has(call.method)) return this.#near.call(call);
+    const { service, nearOnly = service !== "SecretsManager" } = operations[call.method];
+    if (this.#others.length === 0 || nearOnly) return this.#near.call(call);
     const arn = arnOf(call.request);
     const named = arn && this.#others.find(({ name }) => name === regionOf(arn));
     return this.#callInTurn(call, named ?? this.#near);
   }
 
-  /** `meant`: the region whose secret the caller speaks of. */
+  /** `meant`: the region of the secret that the caller named. */
   async #callInTurn(call: LogicalCall, meant: Region): Promise<object> {
     const written = call.repeatability === "read" ? undefined : secretIdOf(call.request);
     let failure: HoldfastError | undefined;
@@ -111,7 +106,7 @@ export class RegionCalls {
     this.#probed.delete(region);
   }
 
-  /** In the order in which they are asked. */
+  /** In the order in which they are tried. */
   #regionsFor(meant: Region, written: string | undefined): readonly Region[] {
     const home = written === undefined ? undefined : this.#homes.get(written);
     const rank = (region: Region): number => Number(this.#down.has(region));
@@ -121,12 +116,7 @@ export class RegionCalls {
 }
 
 async function isServing(region: Region): Promise<boolean> {
-  const probe = {
-    service: "Cluster",
-    method: "Status",
-    request: {},
-    repeatability: "read",
-  } as const;
+  const probe = { method: "Status", request: {}, repeatability: "read" } as const;
   try {
     const { leader, locked } = (await region.call(probe)) as StatusResponse;
     return leader !== undefined && locked !== true;
@@ -136,7 +126,7 @@ async function isServing(region: Region): Promise<boolean> {
   }
 }
 
-/** Nothing for a change, where the region is not the home of the secret that is meant. */
+/** Undefined for a write to a region that is not the secret's primary. */
 async function callIn(
   region: Region,
   call: LogicalCall,
@@ -152,10 +142,9 @@ async function callIn(
   return mayAsk ? region.call({ ...call, request }) : undefined;
 }
 
-/** Regions may have secrets of one name that have nothing to do with each other. */
+/** Two regions may have unrelated secrets of the same name. */
 async function isHomeFor(region: Region, request: object, { name }: Region): Promise<boolean> {
   const { replicationStatus } = (await region.call({
-    service: "SecretsManager",
     method: "DescribeSecret",
     request: { secretId: secretIdOf(request) },
     repeatability: "read",
@@ -172,7 +161,7 @@ function mayAskOthers(
   return code === "outcome_unknown" ? repeatability === "token" : passed.has(code);
 }
 
-/** A home that does not answer is why all the others refuse. */
+/** An unavailable primary region explains why the others reject a write. */
 function tellingFailure(
   earlier: HoldfastError | undefined,
   last: HoldfastError,

@@ -9,7 +9,7 @@ import type {
   GetSecretValueRequest,
   GetSecretValueResponse,
 } from "../generated/public-contract.ts";
-import { AuthRefreshes } from "./auth-refreshes.ts";
+import { AuthRefreshes, Readings, type FoundValue, type Reading } from "./readings.ts";
 import { CacheShelf, type Asked, type Entry } from "./cache-shelf.ts";
 import {
   settingsOf,
@@ -21,16 +21,15 @@ import { followChanges, type SecretChange, type WatchStep } from "./cache-watch.
 import type { CachedSecret, KeptValue } from "./cached-secret.ts";
 import { HoldfastError, isOutage } from "./call-errors.ts";
 import type { WatchOptions } from "./watch.ts";
-import { Readings, type FoundValue, type Reading } from "./readings.ts";
 
-/** What a cache needs of a client. */
+/** The methods of a client that the cache uses. */
 export interface SecretSource {
   getSecretValue(request: GetSecretValueRequest): Promise<GetSecretValueResponse>;
-  /** Absent: values live out their time. */
+  /** Without it, values are refreshed only when their TTL expires. */
   watch?(options: WatchOptions): AsyncIterable<WatchStep>;
 }
 
-/** What a cache needs of the world. Tests hand in their own. */
+/** The clock, randomness and timer of a cache. Tests supply their own. */
 export interface CacheWorld {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly entropy: Pick<Entropy, "below">;
@@ -51,7 +50,7 @@ const retryBackoff = { firstMs: 1_000, mostMs: 60_000 };
 /** Of the time a value lives, drawn: caches that were filled together do not ask together. */
 const drawnPart = 0.1;
 
-/** Which version; the one labelled AWSCURRENT unless told. */
+/** Selects a version. Default: the one labelled AWSCURRENT. */
 export type Which = Omit<Asked, "secretId">;
 
 export class SecretCache implements Disposable {
@@ -64,7 +63,7 @@ export class SecretCache implements Disposable {
   readonly #closing = new AbortController();
   #isFollowing = false;
 
-  /** Asks nobody yet. Throws a `RangeError` about an option. `world` is for tests. */
+  /** Sends no request yet. Throws a `RangeError` for an invalid option. `world` is for tests. */
   constructor(source: SecretSource, options: CacheOptions = {}, world: CacheWorld = realWorld) {
     this.#source = source;
     this.#settings = settingsOf(options);
@@ -89,19 +88,19 @@ export class SecretCache implements Disposable {
     this.#authRefreshes = new AuthRefreshes(world.clock, { everyMs, most });
   }
 
-  /** How many entries there are; refusals count. */
+  /** The number of entries, including cached errors. */
   get size(): number {
     return this.#shelf.size;
   }
 
-  /** What they weigh: their values, and 512 bytes each for what else is known. */
+  /** The size of the values, plus 512 bytes for each entry. */
   get bytes(): number {
     return this.#shelf.bytes;
   }
 
   /**
-   * The value, from here or from the region, as a copy of the caller's own. Rejects with a
-   * `HoldfastError`; a refusal of the region ends the value that is kept here.
+   * Returns a copy of the value, from the cache or the server. Rejects with a `HoldfastError`; a
+   * definite error from the server evicts the cached value.
    */
   async get(secretId: string, which: Which = {}): Promise<CachedSecret> {
     this.#mustBeOpen();
@@ -125,12 +124,10 @@ export class SecretCache implements Disposable {
   }
 
   /**
-   * Runs `use` with the value; if it fails because the value was not accepted, such as a password
-   * that has just been rotated, reads the secret again and runs `use` once more, if the value is
-   * another one by then. The failure is thrown on if not, or if the secret was read for this reason
-   * a moment ago: a password that is simply wrong must not keep the region busy.
-   *
-   * The value is wiped when `use` is done.
+   * Runs `use` with the value. If it fails to authenticate, as after a rotation, refreshes the
+   * secret and runs `use` once more with the new version. Rethrows the failure if there is no new
+   * version, or if the secret was refreshed for this reason within `authRefreshMs`. The value is
+   * wiped when `use` finishes.
    */
   async withFreshOnAuthFailure<Result>(
     secretId: string,
@@ -148,12 +145,12 @@ export class SecretCache implements Disposable {
     }
   }
 
-  /** Has the secret read again when it is asked for the next time. Takes its name, ARN or id. */
+  /** Makes the next `get` read from the server. Accepts a name or an ARN. */
   invalidate(secretId: string): void {
     this.#outdate({ name: secretId }, "next_time");
   }
 
-  /** Wipes what is kept. Whoever waits is refused, and so is whoever asks from now on. */
+  /** Wipes the cached values. Pending and later calls are rejected. */
   dispose(): void {
     this.#closing.abort();
     this.#shelf[Symbol.dispose]();

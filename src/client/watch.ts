@@ -7,9 +7,9 @@ import type { WatchRequest, WatchResponse } from "../generated/public-contract.t
 import { failureOf, unreachable, type CallErrorCode, type HoldfastError } from "./call-errors.ts";
 import type { World } from "./client-calls.ts";
 
-/** Which secrets, from where on, and until when. */
+/** Selects the secrets to watch, and the position to resume from. */
 export interface WatchOptions extends WatchRequest {
-  /** Ends the watch when it aborts: the iteration is then over, without an error. */
+  /** Aborting it ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
 }
 

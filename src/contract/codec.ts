@@ -1,10 +1,23 @@
-// Requests and answers as AWS JSON 1.1: the body of the AWS endpoint, and what a follower and the
-// leader hand each other. What one node encodes, another decodes to the same value.
-import { utf8 } from "../base/bytes.ts";
-import { decodeMembers } from "./decode-json.ts";
-import { encodeMembers } from "./encode-json.ts";
-import { parseGuardedJson, requestJsonLimits, responseJsonLimits } from "./guarded-json.ts";
+// Requests and responses as AWS JSON 1.1, which the AWS-compatible endpoint and forwarding to the
+// leader both use. As in AWS, unknown fields are ignored, `null` means absent, and a timestamp has
+// three decimals. Decoding checks types only; validate-request.ts checks the limits.
+import { utf8, jsonText } from "../base/bytes.ts";
+import { epochMs } from "../base/ids.ts";
+import {
+  malformed,
+  parseGuardedJson,
+  requestJsonLimits,
+  responseJsonLimits,
+} from "./guarded-json.ts";
 import { operations, type DraftOf, type OperationName, type ResponseOf } from "./operations.ts";
+import {
+  namedMembers,
+  type ListShape,
+  type MapShape,
+  type Members,
+  type Shape,
+  type StructureShape,
+} from "./shape.ts";
 
 /** Refuses with malformed_request; nothing is validated yet (see validate-request.ts). */
 export function decodeRequest<Name extends OperationName>(
@@ -44,4 +57,216 @@ export function responseText<Name extends OperationName>(
   response: ResponseOf<Name>,
 ): string {
   return encodeMembers(response, operations[operation].output);
+}
+
+type Structure = Readonly<Record<string, unknown>>;
+
+const halfSurrogate = /\p{Surrogate}/u;
+
+/** Reads the members of a JSON object; `path` is where it stands, for the refusal. */
+function decodeMembers(json: unknown, members: Members, path: string): Structure {
+  const source = objectAt(json, path);
+  const decoded: Record<string, unknown> = {};
+  for (const { name, awsName, shape } of namedMembers(members)) {
+    const value = Object.hasOwn(source, awsName) ? source[awsName] : undefined;
+    if (value === undefined || value === null) continue;
+    decoded[name] = decodeValue(value, shape, `${path}/${awsName}`);
+  }
+  return decoded;
+}
+
+function decodeValue(json: unknown, shape: Shape, path: string): unknown {
+  if (shape.kind === "structure") return decodeMembers(json, shape.members, path);
+  if (shape.kind === "list") {
+    if (!Array.isArray(json)) throw wrongType(path, "a list");
+    return json.map((item) => decodeValue(item, shape.item, path));
+  }
+  if (shape.kind === "map") {
+    return new Map(
+      Object.entries(objectAt(json, path)).map(([key, value]) => [
+        textAt(key, path),
+        decodeValue(value, shape.value, path),
+      ]),
+    );
+  }
+  return decodeScalar(json, shape, path);
+}
+
+type ScalarShape = Exclude<Shape, ListShape | MapShape | StructureShape>;
+
+function decodeScalar(json: unknown, shape: ScalarShape, path: string): unknown {
+  switch (shape.kind) {
+    case "string":
+    case "enum":
+      return textAt(json, path);
+    case "blob":
+      return blobAt(json, path);
+    case "boolean":
+      if (typeof json !== "boolean") throw wrongType(path, "a boolean");
+      return json;
+    case "integer":
+      return integerAt(json, path);
+    case "timestamp":
+      return timestampAt(json, path);
+  }
+}
+
+function objectAt(json: unknown, path: string): Structure {
+  if (typeof json !== "object" || json === null || Array.isArray(json)) {
+    throw wrongType(path, "an object");
+  }
+  return json as Structure;
+}
+
+/** Half a surrogate pair has no UTF-8: the value would not be the same when it is read again. */
+function textAt(json: unknown, path: string): string {
+  if (typeof json !== "string") throw wrongType(path, "a string");
+  if (halfSurrogate.test(json)) throw wrongType(path, "a string of whole characters");
+  return json;
+}
+
+/** Strict: the one way to write these bytes in base64 (RFC 4648 section 4), or a refusal. */
+function blobAt(json: unknown, path: string): Uint8Array {
+  const text = textAt(json, path);
+  const bytes = Buffer.alloc(Buffer.byteLength(text, "base64"));
+  const length = bytes.write(text, "base64");
+  if (bytes.toString("base64", 0, length) !== text) throw wrongType(path, "base64");
+  // Unpooled and the caller's own, so that it can be wiped.
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+}
+
+function integerAt(json: unknown, path: string): number {
+  if (typeof json !== "number" || !Number.isSafeInteger(json)) {
+    throw wrongType(path, "a whole number");
+  }
+  // There is one zero, whichever sign it was written with.
+  return json + 0;
+}
+
+function timestampAt(json: unknown, path: string): unknown {
+  const millis = typeof json === "number" ? Math.round(json * 1000) : NaN;
+  if (!Number.isSafeInteger(millis) || millis < 0) throw wrongType(path, "a time");
+  return epochMs(millis);
+}
+
+function wrongType(path: string, expected: string): ReturnType<typeof malformed> {
+  return malformed(`The value at '${path}' is not ${expected}.`);
+}
+
+function encodeMembers(value: Structure, members: Members): string {
+  let written = "";
+  for (const { name, awsName, shape } of namedMembers(members)) {
+    const content = value[name];
+    if (content === undefined) continue;
+    written += `${written === "" ? "" : ","}"${awsName}":${encodeValue(content, shape)}`;
+  }
+  return `{${written}}`;
+}
+
+function encodeValue(value: unknown, shape: Shape): string {
+  if (shape.kind === "structure") return encodeMembers(value as Structure, shape.members);
+  if (shape.kind === "list") {
+    const items = (value as readonly unknown[]).map((item) => encodeValue(item, shape.item));
+    return `[${items.join(",")}]`;
+  }
+  if (shape.kind === "map") {
+    const entries = [...(value as ReadonlyMap<string, unknown>)].map(
+      ([key, item]) => `${JSON.stringify(key)}:${encodeValue(item, shape.value)}`,
+    );
+    return `{${entries.join(",")}}`;
+  }
+  return encodeScalar(value, shape.kind);
+}
+
+type ScalarKind = Exclude<Shape["kind"], "list" | "map" | "structure">;
+
+function encodeScalar(value: unknown, kind: ScalarKind): string {
+  switch (kind) {
+    case "string":
+    case "enum":
+      return jsonText(value as string);
+    case "boolean":
+      return JSON.stringify(value);
+    case "blob":
+      return `"${base64(value as Uint8Array)}"`;
+    case "integer":
+      if (!Number.isSafeInteger(value)) throw malformed("A number is not a whole number.");
+      return String(value);
+    case "timestamp":
+      return seconds(value as number);
+  }
+}
+
+/** More than any number or date takes, with the signs around it. */
+const scalarBytesMost = 32;
+/** Of one UTF-16 unit, as `\u0001`; base64 takes less for a byte. */
+const escapeBytes = 6;
+
+/** No less than the UTF-8 of what `encodeMembers` writes, found without writing anything. */
+export function membersBytesMost(value: Structure, members: Members): number {
+  let bytes = scalarBytesMost;
+  for (const { name, awsName, shape } of namedMembers(members)) {
+    const content = value[name];
+    if (content !== undefined) bytes += awsName.length + valueBytesMost(content, shape);
+  }
+  return bytes;
+}
+
+function valueBytesMost(value: unknown, shape: Shape): number {
+  if (shape.kind === "structure") return membersBytesMost(value as Structure, shape.members);
+  let bytes = scalarBytesMost;
+  if (shape.kind === "list") {
+    for (const item of value as readonly unknown[]) bytes += valueBytesMost(item, shape.item);
+  } else if (shape.kind === "map") {
+    for (const [key, item] of value as ReadonlyMap<string, unknown>) {
+      bytes += escapeBytes * key.length + valueBytesMost(item, shape.value);
+    }
+  } else if (typeof value === "string" || value instanceof Uint8Array) {
+    bytes += escapeBytes * value.length;
+  }
+  return bytes;
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("base64");
+}
+
+function seconds(millis: number): string {
+  const whole = Math.floor(millis / 1000);
+  return `${whole}.${String(millis - whole * 1000).padStart(3, "0")}`;
+}
+
+/**
+ * As JSON, which is the longer of the two encodings. With the token beside them the parts stay
+ * below 3 MiB: a gRPC client takes 4 MiB unless told otherwise.
+ */
+const roomBytes = 3 * 1024 * 1024 - 16 * 1024;
+
+/** Limits the size of a page. Items are encoded to measure them only when an estimate is too high. */
+export class AnswerRoom<Name extends OperationName> {
+  readonly #operation: Name;
+  readonly #unmeasured: ResponseOf<Name>[] = [];
+  #estimatedBytes = 0;
+  #measuredBytes = 0;
+
+  constructor(operation: Name) {
+    this.#operation = operation;
+  }
+
+  /**
+   * Whether a part, given as an answer of its own, fits beside those before it. The first always
+   * does: the model bounds its texts.
+   */
+  takes(part: ResponseOf<Name>): boolean {
+    this.#unmeasured.push(part);
+    this.#estimatedBytes += membersBytesMost(part, operations[this.#operation].output);
+    if (this.#estimatedBytes <= roomBytes) return true;
+
+    for (const each of this.#unmeasured.splice(0)) {
+      const json = encodeResponse(this.#operation, each);
+      this.#measuredBytes += json.length;
+      json.fill(0);
+    }
+    return this.#measuredBytes <= roomBytes;
+  }
 }

@@ -40,7 +40,10 @@ export interface Row<Input extends string = string, Output extends string = stri
    * Default: `once` for a write, otherwise `read`.
    */
   readonly retry?: "read" | "token" | "token_with_value" | "once";
-  /** The client never sends it to another region, where it would mean something else. */
+  /**
+   * The client sends it only to the nearest region, because it would mean something else in
+   * another. This holds anyway for every service but SecretsManager.
+   */
   readonly nearOnly?: true;
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { AuthRefreshes } from "../../src/client/auth-refreshes.ts";
+import { AuthRefreshes } from "../../src/client/readings.ts";
 import { SetClock } from "../support/set-clock.ts";
 
 describe("AuthRefreshes", () => {

@@ -58,8 +58,9 @@ describe("HoldfastClient", () => {
     const methods = Object.getOwnPropertyNames(HoldfastClient.prototype).filter(
       // Streams are tested by themselves: test/cli/backup.test.ts, test/client/watch.test.ts.
       (name) =>
-        !["constructor", "close", "clusterStatus", "createBackup", "watch"].includes(name) &&
-        !Object.hasOwn(namedByOperation, name),
+        !["constructor", "close", "clusterStatus", "status", "createBackup", "watch"].includes(
+          name,
+        ) && !Object.hasOwn(namedByOperation, name),
     );
 
     for (const method of methods) {
@@ -70,7 +71,14 @@ describe("HoldfastClient", () => {
 
     const called = seen.map((operation) => operation.charAt(0).toLowerCase() + operation.slice(1));
     assert.deepEqual(called, methods);
-    const services = ["SecretsManager", "Cluster", "Rotation"] as const;
+    const services = [
+      "SecretsManager",
+      "Cluster",
+      "Rotation",
+      "Keys",
+      "Access",
+      "Regions",
+    ] as const;
     const operations = services.flatMap((name) => Object.keys(publicService(name)));
     assert.deepEqual([...seen, "Status"].sort(), [...operations, "RecreateSecret"].sort());
   });
@@ -94,11 +102,25 @@ describe("HoldfastClient", () => {
     });
   }
 
+  it("has every operation on keys under `keys`, too", async () => {
+    const seen: string[] = [];
+    await using region = await serveRegion((operation) => {
+      seen.push(operation);
+      return Promise.resolve({});
+    });
+    using client = clientOf([region]);
+
+    for (const method of Object.values(client.keys)) await method({} as never);
+
+    assert.deepEqual(seen.sort(), Object.keys(publicService("Keys")).sort());
+  });
+
   it("shows the status of a node", async () => {
     const status = { nodeId: "n1", term: 7, locked: false, members: [{ nodeId: "n1" }] };
     await using region = await serveRegion(() => Promise.resolve({}), { status });
     using client = clientOf([region]);
 
+    assert.deepEqual(await client.status(), status);
     assert.deepEqual(await client.clusterStatus(), status);
   });
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { LeaderSearch } from "../../src/client/leader-search.ts";
+import { LeaderSearch } from "../../src/client/routes.ts";
 import type { StatusResponse } from "../../src/generated/public-contract.ts";
 import { SetClock } from "../support/set-clock.ts";
 

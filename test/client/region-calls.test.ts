@@ -40,9 +40,9 @@ class Region {
   }
 }
 
-function write(method = "PutSecretValue"): LogicalCall {
+function write(method: LogicalCall["method"] = "PutSecretValue"): LogicalCall {
   const request = { secretId: "db", secretString: "x" };
-  return { service: "SecretsManager", method, request, repeatability: "token" };
+  return { method, request, repeatability: "token" };
 }
 
 const read: LogicalCall = { ...write("GetSecretValue"), repeatability: "read" };
@@ -163,7 +163,7 @@ describe("calls to the regions of a fleet", () => {
     const other = new Region();
     const calls = new RegionCalls(new Region("unreachable"), [other]);
 
-    for (const method of ["CreateSecret", "DeleteSecret", "StopReplicationToReplica"]) {
+    for (const method of ["CreateSecret", "DeleteSecret", "StopReplicationToReplica"] as const) {
       await assert.rejects(calls.call(write(method)), isRefused("unreachable"));
     }
     assert.equal(other.asked, 0);

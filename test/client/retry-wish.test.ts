@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { Metadata, status, type ServiceError } from "@grpc/grpc-js";
 import { describe, it } from "mocha";
-import { failureOf } from "../../src/client/call-errors.ts";
-import { retryWishMs } from "../../src/client/retry-wish.ts";
+import { failureOf, retryWishMs } from "../../src/client/call-errors.ts";
 import { google } from "../../src/generated/rpc-status.js";
 
 interface Delay {

@@ -9,9 +9,9 @@ import {
   decodeResponse,
   encodeRequest,
   encodeResponse,
+  membersBytesMost,
 } from "../../src/contract/codec.ts";
-import { membersBytesMost } from "../../src/contract/encode-json.ts";
-import { secretOperationNames, operations } from "../../src/contract/operations.ts";
+import { operations, secretOperationNames } from "../../src/contract/operations.ts";
 import { valuesOfMembers } from "./shape-values.ts";
 
 describe("codec", () => {

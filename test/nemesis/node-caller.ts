@@ -92,13 +92,10 @@ export class NodeCaller implements Disposable {
       if (this.#connection?.made === connection) this.#forget();
       return { kind: "refused", code: "unreachable" };
     }
-    const result = await connection.call({
-      service: publicService(service),
-      method,
-      request: toWire(messageShapes, `${method}Request`, request),
-      metadata: this.#metadata,
-      timeoutMs: Math.max(end - performance.now(), 1),
-    });
+    const definition = publicService(service)[method];
+    if (definition === undefined) throw new TypeError(`No such method: ${method}`);
+    const message = toWire(messageShapes, `${method}Request`, request);
+    const result = await connection.call({ definition, request: message, metadata: this.#metadata }, Math.max(end - performance.now(), 1));
     if (!result.ok) return failureOf(result.error);
     const reply = fromWire(messageShapes, `${method}Response`, result.reply);
     return { kind: "reply", reply, index: result.index };

@@ -9,7 +9,7 @@ import {
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { lookUpBehindBarrier } from "./find-secret.ts";
 import { callWith, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
-import { AnswerRoom } from "../../contract/answer-room.ts";
+import { AnswerRoom } from "../../contract/codec.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../page-token.ts";
 import { readVersion } from "./read-secret.ts";

@@ -1,6 +1,6 @@
 // ListSecrets and ListSecretVersionIds, and the validation of filters.
 import { withMembers, without } from "../../base/objects.ts";
-import { AnswerRoom } from "../../contract/answer-room.ts";
+import { AnswerRoom } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { keyArn } from "../../keys/key-name.ts";
