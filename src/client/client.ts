@@ -87,14 +87,14 @@ interface Retriable {
 
 const defaultDeadlineMs = 10_000;
 
-// oxlint-disable-next-line typescript/no-empty-object-type -- the class's static block defines them
+/* oxlint-disable typescript/no-unsafe-declaration-merging -- the static block defines them */
+// oxlint-disable-next-line typescript/no-empty-object-type
 export interface HoldfastClient extends OperationMethods {}
 
 /**
  * Every method rejects with a `HoldfastError`, and retries only where that cannot apply a write
  * twice. Dates are milliseconds since the Unix epoch.
  */
-// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- as above
 export class HoldfastClient implements Disposable {
   readonly #near: ClientCalls;
   readonly #others: readonly ClientCalls[];
@@ -105,9 +105,9 @@ export class HoldfastClient implements Disposable {
 
   static {
     for (const name of callNames.filter((each) => !operations[each].isStream)) {
-      const value = function (this: HoldfastClient, request?: object): Promise<object> {
+      function value(this: HoldfastClient, request?: object): Promise<object> {
         return this.#call(name, request);
-      };
+      }
       const asMethod = { value, writable: true, configurable: true };
       Object.defineProperty(this.prototype, methodName(name), asMethod);
     }

@@ -242,7 +242,7 @@ function seconds(millis: number): string {
  */
 const roomBytes = 3 * 1024 * 1024 - 16 * 1024;
 
-/** Limits the size of a page. Items are encoded to measure them only when an estimate is too high. */
+/** Limits the size of a page. Items are encoded only when an estimate is too high. */
 export class AnswerRoom<Name extends OperationName> {
   readonly #operation: Name;
   readonly #unmeasured: ResponseOf<Name>[] = [];

@@ -4,15 +4,11 @@ import { systemEntropy } from "../base/entropy.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import { checkHandlers } from "../rotation/check-rotation.ts";
 import { functionAt } from "../rotation/function-at.ts";
-import { accessHandlers } from "../services/access/access-handlers.ts";
 import { AccessNotes } from "../services/access-notes.ts";
 import { accessOn } from "../services/authorization/authorization.ts";
-import { memberHandlers } from "../services/cluster/change-members.ts";
-import { keyHandlers } from "../services/keys/key-handlers.ts";
 import { nodeHandlers } from "../services/upkeep/node-handlers.ts";
 import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
-import { rotationHandlers } from "../services/rotation/rotation-handlers.ts";
-import { secretHandlers } from "../services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../services/dispatch/handlers.ts";
 import type { Handlers } from "../services/operation-call.ts";
 import type { Configuration } from "./config/config.ts";
 import { functionRules } from "./config/function-section.ts";
@@ -47,12 +43,8 @@ export function handlersOf({
   functionRules: rules,
 }: Pick<ServiceParts, "functionRules">): Handlers {
   return {
-    ...secretHandlers,
-    ...keyHandlers,
-    ...rotationHandlers,
+    ...serviceHandlers,
     ...checkHandlers((place) => functionAt(place, rules)),
-    ...memberHandlers,
-    ...accessHandlers,
     ...nodeHandlers,
   };
 }

@@ -1,9 +1,8 @@
 // The node that changed requests are shown to: a real dispatcher over a real state machine with
 // real keys, and with the secrets that the corpus speaks of.
-import { memberHandlers } from "../../src/services/cluster/change-members.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import type { DraftOf, SecretOperationName } from "../../src/contract/operations.ts";
-import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import { callerOf, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
 import { Chance } from "./chance.ts";
 import { canary } from "./corpus.ts";
@@ -20,7 +19,7 @@ export async function fuzzNode(): Promise<FuzzNode> {
   const chance = new Chance(1, 1);
   // The chance of the service's tests takes a hash for each number, and a password takes thousands.
   const entropy = { ...node.parts.entropy, below: (limit: number) => chance.below(limit) };
-  const handlers = { ...secretHandlers, ...memberHandlers };
+  const handlers = serviceHandlers;
   const dispatcher = new Dispatcher({ ...node.parts, entropy }, handlers);
   await prepare(node);
   const pages = [

@@ -8,7 +8,7 @@ import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
-import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import type { AwsAnswer } from "../conformance/aws-answer.ts";
 import { administrator } from "../services/service-node.ts";
 import { servicePartsOf } from "../support/service-parts.ts";
@@ -230,7 +230,7 @@ class SimulatedNodes implements ServiceUnderTest {
       },
       smallLimits,
     );
-    const dispatcher = new Dispatcher(parts, secretHandlers);
+    const dispatcher = new Dispatcher(parts, serviceHandlers);
     this.#served.set(node.id, { group, keys, dispatcher, mourners: new Set() });
   }
 

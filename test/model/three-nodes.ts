@@ -9,7 +9,7 @@ import { SecretKey } from "../../src/crypto/secret-key.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
-import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import type { AwsAnswer } from "../conformance/aws-answer.ts";
 import { openKeys } from "../consensus/open-keys.ts";
 import { cluster, region as regionName, RunningRegion, soon } from "../consensus/running-region.ts";
@@ -141,7 +141,7 @@ class ThreeNodes implements ServiceUnderTest {
       },
       smallLimits,
     );
-    this.#served.set(id, { keys, dispatcher: new Dispatcher(parts, secretHandlers) });
+    this.#served.set(id, { keys, dispatcher: new Dispatcher(parts, serviceHandlers) });
   }
 
   /** Every node that runs has the region's keys, and all follow one leader. */

@@ -95,7 +95,10 @@ export class NodeCaller implements Disposable {
     const definition = publicService(service)[method];
     if (definition === undefined) throw new TypeError(`No such method: ${method}`);
     const message = toWire(messageShapes, `${method}Request`, request);
-    const result = await connection.call({ definition, request: message, metadata: this.#metadata }, Math.max(end - performance.now(), 1));
+    const result = await connection.call(
+      { definition, request: message, metadata: this.#metadata },
+      Math.max(end - performance.now(), 1),
+    );
     if (!result.ok) return failureOf(result.error);
     const reply = fromWire(messageShapes, `${method}Response`, result.reply);
     return { kind: "reply", reply, index: result.index };

@@ -39,16 +39,13 @@ import {
   type LinkHandler,
 } from "../../src/replication/receiving/link-handlers.ts";
 import type { RegionServiceParts } from "../../src/replication/known-regions.ts";
-import { accessHandlers } from "../../src/services/access/access-handlers.ts";
 import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
-import { keyHandlers } from "../../src/services/keys/key-handlers.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
 import { nodeCaller } from "../../src/services/node-caller.ts";
 import type { DraftOf, OperationName, ResponseOf } from "../../src/contract/operations.ts";
 import { requireNotOnHold, resumeCluster } from "../../src/services/recovery-hold.ts";
-import { rotationHandlers } from "../../src/services/rotation/rotation-handlers.ts";
-import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import { holdPlace, holdRecord } from "../../src/storage/new-cluster.ts";
 import { unsealKeyOf } from "../services/service-node.ts";
 import { keptState, stateFrom, type KeptState } from "../support/kept-state.ts";
@@ -172,13 +169,10 @@ export class RegionInProcess {
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
       fleet.ask(name, ticket.region, { call: "join", request });
     this.#dispatcher = new Dispatcher(this.parts, {
-      ...secretHandlers,
-      ...keyHandlers,
-      ...rotationHandlers,
+      ...serviceHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
       ...protectionHandlers(this.protection),
       ...identityHandlers,
-      ...accessHandlers,
       ...listenerHandlers,
       ResumeCluster: resumeCluster,
     });

@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/base/ids.ts";
 import type { RaftNode } from "../../src/consensus/runtime/raft-node.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
-import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import { openKeys } from "../consensus/open-keys.ts";
 import { cluster, region, RunningRegion, soon } from "../consensus/running-region.ts";
 import { keyInHand } from "../support/key-in-hand.ts";
@@ -48,7 +48,7 @@ class ServedRegion {
         clock: systemClock,
         entropy: systemEntropy,
       });
-      served.#dispatchers.set(id, new Dispatcher(parts, secretHandlers));
+      served.#dispatchers.set(id, new Dispatcher(parts, serviceHandlers));
     }
     return served;
   }

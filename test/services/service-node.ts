@@ -14,14 +14,10 @@ import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
 import type { DraftOf, OperationName, ResponseOf } from "../../src/contract/operations.ts";
 import type { ServiceParts } from "../../src/services/parts.ts";
-import { memberHandlers } from "../../src/services/cluster/change-members.ts";
-import { keyHandlers } from "../../src/services/keys/key-handlers.ts";
 import { nodeHandlers } from "../../src/services/upkeep/node-handlers.ts";
-import { rotationHandlers } from "../../src/services/rotation/rotation-handlers.ts";
 import { checkHandlers } from "../../src/rotation/check-rotation.ts";
 import { functionAt } from "../../src/rotation/function-at.ts";
-import { accessHandlers } from "../../src/services/access/access-handlers.ts";
-import { secretHandlers } from "../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import { keyInHand } from "../support/key-in-hand.ts";
 import { ListedMembership } from "../support/listed-membership.ts";
 import { numberedEntropy } from "../support/numbered-entropy.ts";
@@ -91,12 +87,8 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     limits: { ...usual.limits, ...choices.limits },
   };
   const handlers = {
-    ...secretHandlers,
-    ...rotationHandlers,
-    ...keyHandlers,
-    ...memberHandlers,
+    ...serviceHandlers,
     ...nodeHandlers,
-    ...accessHandlers,
     ...checkHandlers((place) => functionAt(place, parts.functionRules)),
   };
   const dispatcher = new Dispatcher(parts, handlers);

@@ -3,7 +3,7 @@
 import type { ContextKeys } from "../../access/policy-pattern.ts";
 import {
   describeExplanation,
-  explainDecision,
+  explainDecision as explanationOf,
   type Explanation,
 } from "../../access/explain-decision.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -15,7 +15,7 @@ import { questionOf } from "../authorization/question.ts";
 import { standingOf } from "../authorization/known-principals.ts";
 import { supposedQuestions, type SupposedQuestion } from "./supposed-request.ts";
 
-export const explainDecisionById: Handler<"ExplainDecision"> = async (call, { decisionId }) => {
+export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisionId }) => {
   requireAllowed(call, "ExplainDecision", undefined);
   const found = call.parts.access.decisions.find(decisionId);
   if (found === undefined) throw refuseCall("decision_unknown", { decision: decisionId });
@@ -40,7 +40,7 @@ export const testAccess: Handler<"TestAccess"> = async (call, request) => {
     const asking = { asker: { principal, asked }, action, resource };
     const question = questionOf(asking, { known, standing, region, now });
     const context = withGiven(question.request.context, request.context);
-    return explainDecision({ ...question.request, context }, question.policies);
+    return explanationOf({ ...question.request, context }, question.policies);
   };
   const [first, ...others] = questions;
   const decided = explain(first);

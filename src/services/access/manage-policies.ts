@@ -1,5 +1,5 @@
 // The operations on policies: those that several holders may share, and the own ones of each.
-import { lintPolicy } from "../../access/policy-lint.ts";
+import { lintPolicy as findMistakes } from "../../access/policy-lint.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -31,14 +31,14 @@ export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
     else changeHolder(records, target, (holder) => withOwnPolicy(holder, { name, document }));
   });
   if (featureLevel(call.parts.group.view) < lintFeatureLevel) return {};
-  const findings = lintPolicy(document, "identity", policyActions);
+  const findings = findMistakes(document, "identity", policyActions);
   return findings.length === 0 ? {} : { findings };
 };
 
 /** It reads nothing of the region, so every authenticated caller may use it. */
-export const lintPolicyDocument: Handler<"LintPolicy"> = async (_call, request) => {
+export const lintPolicy: Handler<"LintPolicy"> = async (_call, request) => {
   const kind = (request.policyKind ?? "identity") as PolicyKind;
-  return { findings: lintPolicy(request.policyDocument, kind, policyActions) };
+  return { findings: findMistakes(request.policyDocument, kind, policyActions) };
 };
 
 export const describePolicy: Handler<"DescribePolicy"> = async (call, request) => {

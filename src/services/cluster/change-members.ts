@@ -6,18 +6,12 @@ import { nodeId, type NodeId } from "../../base/ids.ts";
 import { numberedNodeId, withAddresses } from "../../contract/join-token.ts";
 import type { ClusterMember, InviteMemberRequest } from "../../generated/public-contract.ts";
 import type { Member } from "../../consensus/membership/region-membership.ts";
-import { resumeCluster } from "../recovery-hold.ts";
 import { isUsed } from "../../machine/membership.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { readAuthority } from "../region-authority.ts";
-import {
-  requireAllowedNow,
-  type Handler,
-  type OperationCall,
-  type Handlers,
-} from "../operation-call.ts";
+import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
 
 /** A quarter of an hour: a newcomer is about to start when somebody asks for its ticket. */
 const defaultLifetimeSeconds = 900;
@@ -40,7 +34,7 @@ export function shownMember({ nodeId: id, standing, addresses, progress }: Membe
   };
 }
 
-const listMembers: Handler<"ListMembers"> = async (call) => {
+export const listMembers: Handler<"ListMembers"> = async (call) => {
   await requireAllowedNow(call, "ListMembers", undefined);
   const { membership, identity } = call.parts;
   const { clusterId, leader, lastIndex, isChanging, members } = membership.members();
@@ -54,7 +48,7 @@ const listMembers: Handler<"ListMembers"> = async (call) => {
   };
 };
 
-const inviteMember: Handler<"InviteMember"> = async (call, request) => {
+export const inviteMember: Handler<"InviteMember"> = async (call, request) => {
   await requireAllowedNow(call, "InviteMember", undefined);
   return invite(call, request);
 };
@@ -94,7 +88,7 @@ function nextNodeId(view: StateView, region: string): NodeId {
   }
 }
 
-const promoteMember: Handler<"PromoteMember"> = async (call, { nodeId: promoted }) => {
+export const promoteMember: Handler<"PromoteMember"> = async (call, { nodeId: promoted }) => {
   await requireAllowedNow(call, "PromoteMember", undefined);
   const { deadlineMs } = call.caller;
   const options = { deadlineMs, replacing: undefined };
@@ -103,7 +97,7 @@ const promoteMember: Handler<"PromoteMember"> = async (call, { nodeId: promoted 
 };
 
 /** A replacement that counts already leaves only the other half to do. */
-const replaceMember: Handler<"ReplaceMember"> = async (
+export const replaceMember: Handler<"ReplaceMember"> = async (
   call,
   { nodeId: replaced, replacementId },
 ) => {
@@ -135,7 +129,7 @@ function requireNotSwapped(old: Member, replacement: Member): void {
   });
 }
 
-const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: removed, force }) => {
+export const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: removed, force }) => {
   await requireAllowedNow(call, "RemoveMember", undefined);
   const { deadlineMs } = call.caller;
   const safety = force === true ? "forced" : "kept";
@@ -143,7 +137,7 @@ const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: removed, fo
   return {};
 };
 
-const transferLeadership: Handler<"TransferLeadership"> = async (call, { nodeId: next }) => {
+export const transferLeadership: Handler<"TransferLeadership"> = async (call, { nodeId: next }) => {
   await requireAllowedNow(call, "TransferLeadership", undefined);
   const { deadlineMs } = call.caller;
   await call.parts.membership.transfer(nodeId(next), { deadlineMs });
@@ -163,13 +157,3 @@ function itself(): RefusedError {
     ],
   });
 }
-
-export const memberHandlers: Handlers = {
-  InviteMember: inviteMember,
-  ListMembers: listMembers,
-  PromoteMember: promoteMember,
-  RemoveMember: removeMember,
-  ReplaceMember: replaceMember,
-  ResumeCluster: resumeCluster,
-  TransferLeadership: transferLeadership,
-};

@@ -9,17 +9,12 @@ import { failed, isOpen } from "../../secrets/rotation-progress.ts";
 import { nextRotationDate, rotationDueAt, unfinishedVersion } from "../../secrets/rotation.ts";
 import { pendingLabel, type SecretRecord, type VersionId } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { requireAllowedNow, type Handler, type Handlers } from "../operation-call.ts";
+import { requireAllowedNow, type Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { findOwnSecret, findSecret } from "../secrets/find-secret.ts";
 import { changeRotation } from "./change-rotation.ts";
 import { withEndByHand } from "./rotation-history.ts";
-import {
-  listRotationFunctions,
-  registerRotationFunction,
-  removeRotationFunction,
-} from "./rotation-registry.ts";
 import { tryAgain } from "./rotation.ts";
 
 const standardPageSize = 100;
@@ -126,13 +121,3 @@ function hasLeftPending({ labels, rotation }: SecretRecord): boolean {
   const run = rotation?.run;
   return run?.state === "cancelled" && labels.get(pendingLabel) === run.versionId;
 }
-
-export const rotationHandlers: Handlers = {
-  AbandonRotation: abandonRotation,
-  DescribeRotation: describeRotation,
-  ListRotationFunctions: listRotationFunctions,
-  ListRotations: listRotations,
-  RegisterRotationFunction: registerRotationFunction,
-  RemoveRotationFunction: removeRotationFunction,
-  RetryRotation: retryRotation,
-};

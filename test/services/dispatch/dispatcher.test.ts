@@ -8,12 +8,13 @@ import { applyCommand } from "../../../src/machine/apply.ts";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { decodeRequest, encodeRequest } from "../../../src/contract/codec.ts";
 import {
-  secretOperationNames,
+  operationsOf,
+  publicOperationNames,
   type DraftOf,
   type OperationName,
 } from "../../../src/contract/operations.ts";
 import { encodePrincipal } from "../../../src/services/principal-codec.ts";
-import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import {
   administrator,
@@ -44,12 +45,15 @@ describe("Dispatcher.call", () => {
     assert.equal(node.group.barriers, 0);
   });
 
-  it("answers every operation of Secrets Manager, and refuses what it was given no handler for", async () => {
+  it("has a handler for every operation, and refuses what it was given no handler for", async () => {
+    // The node adds the handlers that need further dependencies.
+    const elsewhere = [...operationsOf("Regions"), "CheckRotation", "ListAuditHeads"];
     assert.deepEqual(
-      Object.keys(secretHandlers).sort(),
-      [...secretOperationNames, "RecreateSecret"].sort(),
+      [...Object.keys(serviceHandlers), ...elsewhere].sort(),
+      [...publicOperationNames].sort(),
     );
-    const { GetSecretValue } = secretHandlers;
+    const { GetSecretValue } = serviceHandlers;
+    assert.ok(GetSecretValue);
     const lacking = new Dispatcher(node.parts, { GetSecretValue });
 
     await assertRefused(

@@ -8,7 +8,7 @@ import { errorCodes } from "../../../src/services/secrets/batch-get.ts";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { encodeResponse } from "../../../src/contract/codec.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
-import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
 import {
   assertRefused,
   callerOf,
@@ -351,5 +351,5 @@ describe("BatchGetSecretValue", () => {
 });
 
 function watching(authorize: Authorize): Dispatcher {
-  return new Dispatcher({ ...node.parts, authorize }, secretHandlers);
+  return new Dispatcher({ ...node.parts, authorize }, serviceHandlers);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { DraftOf, OperationName } from "../../../src/contract/operations.ts";
-import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
+import { describeSecret } from "../../../src/services/secrets/read-secret.ts";
 import {
   assertRefused,
   serviceNode,
@@ -100,7 +100,7 @@ describe("a SecretId", () => {
     };
     const caller = { principal: stranger, requestId: "r", deadlineMs: 1 };
 
-    await secretHandlers.DescribeSecret({ parts, caller, keyring }, { secretId: "db" });
+    await describeSecret({ parts, caller, keyring }, { secretId: "db" });
 
     assert.deepEqual(asked, [["db", arn]]);
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
-import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
 import {
   assertRefused,
   callerOf,
@@ -110,7 +110,7 @@ describe("CreateSecret with replicas", () => {
     };
 
     await assertRefused(
-      new Dispatcher(watched, secretHandlers).call("CreateSecret", callerOf(node.clock), request),
+      new Dispatcher(watched, serviceHandlers).call("CreateSecret", callerOf(node.clock), request),
       "invalid_replica_region",
     );
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
-import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
 import { policyText, statement } from "../../access/example-policy.ts";
 import {
   assertRefused,
@@ -205,7 +205,7 @@ describe("ValidateResourcePolicy", () => {
           return undefined;
         },
       };
-      const dispatcher = new Dispatcher(watched, secretHandlers);
+      const dispatcher = new Dispatcher(watched, serviceHandlers);
 
       await dispatcher.call("ValidateResourcePolicy", callerOf(node.clock), {
         secretId,

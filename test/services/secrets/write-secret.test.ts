@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
-import { secretHandlers } from "../../../src/services/dispatch/secret-handlers.ts";
+import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
 import {
   assertRefused,
   callerOf,
@@ -191,7 +191,7 @@ describe("CreateSecret", () => {
   it("asks for leave to tag when it is given tags", async () => {
     const asked: string[] = [];
     const watched = { ...node.parts, authorize: keepActions(asked) };
-    const dispatcher = new Dispatcher(watched, secretHandlers);
+    const dispatcher = new Dispatcher(watched, serviceHandlers);
 
     await dispatcher.call("CreateSecret", callerOf(node.clock), {
       name: "db",

@@ -1,0 +1,63 @@
+// Finds the handlers: an export of one of these modules that has an operation's name in camelCase
+// handles that operation. The compiler checks its type. Handlers with further dependencies, such as
+// those of replication/, are returned by a function of their module instead.
+import { publicOperationNames, type PublicOperationName } from "../../contract/operations.ts";
+import * as explainAccess from "../access/explain-access.ts";
+import * as manageCredentials from "../access/manage-credentials.ts";
+import * as manageGroups from "../access/manage-groups.ts";
+import * as manageIdentities from "../access/manage-identities.ts";
+import * as managePolicies from "../access/manage-policies.ts";
+import * as managePrincipals from "../access/manage-principals.ts";
+import * as manageSessions from "../access/manage-sessions.ts";
+import * as changeMembers from "../cluster/change-members.ts";
+import * as resumeCluster from "../recovery-hold.ts";
+import * as keyAliases from "../keys/key-aliases.ts";
+import * as keyLife from "../keys/key-life.ts";
+import * as manageKeys from "../keys/manage-keys.ts";
+import * as rotateKey from "../keys/rotate-key.ts";
+import * as rotationHandlers from "../rotation/rotation-handlers.ts";
+import * as rotationRegistry from "../rotation/rotation-registry.ts";
+import * as rotation from "../rotation/rotation.ts";
+import * as batchGet from "../secrets/batch-get.ts";
+import * as changeSecret from "../secrets/change-secret.ts";
+import * as listSecrets from "../secrets/list-secrets.ts";
+import * as readSecret from "../secrets/read-secret.ts";
+import * as replication from "../secrets/replication.ts";
+import * as resourcePolicy from "../secrets/resource-policy.ts";
+import * as writeSecret from "../secrets/write-secret.ts";
+import type { Handler, Handlers } from "../operation-call.ts";
+
+type Exports = { readonly [Name in PublicOperationName as Uncapitalize<Name>]?: Handler<Name> };
+
+const exported: Exports = {
+  ...explainAccess,
+  ...manageCredentials,
+  ...manageGroups,
+  ...manageIdentities,
+  ...managePolicies,
+  ...managePrincipals,
+  ...manageSessions,
+  ...changeMembers,
+  ...resumeCluster,
+  ...keyAliases,
+  ...keyLife,
+  ...manageKeys,
+  ...rotateKey,
+  ...rotationHandlers,
+  ...rotationRegistry,
+  ...rotation,
+  ...batchGet,
+  ...changeSecret,
+  ...listSecrets,
+  ...readSecret,
+  ...replication,
+  ...resourcePolicy,
+  ...writeSecret,
+};
+
+export const serviceHandlers: Handlers = Object.fromEntries(
+  publicOperationNames.flatMap((name) => {
+    const handler = exported[(name.charAt(0).toLowerCase() + name.slice(1)) as keyof Exports];
+    return handler === undefined ? [] : [[name, handler]];
+  }),
+);
