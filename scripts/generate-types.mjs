@@ -46,7 +46,7 @@ function generatePublic() {
   // Written elsewhere and moved into place: a compiler that runs meanwhile sees whole files only.
   const fresh = freshFolder();
   runTool("@grpc/proto-loader/build/bin/proto-loader-gen-types.js", [
-    // The options of loading at run time are those of src/base/public-services.ts.
+    // The options of loading at run time are those of src/contract/public-services.ts.
     ...["--importFileExtension=.js", "--longs=String", "--enums=String", "--bytes=Buffer"],
     ...["--oneofs", "--grpcLib=@grpc/grpc-js", "--includeDirs=proto", `--outDir=${fresh}`],
     // A file without a service would only add an empty package that the compiler complains of.

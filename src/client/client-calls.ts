@@ -7,7 +7,7 @@ import { backoffMs } from "../base/backoff.ts";
 import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
 import { fromWire, toWire, type Message } from "../base/message-shape.ts";
-import { publicService } from "../base/public-services.ts";
+import { publicService } from "../contract/public-services.ts";
 import { operations, type CallName, type StreamName } from "../contract/operations.ts";
 import {
   messageShapes,

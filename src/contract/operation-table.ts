@@ -221,7 +221,7 @@ export const publicRows: {
   // Keys
   CreateKey: {
     kind: "write",
-    on: "arn",
+    on: "*",
     audit: ["aliasName", "tags"],
     also: { "kms:CreateAlias": "sometimes" },
   },

@@ -104,12 +104,6 @@ export function operationsOf<Service extends ServiceName>(
 }
 
 export const secretOperationNames = operationsOf("SecretsManager");
-export const keyOperationNames = operationsOf("Keys");
-export const clusterOperationNames = operationsOf("Cluster");
-export const backupOperationNames = operationsOf("Backup");
-export const regionOperationNames = operationsOf("Regions");
-export const rotationOperationNames = operationsOf("Rotation");
-export const accessOperationNames = operationsOf("Access");
 
 // Sets, so that a name from the network cannot match a property of `Object.prototype`.
 const secretNames: ReadonlySet<string> = new Set(secretOperationNames);

@@ -9,7 +9,7 @@ import { after, before, describe, it } from "mocha";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { nodeSocketOf } from "../../src/contract/local/node-order.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { rotationFunctionService } from "../../src/base/public-services.ts";
+import { rotationFunctionService } from "../../src/contract/public-services.ts";
 import { askNode } from "../../src/cli/local/operator-socket.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { mintAccessKey, mintToken } from "../../src/crypto/credential-text.ts";

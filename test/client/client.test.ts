@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { once } from "node:events";
 import { inspect } from "node:util";
 import { describe, it } from "mocha";
-import { publicService } from "../../src/base/public-services.ts";
+import { publicService } from "../../src/contract/public-services.ts";
 import { refuseCall, type RefusalCode } from "../../src/contract/errors/errors.ts";
 import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";

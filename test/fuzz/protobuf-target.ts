@@ -2,7 +2,7 @@
 // knows who asks.
 import type { MethodDefinition } from "@grpc/grpc-js";
 import { fromWire, toWire } from "../../src/base/message-shape.ts";
-import { publicService } from "../../src/base/public-services.ts";
+import { publicService } from "../../src/contract/public-services.ts";
 import { messageShapes } from "../../src/generated/public-contract.ts";
 import { RefusedMessage, strict } from "../../src/transport/grpc/methods.ts";
 import { decodeRequest } from "../../src/contract/codec.ts";

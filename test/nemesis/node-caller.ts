@@ -2,7 +2,7 @@
 import { Metadata, status, type ServiceError } from "@grpc/grpc-js";
 import { systemClock } from "../../src/base/clock.ts";
 import { fromWire, toWire, type Message } from "../../src/base/message-shape.ts";
-import { publicService } from "../../src/base/public-services.ts";
+import { publicService } from "../../src/contract/public-services.ts";
 import { NodeConnection } from "../../src/client/node-connection.ts";
 import { messageShapes, type StatusResponse } from "../../src/generated/public-contract.ts";
 import type { NemesisNode } from "./nemesis-node.ts";

@@ -4,7 +4,7 @@ import { documentDigests } from "../../src/replication/document-digests.ts";
 import { repairCopies } from "../../src/replication/sending/repair-copies.ts";
 import type { RowChange } from "../../src/machine/state-view.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
-import { regionOperationNames } from "../../src/contract/operations.ts";
+import { operationsOf } from "../../src/contract/operations.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
 import { addUser, changeUser } from "../services/access/known-user.ts";
 import { assertRefused, stranger } from "../services/service-node.ts";
@@ -294,8 +294,8 @@ describe("the operations on regions", () => {
   };
 
   it("are for those who may, each by its own name", async () => {
-    assert.deepEqual(Object.keys(drafts).sort(), [...regionOperationNames].sort());
-    for (const operation of regionOperationNames) {
+    assert.deepEqual(Object.keys(drafts).sort(), [...operationsOf("Regions")].sort());
+    for (const operation of operationsOf("Regions")) {
       const asked = america.call(operation, drafts[operation], stranger);
       await assertRefused(asked, "access_denied");
     }
@@ -304,7 +304,7 @@ describe("the operations on regions", () => {
   it("are for nobody who was disabled before this node heard of it", async () => {
     const node = { parts: america.parts, clock: fleet.clock };
     const statements = [{ Effect: "Allow", Action: "*", Resource: "*" }];
-    for (const operation of regionOperationNames) {
+    for (const operation of operationsOf("Regions")) {
       const { principal } = await addUser(node, operation, { statements });
       america.group.atNextBarrier(() =>
         changeUser(node, operation, (record) => ({ ...record, disabled: true })),

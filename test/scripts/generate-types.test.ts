@@ -40,6 +40,29 @@ describe("generate-types", function () {
     const bytes = Entry.encode({ index: 1, body: Uint8Array.of(7) }).finish();
     assert.deepEqual(Uint8Array.from(Entry.decode(bytes).body), Uint8Array.of(7));
   });
+
+  it("rejects an annotation that is misspelled, malformed or on the wrong type", async () => {
+    await using folder = await packageCopy();
+    const source = pathToFileURL(join(packageFolder(), "scripts/public-contract-source.mjs"));
+    const { contractSources } = (await import(source.href)) as {
+      readonly contractSources: (folder: string, files: readonly string[]) => object;
+    };
+    for (const [annotation, message] of [
+      ["@lenght 1..9", /GetRequest\.name: @lenght does not apply/],
+      ["@range 1..9", /GetRequest\.name: @range does not apply/],
+      ["@length 9", /GetRequest\.name: expected MIN\.\.MAX/],
+    ] as const) {
+      const proto = `syntax = "proto3"; package holdfast.v1;
+        service Things { rpc Get(GetRequest) returns (GetResponse); }
+        message GetResponse {}
+        message GetRequest {
+          // ${annotation}
+          optional string name = 1;
+        }`;
+      await writeFile(join(folder.path, "things.proto"), proto);
+      assert.throws(() => contractSources(folder.path, ["things.proto"]), message);
+    }
+  });
 });
 
 async function loadCodecs(file: string): Promise<{ readonly Entry: Codec }> {

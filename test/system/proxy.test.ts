@@ -13,7 +13,7 @@ import { connect as connectTls } from "node:tls";
 import { after, before, describe, it } from "mocha";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
-import { publicService } from "../../src/base/public-services.ts";
+import { publicService } from "../../src/contract/public-services.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { searchAudit } from "../../src/node/offline/search-audit.ts";
 import { nginxProgram, startNginx } from "../support/nginx-server.ts";

@@ -3,7 +3,7 @@ import { Client, credentials, status, type ServiceError, type StatusObject } fro
 import type { LookupAddress } from "node:dns";
 import { checkServerIdentity, rootCertificates } from "node:tls";
 import { assert } from "../../base/assert.ts";
-import { rotationFunctionService } from "../../base/public-services.ts";
+import { rotationFunctionService } from "../../contract/public-services.ts";
 import { serverNameOf } from "../../base/host-and-port.ts";
 import type { FunctionAddress } from "../../services/function-address.ts";
 import { RotationError, type RotationFailure } from "../functions/rotation-function.ts";

@@ -21,25 +21,20 @@ export interface SupposedQuestion {
 
 type SupposedRequest = Pick<RequestOf<"TestAccess">, "action" | "context" | "resource">;
 
-/** What is asked for besides, of a request that gives tags. */
-const taggingActions: ReadonlyMap<string, string> = new Map([
-  ["secretsmanager:CreateSecret", "secretsmanager:TagResource"],
-  ["sts:AssumeRole", "sts:TagSession"],
-]);
-
 /** At least one. Throws `validation_failed` for an action that there is not. */
 export function supposedQuestions(
   call: OperationCall,
   { action: text, resource: named, context = [] }: SupposedRequest,
 ): readonly [SupposedQuestion, ...SupposedQuestion[]] {
-  const { action, about } = requireAction(text);
+  const { action, about, also = {} } = requireAction(text);
   const isAboutNothing = about === "nothing" || named === undefined || named === "*";
   const resource = isAboutNothing ? undefined : supposedResource(call, action, named);
   const asked = { tags: tagsIn(context) };
-  const tagging = asked.tags && taggingActions.get(action);
   const first = { action, resource, asked };
-  const keyQuestions = questionsOfKeys(call, first, context);
-  return [first, ...(tagging ? [{ ...first, action: tagging }] : []), ...keyQuestions];
+  const further = Object.entries(also)
+    .filter(([, when]) => when === "always" || (when === "tags" && asked.tags !== undefined))
+    .map(([other]) => ({ ...first, action: other }));
+  return [first, ...further, ...questionsOfKeys(call, first, context)];
 }
 
 /** A secret under a key of its own is read and written only by who may use that key. */

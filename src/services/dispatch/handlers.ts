@@ -10,11 +10,11 @@ import * as managePolicies from "../access/manage-policies.ts";
 import * as managePrincipals from "../access/manage-principals.ts";
 import * as manageSessions from "../access/manage-sessions.ts";
 import * as changeMembers from "../cluster/change-members.ts";
-import * as resumeCluster from "../recovery-hold.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-life.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
 import * as rotateKey from "../keys/rotate-key.ts";
+import * as recoveryHold from "../recovery-hold.ts";
 import * as rotationHandlers from "../rotation/rotation-handlers.ts";
 import * as rotationRegistry from "../rotation/rotation-registry.ts";
 import * as rotation from "../rotation/rotation.ts";
@@ -38,11 +38,11 @@ const exported: Exports = {
   ...managePrincipals,
   ...manageSessions,
   ...changeMembers,
-  ...resumeCluster,
   ...keyAliases,
   ...keyLife,
   ...manageKeys,
   ...rotateKey,
+  ...recoveryHold,
   ...rotationHandlers,
   ...rotationRegistry,
   ...rotation,

@@ -7,7 +7,7 @@ import type { MethodDefinition, ServiceDefinition } from "@grpc/grpc-js";
 import { join } from "node:path";
 import protobuf from "protobufjs";
 import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
-import { publicPackage, publicService } from "../../base/public-services.ts";
+import { publicPackage, publicService } from "../../contract/public-services.ts";
 import { packageFolder } from "../../base/package-folder.ts";
 import { encodeAs } from "../../storage/codecs/internal-codec.ts";
 import type { UnaryName } from "../../api/pipeline.ts";

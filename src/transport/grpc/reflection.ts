@@ -3,7 +3,7 @@ import { loadSync, type PackageDefinition } from "@grpc/proto-loader";
 import { ReflectionService } from "@grpc/reflection";
 import { protoPath as healthProtoPath } from "grpc-health-check";
 import descriptor from "protobufjs/ext/descriptor.js";
-import { publicPackage } from "../../base/public-services.ts";
+import { publicPackage } from "../../contract/public-services.ts";
 
 interface FileDescriptor {
   readonly name: string;

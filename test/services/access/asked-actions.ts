@@ -1,130 +1,40 @@
-// What policies are asked about when somebody calls an operation, written down by hand: a rule that
-// was read from the code would agree with it whatever it does. An operation without a row does not
-// compile.
-import type { PublicOperationName } from "../../../src/contract/operations.ts";
+// The action that each RPC is authorized as, by rules that do not read the authorization columns
+// of the table of operations: a rule taken from them would agree with them whatever they say.
+import {
+  callNames,
+  operations,
+  type CallName,
+  type PublicOperationName,
+} from "../../../src/contract/operations.ts";
 
-/** Those with a service of their own come besides. */
+/** The names of the RPCs. */
 export type AskedName = PublicOperationName | "Create" | "Status" | "Watch";
 
-/** `anybody`: whoever proves who they are is answered. `secret`: its tags and policy have a say. */
+/** `anybody`: any authenticated caller is served. `secret`: its tags and resource policy count. */
 type Row = readonly [action: string, about: "anybody" | "nothing" | "secret"];
 
-export const askedActions: Readonly<Record<AskedName, Row>> = {
-  BatchGetSecretValue: ["secretsmanager:BatchGetSecretValue", "nothing"],
-  CancelRotateSecret: ["secretsmanager:CancelRotateSecret", "secret"],
-  CreateSecret: ["secretsmanager:CreateSecret", "nothing"],
-  DeleteResourcePolicy: ["secretsmanager:DeleteResourcePolicy", "secret"],
-  DeleteSecret: ["secretsmanager:DeleteSecret", "secret"],
-  DescribeSecret: ["secretsmanager:DescribeSecret", "secret"],
-  GetRandomPassword: ["secretsmanager:GetRandomPassword", "nothing"],
-  GetResourcePolicy: ["secretsmanager:GetResourcePolicy", "secret"],
-  GetSecretValue: ["secretsmanager:GetSecretValue", "secret"],
-  ListSecrets: ["secretsmanager:ListSecrets", "nothing"],
-  ListSecretVersionIds: ["secretsmanager:ListSecretVersionIds", "secret"],
-  PutResourcePolicy: ["secretsmanager:PutResourcePolicy", "secret"],
-  PutSecretValue: ["secretsmanager:PutSecretValue", "secret"],
-  RemoveRegionsFromReplication: ["secretsmanager:RemoveRegionsFromReplication", "secret"],
-  ReplicateSecretToRegions: ["secretsmanager:ReplicateSecretToRegions", "secret"],
-  RestoreSecret: ["secretsmanager:RestoreSecret", "secret"],
-  RotateSecret: ["secretsmanager:RotateSecret", "secret"],
-  StopReplicationToReplica: ["secretsmanager:StopReplicationToReplica", "secret"],
-  TagResource: ["secretsmanager:TagResource", "secret"],
-  UntagResource: ["secretsmanager:UntagResource", "secret"],
-  UpdateSecret: ["secretsmanager:UpdateSecret", "secret"],
-  UpdateSecretVersionStage: ["secretsmanager:UpdateSecretVersionStage", "secret"],
-  ValidateResourcePolicy: ["secretsmanager:ValidateResourcePolicy", "secret"],
-  AbandonRotation: ["holdfast:AbandonRotation", "secret"],
-  CheckRotation: ["holdfast:CheckRotation", "secret"],
-  DescribeRotation: ["holdfast:DescribeRotation", "secret"],
-  ListRotationFunctions: ["holdfast:ListRotationFunctions", "nothing"],
-  ListRotations: ["holdfast:ListRotations", "nothing"],
-  RegisterRotationFunction: ["holdfast:RegisterRotationFunction", "nothing"],
-  RemoveRotationFunction: ["holdfast:RemoveRotationFunction", "nothing"],
-  RetryRotation: ["holdfast:RetryRotation", "secret"],
-  CancelKeyDeletion: ["kms:CancelKeyDeletion", "nothing"],
-  CreateAlias: ["kms:CreateAlias", "nothing"],
-  CreateKey: ["kms:CreateKey", "nothing"],
-  DeleteAlias: ["kms:DeleteAlias", "nothing"],
-  DescribeKey: ["kms:DescribeKey", "nothing"],
-  DisableKey: ["kms:DisableKey", "nothing"],
-  DisableKeyRotation: ["kms:DisableKeyRotation", "nothing"],
-  EnableKey: ["kms:EnableKey", "nothing"],
-  EnableKeyRotation: ["kms:EnableKeyRotation", "nothing"],
-  GetKeyPolicy: ["kms:GetKeyPolicy", "nothing"],
-  ListKeys: ["kms:ListKeys", "nothing"],
-  PutKeyPolicy: ["kms:PutKeyPolicy", "nothing"],
-  RotateKeyOnDemand: ["kms:RotateKeyOnDemand", "nothing"],
-  ScheduleKeyDeletion: ["kms:ScheduleKeyDeletion", "nothing"],
+const exceptions: Partial<Record<CallName, Row>> = {
+  AssumeRole: ["sts:AssumeRole", "nothing"],
+  LintPolicy: ["holdfast:LintPolicy", "anybody"],
+  Status: ["holdfast:Status", "anybody"],
   TagKey: ["kms:TagResource", "nothing"],
   UntagKey: ["kms:UntagResource", "nothing"],
-  UpdateAlias: ["kms:UpdateAlias", "nothing"],
-  UpdateKeyDescription: ["kms:UpdateKeyDescription", "nothing"],
-  InviteMember: ["holdfast:InviteMember", "nothing"],
-  RecreateSecret: ["holdfast:RecreateSecret", "nothing"],
-  ResumeCluster: ["holdfast:ResumeCluster", "nothing"],
-  ListAuditHeads: ["holdfast:ListAuditHeads", "nothing"],
-  ListMembers: ["holdfast:ListMembers", "nothing"],
-  PromoteMember: ["holdfast:PromoteMember", "nothing"],
-  RemoveMember: ["holdfast:RemoveMember", "nothing"],
-  ReplaceMember: ["holdfast:ReplaceMember", "nothing"],
-  TransferLeadership: ["holdfast:TransferLeadership", "nothing"],
-  AdoptOrphan: ["holdfast:AdoptOrphan", "nothing"],
-  CompareRegion: ["holdfast:CompareRegion", "nothing"],
-  CheckReadiness: ["holdfast:CheckReadiness", "nothing"],
-  ListProtection: ["holdfast:ListProtection", "nothing"],
-  ProtectRegion: ["holdfast:ProtectRegion", "nothing"],
-  SetStandIn: ["holdfast:SetStandIn", "nothing"],
-  UnprotectRegion: ["holdfast:UnprotectRegion", "nothing"],
-  DiscardOrphan: ["holdfast:DiscardOrphan", "nothing"],
-  FailBack: ["holdfast:FailBack", "nothing"],
-  FailOver: ["holdfast:FailOver", "nothing"],
-  ForgetRegion: ["holdfast:ForgetRegion", "nothing"],
-  GetOrphan: ["holdfast:GetOrphan", "nothing"],
-  InviteRegion: ["holdfast:InviteRegion", "nothing"],
-  JoinRegion: ["holdfast:JoinRegion", "nothing"],
-  ListOrphans: ["holdfast:ListOrphans", "nothing"],
-  ListRegions: ["holdfast:ListRegions", "nothing"],
-  ShareIdentities: ["holdfast:ShareIdentities", "nothing"],
-  FollowIdentities: ["holdfast:FollowIdentities", "nothing"],
-  SwitchOver: ["holdfast:SwitchOver", "nothing"],
-  AddToGroup: ["holdfast:AddToGroup", "nothing"],
-  AssumeRole: ["sts:AssumeRole", "nothing"],
-  EndSessions: ["holdfast:EndSessions", "nothing"],
-  BindIdentity: ["holdfast:BindIdentity", "nothing"],
-  DeleteIdentityProvider: ["holdfast:DeleteIdentityProvider", "nothing"],
-  ListIdentityProviders: ["holdfast:ListIdentityProviders", "nothing"],
-  PutIdentityProvider: ["holdfast:PutIdentityProvider", "nothing"],
-  UnbindIdentity: ["holdfast:UnbindIdentity", "nothing"],
-  AttachPolicy: ["holdfast:AttachPolicy", "nothing"],
-  CreateAccessKey: ["holdfast:CreateAccessKey", "nothing"],
-  CreateGroup: ["holdfast:CreateGroup", "nothing"],
-  CreatePrincipal: ["holdfast:CreatePrincipal", "nothing"],
-  CreateToken: ["holdfast:CreateToken", "nothing"],
-  DeleteAccessKey: ["holdfast:DeleteAccessKey", "nothing"],
-  DeleteGroup: ["holdfast:DeleteGroup", "nothing"],
-  DeletePolicy: ["holdfast:DeletePolicy", "nothing"],
-  DeletePrincipal: ["holdfast:DeletePrincipal", "nothing"],
-  DeleteToken: ["holdfast:DeleteToken", "nothing"],
-  DescribePolicy: ["holdfast:DescribePolicy", "nothing"],
-  DescribePrincipal: ["holdfast:DescribePrincipal", "nothing"],
-  DetachPolicy: ["holdfast:DetachPolicy", "nothing"],
-  ExplainDecision: ["holdfast:ExplainDecision", "nothing"],
-  ListCredentials: ["holdfast:ListCredentials", "nothing"],
-  ListGroups: ["holdfast:ListGroups", "nothing"],
-  ListPolicies: ["holdfast:ListPolicies", "nothing"],
-  ListPrincipals: ["holdfast:ListPrincipals", "nothing"],
-  LintPolicy: ["holdfast:LintPolicy", "anybody"],
-  PutPolicy: ["holdfast:PutPolicy", "nothing"],
-  RemoveFromGroup: ["holdfast:RemoveFromGroup", "nothing"],
-  TestAccess: ["holdfast:TestAccess", "nothing"],
-  UpdateAccessKey: ["holdfast:UpdateAccessKey", "nothing"],
-  UpdatePrincipal: ["holdfast:UpdatePrincipal", "nothing"],
-  UpdateToken: ["holdfast:UpdateToken", "nothing"],
-  WhoAmI: ["holdfast:WhoAmI", "anybody"],
-  Create: ["holdfast:CreateBackup", "nothing"],
-  Status: ["holdfast:Status", "anybody"],
   Watch: ["secretsmanager:ListSecrets", "nothing"],
+  WhoAmI: ["holdfast:WhoAmI", "anybody"],
 };
+
+const awsPrefixes: Readonly<Record<string, string>> = {
+  SecretsManager: "secretsmanager",
+  Keys: "kms",
+};
+
+export const askedActions = Object.fromEntries(
+  callNames.map((name) => {
+    const { service, method, input } = operations[name];
+    const action = `${awsPrefixes[service] ?? "holdfast"}:${name}`;
+    return [method, exceptions[name] ?? [action, "secretId" in input ? "secret" : "nothing"]];
+  }),
+) as Readonly<Record<AskedName, Row>>;
 
 /** What else has to be allowed before an operation is done. */
 export const furtherActions: Partial<Record<AskedName, string>> = {

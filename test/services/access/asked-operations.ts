@@ -1,6 +1,12 @@
-// What every operation that callers have is asked in the matrices of callers. An operation without
-// a row does not compile.
-import type { DraftOf, PublicOperationName } from "../../../src/contract/operations.ts";
+// The request of each operation in the authorization matrices. An operation needs a row only if its
+// required fields, filled in by `smallest`, do not make a valid and harmless request.
+import {
+  operations,
+  publicOperationNames,
+  type DraftOf,
+  type PublicOperationName,
+} from "../../../src/contract/operations.ts";
+import { namedMembers, type Members, type Shape } from "../../../src/contract/shape.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { token } from "../service-node.ts";
 import { someKeys } from "./known-identity.ts";
@@ -9,60 +15,27 @@ const secret = { secretId: "db" };
 const user = { principal: "user/target" };
 const policy = policyText({ Effect: "Deny", Action: "*", Resource: "*" });
 const key = { keyId: "none" };
-const alias = { aliasName: "alias/none" };
 const missing = "A".repeat(22);
 const issuer = "https://new.example.com";
 
-/** What each operation is asked; whatever comes of it, it is not done to anything that counts. */
-export const drafts: { readonly [Name in PublicOperationName]: DraftOf<Name> } = {
+type Drafts = { readonly [Name in PublicOperationName]: DraftOf<Name> };
+
+const written: Partial<Drafts> = {
   BatchGetSecretValue: { secretIdList: ["db"] },
-  CancelRotateSecret: secret,
   CreateSecret: { name: "db", clientRequestToken: token(9) },
   DeleteResourcePolicy: { secretId: "other" },
   DeleteSecret: { ...secret, recoveryWindowInDays: 1 },
-  DescribeSecret: secret,
-  GetRandomPassword: {},
-  GetResourcePolicy: secret,
-  GetSecretValue: secret,
-  ListSecrets: {},
-  ListSecretVersionIds: secret,
   PutResourcePolicy: { ...secret, resourcePolicy: "{}" },
   PutSecretValue: { ...secret, clientRequestToken: token(8) },
   RemoveRegionsFromReplication: { ...secret, removeReplicaRegions: ["eu-west-1"] },
   ReplicateSecretToRegions: { ...secret, addReplicaRegions: [{ region: "eu-west-1" }] },
-  RestoreSecret: secret,
   RotateSecret: { ...secret, clientRequestToken: token(7) },
-  StopReplicationToReplica: secret,
   TagResource: { ...secret, tags: [{ key: "aws:reserved", value: "" }] },
-  UntagResource: { ...secret, tagKeys: ["none"] },
   UpdateSecret: { ...secret, clientRequestToken: token(6), kmsKeyId: "none" },
   UpdateSecretVersionStage: { ...secret, versionStage: "A" },
   ValidateResourcePolicy: { ...secret, resourcePolicy: policy },
-  AbandonRotation: secret,
-  CheckRotation: secret,
-  DescribeRotation: secret,
-  ListRotationFunctions: {},
-  ListRotations: {},
-  RegisterRotationFunction: { name: "none" },
-  RemoveRotationFunction: { name: "none" },
-  RetryRotation: secret,
-  CancelKeyDeletion: key,
-  CreateAlias: { ...alias, targetKeyId: "none" },
-  CreateKey: {},
-  DeleteAlias: alias,
-  DescribeKey: key,
-  DisableKey: key,
-  DisableKeyRotation: key,
-  EnableKey: key,
-  EnableKeyRotation: key,
-  GetKeyPolicy: key,
-  ListKeys: {},
   PutKeyPolicy: { ...key, policy },
-  RotateKeyOnDemand: key,
-  ScheduleKeyDeletion: key,
   TagKey: { ...key, tags: [] },
-  UntagKey: { ...key, tagKeys: ["none"] },
-  UpdateAlias: { ...alias, targetKeyId: "none" },
   UpdateKeyDescription: { ...key, description: "" },
   InviteMember: { nodeId: "n1" },
   RecreateSecret: {
@@ -70,65 +43,54 @@ export const drafts: { readonly [Name in PublicOperationName]: DraftOf<Name> } =
     arn: "arn:aws:secretsmanager:us-east-1:000000000000:secret:purged-AbCdEf",
     clientRequestToken: "0".repeat(32),
   },
-  ResumeCluster: {},
-  ListAuditHeads: {},
-  ListMembers: {},
-  PromoteMember: { nodeId: "none" },
-  RemoveMember: { nodeId: "none" },
   ReplaceMember: { nodeId: "none", replacementId: "other" },
-  TransferLeadership: { nodeId: "none" },
-  // Answered by replication/, whose tests ask the same.
-  AdoptOrphan: { id: "none" },
-  CompareRegion: { region: "none" },
-  CheckReadiness: { to: "none" },
-  ListProtection: {},
-  ProtectRegion: { to: "none" },
-  SetStandIn: { region: "none", enabled: false },
-  UnprotectRegion: { to: "none" },
-  DiscardOrphan: { id: "none" },
-  FailBack: {},
-  FailOver: {},
-  ForgetRegion: { region: "none" },
-  GetOrphan: { id: "none" },
-  InviteRegion: {},
-  JoinRegion: { ticket: "none" },
-  ListOrphans: {},
-  ListRegions: {},
-  ShareIdentities: { region: "none" },
-  FollowIdentities: { region: "none" },
-  SwitchOver: { to: "none" },
   AddToGroup: { ...user, group: "group/none" },
   AssumeRole: { role: "role/target", sessionName: "run" },
-  EndSessions: { principal: "user/none" },
   BindIdentity: { ...user, provider: "provider/none", claims: [{ key: "sub", value: "a" }] },
-  DeleteIdentityProvider: { provider: "provider/none" },
-  ListIdentityProviders: {},
   PutIdentityProvider: { provider: "provider/new", issuer, audience: "a", keys: someKeys() },
   UnbindIdentity: { ...user, provider: "provider/none", identityId: missing },
   AttachPolicy: { holder: "user/target", policyName: "none" },
-  CreateAccessKey: { principal: "user/none" },
   CreateGroup: { group: "group/there" },
   CreatePrincipal: user,
-  CreateToken: { principal: "user/none" },
   DeleteAccessKey: { ...user, accessKeyId: missing },
-  DeleteGroup: { group: "group/none" },
-  DeletePolicy: { policyName: "none" },
-  DeletePrincipal: { principal: "user/none" },
   DeleteToken: { ...user, tokenId: missing },
-  DescribePolicy: { policyName: "none" },
   DescribePrincipal: user,
   DetachPolicy: { holder: "user/target", policyName: "none" },
   ExplainDecision: { decisionId: `n1/${"0".repeat(16)}` },
   ListCredentials: user,
-  ListGroups: {},
-  ListPolicies: {},
-  ListPrincipals: {},
   LintPolicy: { policyDocument: "{}" },
   PutPolicy: { policyName: "none", policyDocument: "{}" },
   RemoveFromGroup: { ...user, group: "group/none" },
   TestAccess: { ...user, action: "secretsmanager:GetSecretValue" },
   UpdateAccessKey: { ...user, accessKeyId: missing, active: false },
-  UpdatePrincipal: { principal: "user/none" },
   UpdateToken: { ...user, tokenId: missing, active: false },
-  WhoAmI: {},
 };
+
+/** Only the secret exists: nothing else that these name does. */
+const byField: Readonly<Record<string, string>> = {
+  secretId: "db",
+  aliasName: "alias/none",
+  principal: "user/none",
+  group: "group/none",
+  provider: "provider/none",
+};
+
+function smallest(members: Members): object {
+  const fields = namedMembers(members).filter(({ isRequired }) => isRequired);
+  return Object.fromEntries(
+    fields.map(({ name, shape }) => [name, byField[name] ?? smallestOf(shape)]),
+  );
+}
+
+function smallestOf(shape: Shape): unknown {
+  if (shape.kind === "string") return "none".padEnd(shape.min ?? 0, "0");
+  if (shape.kind === "enum") return shape.values[0];
+  if (shape.kind === "list") return [smallestOf(shape.item)];
+  if (shape.kind === "structure") return smallest(shape.members);
+  if (shape.kind === "boolean") return false;
+  return shape.kind === "integer" ? (shape.min ?? 0) : undefined;
+}
+
+export const drafts = Object.fromEntries(
+  publicOperationNames.map((name) => [name, written[name] ?? smallest(operations[name].input)]),
+) as Drafts;

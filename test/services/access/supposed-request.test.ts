@@ -59,6 +59,25 @@ describe("TestAccess", () => {
     await assertRefused(read(principal), "access_denied");
   });
 
+  it("evaluates kms:CreateKey on *, as the request is, whatever key is named", async () => {
+    const { keyMetadata } = await node.call("CreateKey", {});
+    const arn = keyMetadata?.arn ?? "";
+    const statements = [{ ...all, Action: "kms:CreateKey", Resource: arn }];
+    const { principal } = await addUser(node, "alice", { statements });
+
+    await assertRefused(node.call("CreateKey", {}, principal), "access_denied");
+    assert.equal(await isAllowed("kms:CreateKey", arn), false);
+  });
+
+  it("evaluates the further actions that an operation always needs", async () => {
+    const Action = "secretsmanager:ValidateResourcePolicy";
+    const { principal } = await addUser(node, "alice", { statements: [{ ...all, Action }] });
+    const request = { secretId: "db", resourcePolicy: "{}" };
+
+    await assertRefused(node.call("ValidateResourcePolicy", request, principal), "access_denied");
+    assert.equal(await isAllowed(Action, "db"), false);
+  });
+
   it("asks the trust policy who may act as a role", async () => {
     await addUser(node, "alice", { statements: [all] });
     await addRole(node, "reader");

@@ -6,12 +6,9 @@ import type { Principal } from "../../../src/access/principal.ts";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import {
-  accessOperationNames,
-  clusterOperationNames,
-  keyOperationNames,
   operationKind,
-  rotationOperationNames,
-  secretOperationNames,
+  operations as rows,
+  publicOperationNames,
   type PublicOperationName,
 } from "../../../src/contract/operations.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
@@ -25,13 +22,10 @@ import { addUser, callOn, changeUser } from "../access/known-user.ts";
 
 const givingRights = "holdfast:PutPolicy";
 
-const operations = [
-  ...secretOperationNames,
-  ...keyOperationNames,
-  ...rotationOperationNames,
-  ...clusterOperationNames,
-  ...accessOperationNames,
-];
+// The tests of replication/ and api/callers.test.ts cover the others.
+const operations = publicOperationNames.filter(
+  (name) => rows[name].service !== "Regions" && name !== "RecreateSecret",
+);
 
 const refusals = ["access_denied", "unrecognized_client", "credentials_expired"] as const;
 type Expected = "allowed" | (typeof refusals)[number];
@@ -298,6 +292,14 @@ describe("the decision on every operation", () => {
       }
     });
   }
+
+  it("is made on the resource that the operation's row names", async () => {
+    const asking = await userWith(node, { ...statementOn("*"), Resource: "arn:aws:*:*:*:*" });
+    for (const operation of operations) {
+      const wanted = rows[operation].on === "*" ? "access_denied" : "allowed";
+      assert.equal(await decisionOn(node, operation, asking), wanted, operation);
+    }
+  });
 
   it("rests on what the region knows, and not on what this node has heard of it", async () => {
     for (const operation of operations) {

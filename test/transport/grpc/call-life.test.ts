@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import * as grpc from "@grpc/grpc-js";
 import { it } from "mocha";
 import { CallEnd, type EndSignal } from "../../../src/base/call-end.ts";
-import { publicService, type PublicService } from "../../../src/base/public-services.ts";
+import type { ServiceName } from "../../../src/contract/operations.ts";
+import { publicService } from "../../../src/contract/public-services.ts";
 import { callerTime, type GrpcTime } from "../../../src/transport/grpc/calls.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { asLocalhost } from "../../support/as-localhost.ts";
@@ -10,7 +11,7 @@ import { describeOverServers, serveRegion, type GrpcRegion } from "../../support
 import { SetClock } from "../../support/set-clock.ts";
 import { bearer, detailsOf, PlainCalls, rawMethod } from "./plain-call.ts";
 
-const services: readonly PublicService[] = ["SecretsManager", "Cluster", "Backup", "Watch"];
+const services: readonly ServiceName[] = ["SecretsManager", "Cluster", "Backup", "Watch"];
 
 /** Every method of every service, by the definition that callers have. */
 const methods = services.flatMap((service) =>

@@ -3,7 +3,8 @@
 import { join } from "node:path";
 import * as grpc from "@grpc/grpc-js";
 import protobuf from "protobufjs";
-import { publicService, type PublicService } from "../../../src/base/public-services.ts";
+import type { ServiceName } from "../../../src/contract/operations.ts";
+import { publicService } from "../../../src/contract/public-services.ts";
 import { packageFolder } from "../../../src/base/package-folder.ts";
 import { asLocalhost } from "../../support/as-localhost.ts";
 import { token } from "../../support/grpc-region.ts";
@@ -42,7 +43,7 @@ export class PlainCalls implements Disposable {
 
   /** Every method is called as if it answered with a stream: one message is a short one. */
   call(
-    [service, method]: readonly [service: PublicService, method: string],
+    [service, method]: readonly [service: ServiceName, method: string],
     request: object,
     options: CallOptions = {},
   ): Promise<Streamed> {
@@ -84,7 +85,7 @@ export class PlainCalls implements Disposable {
 
   /** Calls, and takes one message and no more. Resolves when the call has ended. */
   stalled(
-    [service, method]: readonly [service: PublicService, method: string],
+    [service, method]: readonly [service: ServiceName, method: string],
     request: object,
     signal: AbortSignal,
   ): Promise<void> {

@@ -6,87 +6,47 @@ import {
   type FieldShape,
   type Message,
 } from "../../../src/base/message-shape.ts";
-import { publicPackage, publicService } from "../../../src/base/public-services.ts";
+import { publicPackage, publicService } from "../../../src/contract/public-services.ts";
+import { messageShapes } from "../../../src/generated/public-contract.ts";
+import type { RequestTo } from "../../../src/client/client.ts";
 import {
-  messageShapes,
-  type AccessOperations,
-  type BackupOperations,
-  type ClusterOperations,
-  type RotationOperations,
-  type RegionsOperations,
-  type KeysOperations,
-  type SecretsManagerOperations,
-} from "../../../src/generated/public-contract.ts";
-import {
-  accessOperationNames,
-  backupOperationNames,
-  clusterOperationNames,
-  keyOperationNames,
+  callNames,
   operations,
-  rotationOperationNames,
-  regionOperationNames,
+  publicOperationNames,
   secretOperationNames,
   type DraftOf,
   type PublicOperationName,
 } from "../../../src/contract/operations.ts";
 import type { Member, Members, Shape } from "../../../src/contract/shape.ts";
 
-type Operations = SecretsManagerOperations &
-  KeysOperations &
-  ClusterOperations &
-  BackupOperations &
-  RegionsOperations &
-  RotationOperations &
-  AccessOperations;
-
 /** The operations whose request in proto/ is not what services/ reads. */
 type Misfit = {
-  [Name in PublicOperationName]: Operations[Name]["request"] extends DraftOf<Name> ? never : Name;
+  [Name in PublicOperationName]: RequestTo<Name> extends DraftOf<Name> ? never : Name;
 }[PublicOperationName];
 /** Does not compile when there is one. */
 const misfits: [Misfit] extends [never] ? "none" : Misfit = "none";
 
 describe("public contract", () => {
-  const service = {
-    ...publicService("SecretsManager"),
-    ...publicService("Keys"),
-    ...publicService("Cluster"),
-    ...publicService("Backup"),
-    ...publicService("Rotation"),
-    ...publicService("Access"),
-    ...publicService("Regions"),
-  };
+  const services = [...new Set(callNames.map((name) => operations[name].service))];
+  const service = Object.fromEntries(
+    services.flatMap((name) => Object.entries(publicService(name))),
+  );
 
-  it("has the operations that services/ has, and no other but a node's status", () => {
-    const cluster = ["Status", ...clusterOperationNames];
+  it("has a row for every RPC that is loaded at run time, and no other", () => {
+    const paths = Object.values(publicPackage()).flatMap((definition) =>
+      "format" in definition ? [] : Object.values(definition).map(({ path }) => path),
+    );
+    const rows = callNames.map((name) => operations[name]);
 
     assert.deepEqual(
-      Object.keys(publicService("SecretsManager")).sort(),
-      [...secretOperationNames].sort(),
-    );
-    assert.deepEqual(Object.keys(publicService("Keys")).sort(), [...keyOperationNames].sort());
-    assert.deepEqual(Object.keys(publicService("Cluster")).sort(), cluster.sort());
-    assert.deepEqual(
-      Object.keys(publicService("Rotation")).sort(),
-      [...rotationOperationNames].sort(),
-    );
-    assert.deepEqual(Object.keys(publicService("Access")).sort(), [...accessOperationNames].sort());
-    assert.deepEqual(
-      Object.keys(publicService("Regions")).sort(),
-      [...regionOperationNames].sort(),
+      paths.sort(),
+      rows.map((row) => `/holdfast.v1.${row.service}/${row.method}`).sort(),
     );
     assert.equal(secretOperationNames.length, 23);
     assert.equal(misfits, "none");
   });
 
-  for (const name of [
-    ...secretOperationNames,
-    ...keyOperationNames,
-    ...clusterOperationNames,
-    ...backupOperationNames,
-    ...rotationOperationNames,
-    ...accessOperationNames,
-  ]) {
+  for (const name of publicOperationNames) {
     it(`has the members of ${name} that services/ has`, () => {
       assert.deepEqual(contractMembers(`${name}Request`), serviceMembers(operations[name].input));
       assert.deepEqual(contractMembers(`${name}Response`), serviceMembers(operations[name].output));

@@ -1,7 +1,7 @@
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { fromWire, toWire } from "../../../src/base/message-shape.ts";
-import { publicService } from "../../../src/base/public-services.ts";
+import { publicService } from "../../../src/contract/public-services.ts";
 import { messageShapes } from "../../../src/generated/public-contract.ts";
 import { encodingDirectly } from "../../../src/transport/grpc/methods.ts";
 import { operations, secretOperationNames } from "../../../src/contract/operations.ts";

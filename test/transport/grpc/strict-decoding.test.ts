@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { publicService } from "../../../src/base/public-services.ts";
+import { publicService } from "../../../src/contract/public-services.ts";
 import { RefusedMessage, strict } from "../../../src/transport/grpc/methods.ts";
 
 const methods = strict(publicService("SecretsManager"));

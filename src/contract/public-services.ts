@@ -1,41 +1,30 @@
 // The public services as the servers and the clients of grpc-js want them, loaded from proto/.
 // The files ship with the package; never load one that somebody sent.
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { loadSync, type PackageDefinition, type ServiceDefinition } from "@grpc/proto-loader";
-import { assert } from "./assert.ts";
-import { packageFolder } from "./package-folder.ts";
-
-export type PublicService =
-  | "Access"
-  | "Backup"
-  | "Cluster"
-  | "Keys"
-  | "Regions"
-  | "Rotation"
-  | "SecretsManager"
-  | "Watch";
+import { assert } from "../base/assert.ts";
+import { packageFolder } from "../base/package-folder.ts";
+import type { ServiceName } from "./operations.ts";
 
 let loaded: PackageDefinition | undefined;
 
-/** Everything in proto/holdfast/v1, read once a process. */
+/** The services that Holdfast serves, with their messages. Loaded once. */
 export function publicPackage(): PackageDefinition {
-  loaded ??= loadContract([
-    "access",
-    "backup",
-    "cluster",
-    "fleet",
-    "keys",
-    "rotations",
-    "secrets_manager",
-    "watch",
-  ]);
+  loaded ??= loadContract(
+    readdirSync(join(packageFolder(), "proto/holdfast/v1")).filter(
+      (file) => file.endsWith(".proto") && file !== rotationFunctionFile,
+    ),
+  );
   return loaded;
 }
 
-/** The options are those of scripts/generate-types.mjs: what it says of a message is then so. */
+const rotationFunctionFile = "rotation_function.proto";
+
+/** The options must match those in scripts/generate-types.mjs. */
 function loadContract(names: readonly string[]): PackageDefinition {
   return loadSync(
-    names.map((name) => `holdfast/v1/${name}.proto`),
+    names.map((name) => `holdfast/v1/${name}`),
     {
       includeDirs: [join(packageFolder(), "proto")],
       longs: String,
@@ -46,14 +35,14 @@ function loadContract(names: readonly string[]): PackageDefinition {
   );
 }
 
-/** What teams serve, and holdfast calls: no service of ours. */
+/** The service that users implement and Holdfast calls. */
 export function rotationFunctionService(): ServiceDefinition {
-  const service = loadContract(["rotation_function"])["holdfast.v1.RotationFunction"];
+  const service = loadContract([rotationFunctionFile])["holdfast.v1.RotationFunction"];
   assert(service !== undefined, "proto/ has the service of rotation functions");
   return service as ServiceDefinition;
 }
 
-export function publicService(name: PublicService): ServiceDefinition {
+export function publicService(name: ServiceName): ServiceDefinition {
   const service = publicPackage()[`holdfast.v1.${name}`];
   assert(service !== undefined, "proto/ has every public service");
   return service as ServiceDefinition;
