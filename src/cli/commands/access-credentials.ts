@@ -36,13 +36,13 @@ export const credentialCommands = [
   command("access key create", "create an access key; its secret is shown only once", "role/shop")
     .argument(...principalArgument)
     .call(async (client, principal: string) =>
-      reply("CreateAccessKeyResponse", await client.access("CreateAccessKey", { principal })),
+      reply("CreateAccessKeyResponse", await client.createAccessKey({ principal })),
     ),
 
   ...lifecycleCommands("key", (client, principal, accessKeyId, active) =>
     active === undefined
-      ? client.access("DeleteAccessKey", { principal, accessKeyId })
-      : client.access("UpdateAccessKey", { principal, accessKeyId, active }),
+      ? client.deleteAccessKey({ principal, accessKeyId })
+      : client.updateAccessKey({ principal, accessKeyId, active }),
   ),
 
   group("access token", "manage tokens for gRPC and the command line"),
@@ -61,13 +61,13 @@ export const credentialCommands = [
         lifetimeSeconds: options.valid,
         description: options.description,
       };
-      return reply("CreateTokenResponse", await client.access("CreateToken", request));
+      return reply("CreateTokenResponse", await client.createToken(request));
     }),
 
   ...lifecycleCommands("token", (client, principal, tokenId, active) =>
     active === undefined
-      ? client.access("DeleteToken", { principal, tokenId })
-      : client.access("UpdateToken", { principal, tokenId, active }),
+      ? client.deleteToken({ principal, tokenId })
+      : client.updateToken({ principal, tokenId, active }),
   ),
 
   command(
@@ -86,7 +86,7 @@ export const credentialCommands = [
       const policy =
         options.policy === undefined ? undefined : await readText(options.policy, inlinePolicy);
       const request = { sessionName, durationSeconds, externalId, tags, policy };
-      const message = await client.access("AssumeRole", { role: idOf("role", name), ...request });
+      const message = await client.assumeRole({ role: idOf("role", name), ...request });
       await warnOfPolicy(client, "session", policy);
       // No credential contains a quote.
       const lines = Object.entries({
@@ -122,17 +122,13 @@ export const credentialCommands = [
       const provider = idOf("provider", name);
       const request = { provider, ...options, keys, authorities };
       const text = `${provider} is trusted. Bind it to a principal with "holdfast access provider bind".`;
-      return reply(
-        "PutIdentityProviderResponse",
-        await client.access("PutIdentityProvider", request),
-        text,
-      );
+      return reply("PutIdentityProviderResponse", await client.putIdentityProvider(request), text);
     }),
 
   command("access provider list", "list the providers and their bindings", "").call(
     async (client) => {
       const message = await allPages("providers", (nextToken) =>
-        client.access("ListIdentityProviders", { nextToken }),
+        client.listIdentityProviders({ nextToken }),
       );
       return reply("ListIdentityProvidersResponse", message);
     },
@@ -146,7 +142,7 @@ export const credentialCommands = [
     .argument(...providerArgument)
     .call(async (client, name: string) => {
       const provider = idOf("provider", name);
-      const message = await client.access("DeleteIdentityProvider", { provider });
+      const message = await client.deleteIdentityProvider({ provider });
       return reply("DeleteIdentityProviderResponse", message, `Deleted ${provider}.`);
     }),
 
@@ -161,7 +157,7 @@ export const credentialCommands = [
     .requiredOption("--claim <name=value>", "a claim to match exactly; repeatable", collectTag)
     .call(async (client, name: string, principal: string, { claim }: { claim: KeyValue[] }) => {
       const request = { principal, provider: idOf("provider", name), claims: claim };
-      return reply("BindIdentityResponse", await client.access("BindIdentity", request));
+      return reply("BindIdentityResponse", await client.bindIdentity(request));
     }),
 
   command(
@@ -174,7 +170,7 @@ export const credentialCommands = [
     .requiredOption("--id <id>", 'the binding\'s ID, from "access provider list"')
     .call(async (client, name: string, principal: string, { id }: { id: string }) => {
       const request = { provider: idOf("provider", name), principal, identityId: id };
-      const message = await client.access("UnbindIdentity", request);
+      const message = await client.unbindIdentity(request);
       return reply("UnbindIdentityResponse", message, `Removed the binding of ${principal}.`);
     }),
 ];
@@ -203,13 +199,9 @@ function lifecycleCommands(
       .argument(...principalArgument)
       .call(async (client, principal: string) => {
         const dates = ["CreatedDate", "LastUsedDate", "ExpiresDate"];
-        return reply(
-          "ListCredentialsResponse",
-          await client.access("ListCredentials", { principal }),
-          {
-            columns: ["Credentials", "Kind", "Id", "Active", ...dates, "Description"],
-          },
-        );
+        return reply("ListCredentialsResponse", await client.listCredentials({ principal }), {
+          columns: ["Credentials", "Kind", "Id", "Active", ...dates, "Description"],
+        });
       }),
     ...verbs.map(([verb, active, description, done]) =>
       command(`access ${kind} ${verb}`, description, `role/shop ${kind.toUpperCase()}-ID`)

@@ -38,7 +38,7 @@ export const policyCommands = [
       async (client, policyName: string, { file, of: holder }: { file: string; of?: string }) => {
         const input = { what: "the policy", limitBytes: maxFileBytes.policy };
         const policyDocument = await readText(file, input);
-        const message = await client.access("PutPolicy", { policyName, policyDocument, holder });
+        const message = await client.putPolicy({ policyName, policyDocument, holder });
         printWarnings(message);
         return reply("PutPolicyResponse", message, `Saved the policy ${policyName}.`);
       },
@@ -56,9 +56,7 @@ export const policyCommands = [
     ),
 
   command("access policy list", "list the shared policies", "").call(async (client) => {
-    const message = await allPages("policies", (nextToken) =>
-      client.access("ListPolicies", { nextToken }),
-    );
+    const message = await allPages("policies", (nextToken) => client.listPolicies({ nextToken }));
     return reply("ListPoliciesResponse", message, {
       columns: ["Policies", "PolicyName", "UseCount", "ChangedDate"],
     });
@@ -108,7 +106,7 @@ export const policyCommands = [
         throw new UsageError(`Cannot query ${nodeId}: the region has no such member`);
       }
       using node = await connect({ ...clientOptionsOf(self), endpoints: [address] });
-      const message = await node.access("ExplainDecision", { decisionId });
+      const message = await node.explainDecision({ decisionId });
       return reply("ExplainDecisionResponse", message, message.reasons.map(oneLine).join("\n"));
     }),
 
@@ -127,7 +125,7 @@ export const policyCommands = [
     )
     .call(async (client, ...args: [string, string, string | undefined, { with?: KeyValue[] }]) => {
       const [principal, action, resource, { with: context = [] }] = args;
-      const message = await client.access("TestAccess", { principal, action, resource, context });
+      const message = await client.testAccess({ principal, action, resource, context });
       return reply("TestAccessResponse", message, message.reasons.map(oneLine).join("\n"));
     }),
 
@@ -174,7 +172,7 @@ async function mismatchOf(
     [values].flat().map((value) => ({ key, value: String(value) })),
   );
   const request = { principal, action, resource, context };
-  const { allowed, reasons } = await client.access("TestAccess", request);
+  const { allowed, reasons } = await client.testAccess(request);
   if (allowed === (expect.toLowerCase() === "allow")) return undefined;
   return `Expected to ${expect}: ${reasons.map(oneLine).join("\n  ")}`;
 }

@@ -21,7 +21,7 @@ export const commands = [
   group("access", "manage principals, policies and credentials").details(overview),
 
   command("access whoami", "show the principal that you are authenticated as", "").call(
-    async (client) => reply("WhoAmIResponse", await client.access("WhoAmI", {})),
+    async (client) => reply("WhoAmIResponse", await client.whoAmI({})),
   ),
 
   group("access user", "manage users, the principals for people"),
@@ -40,7 +40,7 @@ export const commands = [
     .call(async (client, name: string, { file }: { file: string }) => {
       const [principal, trustPolicy] = [idOf("role", name), await readText(file, inlinePolicy)];
       const request = { principal, trustPolicy, tags: [], removeTags: [] };
-      const message = await client.access("UpdatePrincipal", request);
+      const message = await client.updatePrincipal(request);
       await warnOfPolicy(client, "trust", trustPolicy);
       return reply("UpdatePrincipalResponse", message, `Set the trust policy of ${principal}.`);
     }),
@@ -66,9 +66,7 @@ export const commands = [
   ),
 
   command("access group list", "list the groups", "").call(async (client) => {
-    const message = await allPages("groups", (nextToken) =>
-      client.access("ListGroups", { nextToken }),
-    );
+    const message = await allPages("groups", (nextToken) => client.listGroups({ nextToken }));
     return reply("ListGroupsResponse", message, {
       columns: ["Groups", "Group", "MemberCount", "AttachedPolicies", "OwnPolicies"],
     });
@@ -113,15 +111,11 @@ function principalCommands(kind: "user" | "role", example: string): CliCommand[]
           permissionsBoundary: options.boundary,
         };
         const text = `Created ${principal}. Grant permissions with "holdfast access policy attach".`;
-        return reply(
-          "CreatePrincipalResponse",
-          await client.access("CreatePrincipal", request),
-          text,
-        );
+        return reply("CreatePrincipalResponse", await client.createPrincipal(request), text);
       }),
     command(`access ${kind} list`, "list all users and roles", "").call(listPrincipals),
     named("show", `show a ${kind}`).call(async (client, name: string) => {
-      const message = await client.access("DescribePrincipal", { principal: idOf(kind, name) });
+      const message = await client.describePrincipal({ principal: idOf(kind, name) });
       return reply("DescribePrincipalResponse", message);
     }),
     ...Object.entries({ disable: "; its credentials stop working", enable: "" }).map(
@@ -129,13 +123,13 @@ function principalCommands(kind: "user" | "role", example: string): CliCommand[]
         named(verb, `${verb} a ${kind}${effect}`).call(async (client, name: string) => {
           const principal = idOf(kind, name);
           const request = { principal, disabled: verb === "disable", tags: [], removeTags: [] };
-          const message = await client.access("UpdatePrincipal", request);
+          const message = await client.updatePrincipal(request);
           return reply("UpdatePrincipalResponse", message, `${principal} is ${verb}d.`);
         }),
     ),
     named("end-sessions", `revoke a ${kind}'s current sessions`).call(
       async (client, name: string) => {
-        const message = await client.access("EndSessions", { principal: idOf(kind, name) });
+        const message = await client.endSessions({ principal: idOf(kind, name) });
         return reply(
           "EndSessionsResponse",
           message,
@@ -144,16 +138,14 @@ function principalCommands(kind: "user" | "role", example: string): CliCommand[]
       },
     ),
     named("delete", `delete a ${kind} and its credentials`).call(async (client, name: string) => {
-      const message = await client.access("DeletePrincipal", { principal: idOf(kind, name) });
+      const message = await client.deletePrincipal({ principal: idOf(kind, name) });
       return reply("DeletePrincipalResponse", message, `Deleted ${idOf(kind, name)}.`);
     }),
   ];
 }
 
 async function listPrincipals(client: HoldfastClient): Promise<Output> {
-  const message = await allPages("principals", (nextToken) =>
-    client.access("ListPrincipals", { nextToken }),
-  );
+  const message = await allPages("principals", (nextToken) => client.listPrincipals({ nextToken }));
   return reply("ListPrincipalsResponse", message, {
     columns: ["Principals", "Principal", "Disabled", "Groups", "AttachedPolicies", "OwnPolicies"],
   });

@@ -26,7 +26,7 @@ export const commands = [
     .option("--policy-file <file>", "read the JSON key policy from a file")
     .call(async (client, { alias: aliasName, description, tag: tags, policyFile }: KeyOptions) => {
       const policy = policyFile === undefined ? undefined : await readPolicy({ policyFile });
-      const { keyMetadata } = await client.keys.createKey({ aliasName, description, tags, policy });
+      const { keyMetadata } = await client.createKey({ aliasName, description, tags, policy });
       await warnOfPolicy(client, "resource", policy);
       return reply("KeyMetadata", keyMetadata ?? {});
     }),
@@ -35,7 +35,7 @@ export const commands = [
     .option("--limit <count>", "print one page of up to 1,000; all by default", wholeNumber)
     .option("--marker <marker>", "continue from a NextMarker")
     .call(async (client, { limit, marker: first }: { limit?: number; marker?: string }) => {
-      const page = (marker = first) => client.keys.listKeys({ limit, marker });
+      const page = (marker = first) => client.listKeys({ limit, marker });
       const message = await (limit === undefined ? allPages("keys", page, "nextMarker") : page());
       return reply("ListKeysResponse", message, {
         columns: ["Keys", "KeyId", "KeyState", "Aliases", "Description"],
@@ -55,22 +55,22 @@ export const commands = [
       if ((description ?? tags ?? tagKeys) === undefined) {
         throw new UsageError("Nothing to change: use --description, --tag or --untag");
       }
-      if (description !== undefined) await client.keys.updateKeyDescription({ keyId, description });
-      if (tagKeys !== undefined) await client.keys.untagKey({ keyId, tagKeys });
-      if (tags !== undefined) await client.keys.tagKey({ keyId, tags });
+      if (description !== undefined) await client.updateKeyDescription({ keyId, description });
+      if (tagKeys !== undefined) await client.untagKey({ keyId, tagKeys });
+      if (tags !== undefined) await client.tagKey({ keyId, tags });
       return describeKey(client, keyId);
     }),
 
   command("key enable", "enable a disabled key", example)
     .argument(...keyArgument)
     .call(async (client, keyId: string) =>
-      reply("EnableKeyResponse", await client.keys.enableKey({ keyId }), `${keyId} is enabled.`),
+      reply("EnableKeyResponse", await client.enableKey({ keyId }), `${keyId} is enabled.`),
     ),
 
   command("key disable", "disable a key; its secrets cannot be read or written", example)
     .argument(...keyArgument)
     .call(async (client, keyId: string) =>
-      reply("DisableKeyResponse", await client.keys.disableKey({ keyId }), `${keyId} is disabled.`),
+      reply("DisableKeyResponse", await client.disableKey({ keyId }), `${keyId} is disabled.`),
     ),
 
   command(
@@ -94,7 +94,7 @@ export const commands = [
         }
         const { every, never, destroyRetired } = options;
         if (every !== undefined) {
-          const message = await client.keys.enableKeyRotation({
+          const message = await client.enableKeyRotation({
             keyId,
             rotationPeriodInDays: every,
           });
@@ -105,14 +105,14 @@ export const commands = [
           );
         }
         if (never !== undefined) {
-          const message = await client.keys.disableKeyRotation({ keyId });
+          const message = await client.disableKeyRotation({ keyId });
           return reply(
             "DisableKeyRotationResponse",
             message,
             `${keyId} is rotated only on demand.`,
           );
         }
-        const message = await client.keys.rotateKeyOnDemand({ keyId, destroyRetired });
+        const message = await client.rotateKeyOnDemand({ keyId, destroyRetired });
         return reply("RotateKeyOnDemandResponse", message);
       },
     ),
@@ -123,18 +123,14 @@ export const commands = [
     .option("--force", "even if it encrypts secrets, whose values are then lost")
     .call(async (client, keyId: string, { window, force }: { window?: number; force?: true }) => {
       const request = { keyId, pendingWindowInDays: window, force };
-      return reply("ScheduleKeyDeletionResponse", await client.keys.scheduleKeyDeletion(request));
+      return reply("ScheduleKeyDeletionResponse", await client.scheduleKeyDeletion(request));
     }),
 
   command("key cancel-deletion", "cancel a key's deletion; the key stays disabled", example)
     .argument(...keyArgument)
     .call(async (client, keyId: string) => {
       const text = `Cancelled the deletion. The key is disabled; run: holdfast key enable ${keyId}`;
-      return reply(
-        "CancelKeyDeletionResponse",
-        await client.keys.cancelKeyDeletion({ keyId }),
-        text,
-      );
+      return reply("CancelKeyDeletionResponse", await client.cancelKeyDeletion({ keyId }), text);
     }),
 
   group("key alias", "manage key aliases"),
@@ -143,7 +139,7 @@ export const commands = [
     .argument(...aliasArgument)
     .argument(...keyArgument)
     .call(async (client, aliasName: string, targetKeyId: string) => {
-      const message = await client.keys.createAlias({ aliasName, targetKeyId });
+      const message = await client.createAlias({ aliasName, targetKeyId });
       return reply("CreateAliasResponse", message, `${aliasName} is an alias of ${targetKeyId}.`);
     }),
 
@@ -155,7 +151,7 @@ export const commands = [
     .argument(...aliasArgument)
     .argument(...keyArgument)
     .call(async (client, aliasName: string, targetKeyId: string) => {
-      const message = await client.keys.updateAlias({ aliasName, targetKeyId });
+      const message = await client.updateAlias({ aliasName, targetKeyId });
       return reply(
         "UpdateAliasResponse",
         message,
@@ -166,7 +162,7 @@ export const commands = [
   command("key alias delete", "delete an alias", example)
     .argument(...aliasArgument)
     .call(async (client, aliasName: string) => {
-      const message = await client.keys.deleteAlias({ aliasName });
+      const message = await client.deleteAlias({ aliasName });
       return reply("DeleteAliasResponse", message, `Deleted ${aliasName}.`);
     }),
 
@@ -175,7 +171,7 @@ export const commands = [
   command("key policy get", "print the key policy, byte for byte", example)
     .argument(...keyArgument)
     .call(async (client, keyId: string) => {
-      const message = await client.keys.getKeyPolicy({ keyId });
+      const message = await client.getKeyPolicy({ keyId });
       return reply("GetKeyPolicyResponse", message, { raw: message.policy ?? "" });
     }),
 
@@ -184,12 +180,12 @@ export const commands = [
     .addOptions(policyOptions)
     .call(async (client, keyId: string, options: PolicyOptions) => {
       const policy = await readPolicy(options);
-      const message = await client.keys.putKeyPolicy({ keyId, policy });
+      const message = await client.putKeyPolicy({ keyId, policy });
       await warnOfPolicy(client, "resource", policy);
       return reply("PutKeyPolicyResponse", message, `Replaced the policy of ${keyId}.`);
     }),
 ];
 
 async function describeKey(client: HoldfastClient, keyId: string): Promise<Output> {
-  return reply("KeyMetadata", (await client.keys.describeKey({ keyId })).keyMetadata ?? {});
+  return reply("KeyMetadata", (await client.describeKey({ keyId })).keyMetadata ?? {});
 }

@@ -46,9 +46,7 @@ export const failoverCommands = [
     .call(async (client, flags: FailoverFlags) => {
       const { to } = flags;
       await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
-      const moved = await untilComplete(flags, (scope) =>
-        client.regions("SwitchOver", { to, ...scope }),
-      );
+      const moved = await untilComplete(flags, (scope) => client.switchOver({ to, ...scope }));
       return moveOutput("SwitchOverResponse", flags, moved, movedText(flags, moved, to));
     }, regionTimeout),
 
@@ -66,7 +64,7 @@ export const failoverCommands = [
       for (const access of [first, ...otherRegions]) {
         using client = await connect({ ...access, ...regionTimeout });
         try {
-          const { region } = await client.regions("ListRegions", {});
+          const { region } = await client.listRegions({});
           if (region === flags.to) return await failOver(client, flags);
         } catch (error) {
           if (!isCallError(error) || error.code !== "unreachable") throw error;
@@ -80,22 +78,20 @@ export const failoverCommands = [
   command("region failback", "return secrets to their former primary region, without data loss", "")
     .addOptions(moveOptions)
     .call(async (client, flags: MoveFlags) => {
-      const { to } = await client.regions("FailBack", { ...scopeOf(flags), dryRun: true });
+      const { to } = await client.failBack({ ...scopeOf(flags), dryRun: true });
       const back = to.join(", ");
       if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
-      const moved = await untilComplete(flags, (scope) => client.regions("FailBack", scope));
+      const moved = await untilComplete(flags, (scope) => client.failBack(scope));
       return moveOutput("FailBackResponse", flags, { ...moved, to }, movedText(flags, moved, back));
     }, regionTimeout),
 ];
 
 async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<Output> {
   const { to, from } = flags;
-  const preview = await client.regions("FailOver", { from, ...scopeOf(flags), dryRun: true });
+  const preview = await client.failOver({ from, ...scopeOf(flags), dryRun: true });
   printErr(`${reportText(preview)}${riskText(preview)}`);
   await confirm(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
-  const moved = await untilComplete(flags, (scope) =>
-    client.regions("FailOver", { from, ...scope }),
-  );
+  const moved = await untilComplete(flags, (scope) => client.failOver({ from, ...scope }));
   return moveOutput(
     "FailOverResponse",
     flags,

@@ -40,7 +40,7 @@ export const protectionCommands = [
     .call(async (client, flags: RuleFlags & PlanOptions) => {
       const { to, prefix, tag: tags } = flags;
       await confirm(flags, to, `The replicas of this rule in ${to} would be deleted.`);
-      const message = await client.regions("UnprotectRegion", { to, prefix, tags });
+      const message = await client.unprotectRegion({ to, prefix, tags });
       const isFailure = message.removed !== true;
       const text = isFailure
         ? "There is no such rule. `holdfast region rules` lists them."
@@ -49,7 +49,7 @@ export const protectionCommands = [
     }),
 
   command("region rules", "list this region's protection rules", "").call(async (client) => {
-    const message = await client.regions("ListProtection", {});
+    const message = await client.listProtection({});
     const lines = message.rules.map(({ to = "", prefix = "", tags }) => {
       const flags = tags.map(({ key = "", value = "" }) => ` --tag ${quoted(`${key}=${value}`)}`);
       return `--to ${to}${prefix === "" ? "" : ` --prefix ${quoted(prefix)}`}${flags.join("")}`;
@@ -65,7 +65,7 @@ export const protectionCommands = [
     .requiredOption("--to <region>", "the region that would take over")
     .option("--max-lag <seconds>", "replication lag to tolerate; 5 by default", wholeNumber)
     .call(async (client, { to, maxLag }: { to: string; maxLag?: number }) => {
-      const message = await client.regions("CheckReadiness", { to, maxLagSeconds: maxLag });
+      const message = await client.checkReadiness({ to, maxLagSeconds: maxLag });
       const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;
       const verdict = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
       const text = `${verdict} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}`;
@@ -83,17 +83,13 @@ export const protectionCommands = [
       .call(async (client, region: string) => {
         const enabled = verb === "enable";
         const text = `This region ${enabled ? "accepts" : "rejects"} requests addressed to ${region}.`;
-        return reply(
-          "SetStandInResponse",
-          await client.regions("SetStandIn", { region, enabled }),
-          text,
-        );
+        return reply("SetStandInResponse", await client.setStandIn({ region, enabled }), text);
       }),
   ),
 
   command("region stand-in list", "list the regions that this one stands in for", "").call(
     async (client) => {
-      const message = await client.regions("ListProtection", {});
+      const message = await client.listProtection({});
       const text = `This region stands in for: ${message.standsInFor.join(", ") || "none"}`;
       return reply("ListProtectionResponse", message, text);
     },
@@ -104,7 +100,7 @@ async function protect(
   client: HoldfastClient,
   { to, prefix, tag: tags, wait }: RuleFlags & { readonly wait: number },
 ): Promise<Output> {
-  const added = await client.regions("ProtectRegion", { to, prefix, tags });
+  const added = await client.protectRegion({ to, prefix, tags });
   const rule = added.added === true ? "Added the rule.\n" : "The rule already exists.\n";
   if (wait === 0) return reply("ProtectRegionResponse", added, rule);
   printErr(rule);
@@ -145,7 +141,7 @@ async function followProgress(
   for (;;) {
     const asked = performance.now();
     const isLate = asked > begun + waitSeconds * 1_000;
-    const status = await client.regions("CheckReadiness", { to }).catch((error: unknown) => {
+    const status = await client.checkReadiness({ to }).catch((error: unknown) => {
       if (isLate || !(isCallError(error) && transient.has(error.code))) throw error;
     });
     if (status !== undefined) {

@@ -23,7 +23,7 @@ export const commands = [
   command("region status", "list the linked regions and their replication lag", "").call(
     async (client) => {
       const progress = ["Owed", "Failed", "Changes", "BehindSeconds"];
-      return reply("ListRegionsResponse", await client.regions("ListRegions", {}), {
+      return reply("ListRegionsResponse", await client.listRegions({}), {
         columns: ["Regions", "Region", "HeardAt", ...progress, "HasOrphans", "Trouble"],
       });
     },
@@ -32,14 +32,14 @@ export const commands = [
   command("region invite", "create a peering token with which one region can link to this one", "")
     .option("--valid <seconds>", "how long the token is valid; 3600 by default", wholeNumber)
     .call(async (client, { valid }: { valid?: number }) => {
-      const message = await client.regions("InviteRegion", { lifetimeSeconds: valid });
+      const message = await client.inviteRegion({ lifetimeSeconds: valid });
       return reply("InviteRegionResponse", message, message.ticket ?? "");
     }),
 
   command("region join", "link this region to the one that issued a peering token", "hfr_…")
     .argument("<token>", 'the output of "holdfast region invite" in the other region')
     .call(async (client, ticket: string) => {
-      const message = await client.regions("JoinRegion", { ticket });
+      const message = await client.joinRegion({ ticket });
       return reply(
         "JoinRegionResponse",
         message,
@@ -58,7 +58,7 @@ export const commands = [
     .argument("<region>", "the other region")
     .option("--decide", "become the primary of secrets that no region can change")
     .call(async (client, region: string, { decide }: { decide?: true }) => {
-      const message = await client.regions("CompareRegion", { region, decide });
+      const message = await client.compareRegion({ region, decide });
       const lines = [
         `Replicas that differed: ${message.repaired ?? 0}`,
         ...message.stranded.map((each) => `Replica that receives no updates: ${each}`),
@@ -76,7 +76,7 @@ export const commands = [
     .addOptions(planOptions)
     .call(async (client, region: string, options: PlanOptions) => {
       await confirm(options, region, `${region} will be forgotten, with all its replicas.`);
-      const message = await client.regions("ForgetRegion", { region, dryRun: options.dryRun });
+      const message = await client.forgetRegion({ region, dryRun: options.dryRun });
       const [is, had] = options.dryRun === true ? ["would be", "have"] : ["is", "had"];
       const text = `${region} ${is} forgotten. Secrets that ${had} a replica there: ${message.secrets ?? 0}`;
       return reply("ForgetRegionResponse", message, text);
@@ -89,7 +89,7 @@ export const commands = [
     "show which region manages identities, and what was replaced here",
     "",
   ).call(async (client) => {
-    const message = await client.regions("ListRegions", {});
+    const message = await client.listRegions({});
     const { identityHome, identityRegions, replacedIdentities, region = "" } = message;
     const lines = [
       `${identityHome ?? region} manages identities.`,
@@ -107,11 +107,7 @@ export const commands = [
     .argument("<region>", "the region that may follow this one")
     .call(async (client, region: string) => {
       const text = `${region} may follow. Run there: holdfast region identities follow <this region>`;
-      return reply(
-        "ShareIdentitiesResponse",
-        await client.regions("ShareIdentities", { region }),
-        text,
-      );
+      return reply("ShareIdentitiesResponse", await client.shareIdentities({ region }), text);
     }),
 
   command(
@@ -133,7 +129,7 @@ export const commands = [
         if (process.stdin.isTTY && process.stdout.isTTY && formatOf(self) === "table") {
           await confirmPlan((await followPlan(client, region)).join("\n"), options);
         }
-        const message = await client.regions("FollowIdentities", { region, force: options.force });
+        const message = await client.followIdentities({ region, force: options.force });
         const text =
           `${region} manages identities from now on. If that is another region, only its ` +
           "credentials work here: use them with this region's endpoint and CA.";
@@ -147,7 +143,7 @@ export const commands = [
     .option("--prefix <text>", "only secrets whose names start with this")
     .option("--after <id>", "only orphans after this ID")
     .call(async (client, request: { prefix?: string; after?: string }) => {
-      const page = (after = request.after) => client.regions("ListOrphans", { ...request, after });
+      const page = (after = request.after) => client.listOrphans({ ...request, after });
       return reply("ListOrphansResponse", await allPages("orphans", page, "next"), {
         columns: ["Orphans", "Id", "Name", "VersionId", "WrittenIn", "WrittenAt", "Labels"],
       });
@@ -155,9 +151,7 @@ export const commands = [
 
   command("region orphans show", "print an orphan's value or settings", "'ORPHAN-ID'")
     .argument(...orphanArgument)
-    .call(async (client, id: string) =>
-      reply("GetOrphanResponse", await client.regions("GetOrphan", { id })),
-    ),
+    .call(async (client, id: string) => reply("GetOrphanResponse", await client.getOrphan({ id }))),
 
   command(
     "region orphans adopt",
@@ -168,7 +162,7 @@ export const commands = [
     .option("--label <label>", "the new version's staging label; AWSCURRENT by default")
     .addOption(dryRunOption)
     .call(async (client, id: string, { label, dryRun }: PlanOptions & { label?: string }) => {
-      const message = await client.regions("AdoptOrphan", { id, label, dryRun });
+      const message = await client.adoptOrphan({ id, label, dryRun });
       const has = dryRun === true ? "would have" : "has";
       const text = `${message.name ?? ""} ${has} it as version ${message.versionId ?? ""}.`;
       return reply("AdoptOrphanResponse", message, text);
@@ -179,19 +173,15 @@ export const commands = [
     .addOption(dryRunOption)
     .call(async (client, id: string, { dryRun }: PlanOptions) => {
       const text = `The orphan ${dryRun === true ? "would be" : "is"} permanently deleted.`;
-      return reply(
-        "DiscardOrphanResponse",
-        await client.regions("DiscardOrphan", { id, dryRun }),
-        text,
-      );
+      return reply("DiscardOrphanResponse", await client.discardOrphan({ id, dryRun }), text);
     }),
 ];
 
 async function followPlan(client: HoldfastClient, source: string): Promise<string[]> {
-  const { region = "" } = await client.regions("ListRegions", {});
+  const { region = "" } = await client.listRegions({});
   if (region === source) return [`${region} will keep its identities and manage them itself.`];
   // A caller may be allowed to follow a region but not to list principals.
-  const listed = await client.access("ListPrincipals", {}).catch((error: unknown) => {
+  const listed = await client.listPrincipals({}).catch((error: unknown) => {
     if (!isCallError(error)) throw error;
   });
   const names = listed?.principals.map(({ principal = "" }) => principal) ?? [];

@@ -85,7 +85,7 @@ export async function warnOfPolicy(
 ): Promise<void> {
   if (policyDocument === undefined) return;
   try {
-    printWarnings(await client.access("LintPolicy", { policyDocument, policyKind }));
+    printWarnings(await client.lintPolicy({ policyDocument, policyKind }));
   } catch (error) {
     if (!isCallError(error)) throw error;
   }
