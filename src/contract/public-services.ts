@@ -42,8 +42,17 @@ export function rotationFunctionService(): ServiceDefinition {
   return service as ServiceDefinition;
 }
 
+/** The `secret` commands need only these, and parsing every file would slow their start-up. */
+const ownFiles: Partial<Record<ServiceName, string>> = {
+  Cluster: "cluster.proto",
+  SecretsManager: "secrets_manager.proto",
+};
+const loadedAlone: Partial<Record<ServiceName, PackageDefinition>> = {};
+
 export function publicService(name: ServiceName): ServiceDefinition {
-  const service = publicPackage()[`holdfast.v1.${name}`];
+  const file = loaded === undefined ? ownFiles[name] : undefined;
+  if (file !== undefined) loadedAlone[name] ??= loadContract([file]);
+  const service = (loadedAlone[name] ?? publicPackage())[`holdfast.v1.${name}`];
   assert(service !== undefined, "proto/ has every public service");
   return service as ServiceDefinition;
 }
