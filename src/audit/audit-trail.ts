@@ -264,7 +264,7 @@ export class AuditTrail {
   /** Nobody waits for long for a disk that hangs, whatever it was asked for. */
   async #watched<Done>(work: () => Promise<Done>): Promise<Done> {
     const stopWatching = this.#parts.later(stuckMs, () => {
-      this.#setDisk("broken", new Error("The disk takes too long"));
+      this.#setDisk("broken", new Error("A write to the audit disk timed out after 4 seconds"));
     });
     try {
       return await work();

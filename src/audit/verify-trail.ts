@@ -120,14 +120,16 @@ class TrailWalk {
     const cut = this.#cuts.find(({ foundSeq }) => foundSeq === this.#last?.seq);
     if (cut === undefined) return undefined;
     const records = `records ${cut.foundSeq + 1} to ${cut.seq}, which the region had committed,`;
-    return `${records} were cut or changed before the node started again`;
+    return `${records} were removed or modified before the node restarted`;
   }
 
   /** Says what is wrong with it. */
   #record({ text, isEnded }: RecordLine): string | undefined {
-    if (!isEnded) return "the file ends in the middle of a record: it was cut, or the node crashed";
+    if (!isEnded)
+      return "the file ends in the middle of a record: it was truncated, or the node crashed";
     const record = readLink(text);
-    if (record === undefined) return `the record after ${this.#place()} was changed, or is none`;
+    if (record === undefined)
+      return `the record after ${this.#place()} was modified or is malformed`;
     const misfit = this.#misfit(record) ?? this.#wrongSignature(record, text);
     if (misfit !== undefined) return misfit;
     this.#records += 1;
@@ -141,7 +143,7 @@ class TrailWalk {
   #misfit(record: ChainedRecord): string | undefined {
     const { chainId, seq, hash } = record;
     if (this.#last !== undefined && !follows(record, this.#last)) {
-      if (chainId !== this.#last.chainId) return `record ${seq} is of another chain`;
+      if (chainId !== this.#last.chainId) return `record ${seq} belongs to another chain`;
       return `record ${seq} does not follow ${this.#place()}: records are missing, moved or replaced`;
     }
     const committed = this.#committed.get(seq) ?? [];
@@ -154,7 +156,7 @@ class TrailWalk {
     if (isSigned === undefined || !isSignature(text)) return undefined;
     const { seq } = record;
     if (!isRightlySigned(record, text, isSigned)) {
-      return `record ${seq} is not a signature of the region on what is before it: that was replaced`;
+      return `record ${seq} has an invalid signature: the records before it were replaced`;
     }
     this.#signedSeq = seq - 1;
     return undefined;
@@ -168,7 +170,9 @@ class TrailWalk {
     if (this.#options.extent !== "whole" || this.#isBeginningKnown) return undefined;
     const first = this.#first;
     if (first === undefined || follows(first, emptyChain(first.chainId))) return undefined;
-    return { sentence: `the records before ${first.seq} are missing, and nothing says why` };
+    return {
+      sentence: `the records before ${first.seq} are missing, and no retention record accounts for them`,
+    };
   }
 
   #missingEnd(): TrailProblem | undefined {
@@ -180,10 +184,12 @@ class TrailWalk {
     if (ahead === undefined) return undefined;
     const { chainId, seq } = ahead;
     if (chainId !== this.#last?.chainId) {
-      return { sentence: `the region knows ${seq} records of a chain that is missing: ${chainId}` };
+      return {
+        sentence: `the region committed ${seq} records of a chain that is missing: ${chainId}`,
+      };
     }
     return {
-      sentence: `the region knows ${seq} records, and the trail ends after ${this.#last.seq}`,
+      sentence: `the region committed ${seq} records, but the audit log ends after record ${this.#last.seq}`,
     };
   }
 }

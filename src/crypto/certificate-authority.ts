@@ -62,7 +62,7 @@ export async function createAuthority(commonName: string): Promise<PemPair> {
 
 export async function openAuthority({ cert, key }: PemPair): Promise<Authority> {
   const [keyBytes] = x509.PemConverter.decode(key);
-  if (keyBytes === undefined) throw new Error("The CA's key file holds no key.");
+  if (keyBytes === undefined) throw new Error("The CA's key file contains no PEM private key.");
   const privateKey = await subtle.importKey("pkcs8", keyBytes, signing, false, ["sign"]);
   return { certificate: new x509.X509Certificate(cert), privateKey };
 }

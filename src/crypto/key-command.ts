@@ -27,7 +27,7 @@ export async function wrapKey(
 ): Promise<Uint8Array> {
   const wrapped = await run({ command, verb: "wrap", home, input: key.reveal() });
   if (wrapped.length > 0) return wrapped;
-  throw failure(command, "gave back nothing for a wrapped key");
+  throw failure(command, "returned an empty wrapped key");
 }
 
 /** Throws `KeyCommandError`. Whether it is the right key is for the seal to say. */
@@ -41,7 +41,7 @@ export async function unwrapKey(
   const isKey = decodeKey(answer, key);
   answer.fill(0);
   if (isKey) return SecretKey.take(key);
-  throw failure(command, "answered neither 32 raw bytes nor 64 hexadecimal digits");
+  throw failure(command, "returned neither 32 raw bytes nor 64 hexadecimal digits");
 }
 
 interface Run {
@@ -77,7 +77,7 @@ function run({ command, verb, home, input }: Run): Promise<Uint8Array> {
       child.stdout.destroy();
     };
     const timer = setTimeout(() => {
-      giveUp(`did not answer within ${command.timeoutMs} ms`);
+      giveUp(`did not respond within ${command.timeoutMs} ms`);
     }, command.timeoutMs);
     child.on("error", (error) => {
       giveUp(`could not be started (${"code" in error ? String(error.code) : "unknown error"})`);
@@ -85,14 +85,14 @@ function run({ command, verb, home, input }: Run): Promise<Uint8Array> {
     child.stdout.on("data", (piece: Uint8Array) => {
       pieces.push(piece);
       length += piece.length;
-      if (length > wrappedLimitBytes) giveUp(`answered more than ${wrappedLimitBytes} bytes`);
+      if (length > wrappedLimitBytes) giveUp(`returned more than ${wrappedLimitBytes} bytes`);
     });
     child.on("close", (code, signal) => {
       if (code === 0) {
         settle(() => {
           resolve(concat(pieces));
         });
-      } else giveUp(`ended with ${code === null ? String(signal) : `exit code ${code}`}`);
+      } else giveUp(`failed with ${code === null ? String(signal) : `exit code ${code}`}`);
     });
     // One that does not read what it is given says by its exit code what that means.
     child.stdin.on("error", () => undefined);

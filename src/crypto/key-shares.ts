@@ -72,7 +72,7 @@ export function proveShare(text: string, source: SharesSource): ProvedShare {
     point.y.fill(0);
     throw new ShareError(
       "of_another_set",
-      `That is share ${place} of the set ${setId}, and these keys want shares of ${source.setId}`,
+      `Share ${place} belongs to set ${setId}. Enter a share of the region's current set, ${source.setId}`,
     );
   }
   const check = source.checks[place - 1];
@@ -80,7 +80,10 @@ export function proveShare(text: string, source: SharesSource): ProvedShare {
   const isRight = check?.x === point.x && isSameSecret(check.digest, digest);
   if (isRight) return { place, point };
   point.y.fill(0);
-  throw new ShareError("altered", `Share ${place} is not what was handed out: it was altered`);
+  throw new ShareError(
+    "altered",
+    `Share ${place} was altered: it does not match the share that was issued. Enter the original`,
+  );
 }
 
 /** The key, from as many proved shares of different places as the seal asks for. */
@@ -111,7 +114,7 @@ function parseShare(text: string): {
   if (!isWhole) {
     throw new ShareError(
       "malformed",
-      `That is no share, or was mistyped: expected ${prefix} and 64 characters after it`,
+      `The share is malformed or mistyped: expected ${prefix} followed by 64 characters`,
     );
   }
   const [place = 0, x = 0] = content.subarray(1 + setIdBytes);

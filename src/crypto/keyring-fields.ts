@@ -48,6 +48,6 @@ export class KeyringError extends Error {
 }
 
 const sentences: Readonly<Record<KeyringFailure, string>> = {
-  wrong_unseal_key: "Cannot open the keyring: the unseal key is not the one it was sealed with",
-  damaged_record: "Cannot open the keyring: the unseal key fits, but the stored record is damaged",
+  wrong_unseal_key: "Cannot unseal: the unseal key is wrong. Use this region's current key",
+  damaged_record: "Cannot unseal: the stored keyring is damaged. Restore the region from a backup",
 };

@@ -15,6 +15,6 @@ export class OpenError extends Error {
 }
 
 const sentences: Readonly<Record<OpenFailure, string>> = {
-  malformed: "Cannot open sealed bytes: they are not in a format this node knows",
-  not_authentic: "Cannot open sealed bytes: wrong key, wrong context or altered bytes",
+  malformed: "Cannot decrypt: the ciphertext has an unknown format",
+  not_authentic: "Cannot decrypt: the key or context is wrong, or the ciphertext was modified",
 };

@@ -66,12 +66,13 @@ function faultOf(stats: Stats): string | undefined {
   if (!stats.isFile()) return "it is not a regular file";
   const fault = privateFileFault(stats);
   if (fault === "owner") {
-    return "it belongs to another user than this process; run this as its owner, or use a copy";
+    return "it is owned by another user; run this as its owner, or use a copy";
   }
   if (fault === "mode") {
     return `its mode is ${(stats.mode & 0o777).toString(8)}, which lets others use it; chmod it to 600, or mount it with mode 440`;
   }
-  if (stats.nlink !== 1) return `it has ${stats.nlink} names; a key file has one`;
+  if (stats.nlink !== 1)
+    return `it has ${stats.nlink} hard links; remove the others, or use a copy`;
   return undefined;
 }
 
@@ -83,7 +84,7 @@ function readKey(path: string, file: number): SecretKey {
     const length = readAll(file, content);
     if (!decodeKey(content.subarray(0, length), key)) {
       key.fill(0);
-      throw refusal(path, "it holds neither 32 raw bytes nor 64 hexadecimal digits");
+      throw refusal(path, "it contains neither 32 raw bytes nor 64 hexadecimal digits");
     }
     return SecretKey.take(key);
   } finally {

@@ -84,7 +84,7 @@ export async function openAtRest(directory: string): Promise<DataAtRest> {
   const databasePath = join(directory, "db");
   const floorBatch = FloorFile.read(join(directory, "floor"));
   if (floorBatch === undefined || !existsSync(databasePath)) {
-    throw new DataAtRestError(`There is no data of a node in ${directory}`);
+    throw new DataAtRestError(`There is no node data in ${directory}. Check the path`);
   }
   const { createdAtMs, ...identity } = await readIdentity(databasePath, floorBatch);
   const founders = votersOnly([identity.nodeId]);

@@ -111,7 +111,9 @@ export class DiskSpace {
 
   async #measure(): Promise<{ readonly freeBytes: number; readonly limits: SpaceSettings }> {
     const { directory, settings, sizeAt } = this.#parts;
-    const { freeBytes, totalBytes } = await sizeAt(directory).catch(refused("Cannot measure"));
+    const { freeBytes, totalBytes } = await sizeAt(directory).catch(
+      refused("Cannot measure the free space of"),
+    );
     return { freeBytes, limits: spaceLimitsFor(totalBytes, settings) };
   }
 
@@ -124,7 +126,7 @@ export class DiskSpace {
       await rm(unfinished, { force: true });
       // Somebody else was faster.
       if ((cause as NodeJS.ErrnoException).code === "ENOSPC") this.#space = "low";
-      else refused("Cannot make a reserve in")(cause);
+      else refused("Cannot create the reserve file in")(cause);
     }
   }
 }

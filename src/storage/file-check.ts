@@ -27,7 +27,7 @@ export async function checkFiles(databasePath: string, floorBatch: number): Prom
   if (batch >= floorBatch) return;
   const { path, torn } = ahead;
   const where = torn === undefined ? (path ?? databasePath) : `${path}, byte ${torn.offset}`;
-  const lost = `the last ${floorBatch - batch} of ${floorBatch} batches that were written are gone`;
+  const lost = `the last ${floorBatch - batch} of ${floorBatch} written batches are missing`;
   throw damagedFile(where, torn === undefined ? lost : `${lost}: ${torn.found}`);
 }
 

@@ -136,5 +136,8 @@ export function requireTrusted(directory: string): void {
   const path = pathIn(directory);
   if (!existsSync(path)) return;
   const found = readFileSync(path, "utf8").trim();
-  throw new CorruptionError(path, found === "" ? "its state differs from that of others" : found);
+  throw new CorruptionError(
+    path,
+    found === "" ? "its state differs from that of its peers" : found,
+  );
 }

@@ -183,7 +183,7 @@ export class LogStore {
     if (isChained(this.#lastChain, entry)) return entry;
     throw new CorruptionError(
       `log entry ${entry.index}`,
-      "the leader's log and this one differ before an entry on which they should agree",
+      "this node's log diverges from the leader's despite a matching index and term",
     );
   }
 

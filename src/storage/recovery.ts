@@ -179,7 +179,7 @@ async function readAll(
     const lost = floorBatch - head.batch;
     throw new CorruptionError(
       "the head",
-      `the last ${lost} of ${floorBatch} batches that were written are gone`,
+      `the last ${lost} of ${floorBatch} written batches are missing`,
     );
   }
   const generation = readGeneration(database);
@@ -192,7 +192,7 @@ async function readAll(
   if (tooOld !== undefined) throw new UnsupportedDataError(`The data directory ${tooOld}`);
   const { log, entrySizes, memberships } = await readLog(database, head);
   if (applied.position.index < log.start.index || applied.position.index > log.lastIndex) {
-    throw new CorruptionError("the applied index", "the state is not within the log");
+    throw new CorruptionError("the applied index", "it is outside the range of the log");
   }
   const isWalked = applied.rowCount <= (options.walkedAtStart ?? Infinity);
   if (isWalked) await walk(database, generation, applied);
@@ -264,7 +264,7 @@ function checkIdentity(bytes: Uint8Array, expected: NodeIdentity): void {
     if (found[key] === expected[key]) continue;
     throw new IdentityMismatchError(
       `Cannot use this data directory: it belongs to ${key} "${found[key]}", ` +
-        `and the configuration says "${expected[key]}"`,
+        `but the configuration says "${expected[key]}". Correct ${key} or dataDir in the configuration`,
     );
   }
 }

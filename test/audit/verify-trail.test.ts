@@ -103,7 +103,10 @@ describe("verifyTrail", () => {
     assert.match((await problemOf(changed(1, gone))) ?? "", /the records before 4 are missing/);
     assert.equal(await problemOf(changed(3, gone)), undefined, "nothing in the files tells");
     const known = await problemOf(changed(3, gone), [head]);
-    assert.match(known ?? "", /the region knows 9 records, and the trail ends after 6/);
+    assert.match(
+      known ?? "",
+      /the region committed 9 records, but the audit log ends after record 6/,
+    );
   });
 
   it("finds a trail that was cut anywhere, by itself or by what the region knows", async () => {
@@ -149,7 +152,7 @@ describe("verifyTrail", () => {
     const files = new Map(remade);
     assert.equal((await verify({ files })).problem, undefined, "the chain itself holds");
     const found = await verify({ files }, [], signer.isSigned);
-    assert.match(found.problem?.sentence ?? "", /^record 10 is not a signature of the region/);
+    assert.match(found.problem?.sentence ?? "", /^record 10 has an invalid signature/);
     assert.equal(found.signedSeq, 4);
   });
 

@@ -140,7 +140,7 @@ describe("the backup commands", function () {
       assert.deepEqual(readdirSync(path("volume")).sort(), ["db", "floor", "lost+found"]);
       assert.deepEqual(readdirSync(path("behind")).sort(), ["db", "floor"]);
       assert.equal((await summarizeData(path("linked"))).identity.nodeId, "n9");
-      await assert.rejects(restore("dangling"), /is not a folder that can be read/);
+      await assert.rejects(restore("dangling"), /is not a readable directory/);
     });
 
     it("restore onto a mount point", async function () {
@@ -178,7 +178,10 @@ describe("the backup commands", function () {
     it("stop at the first bytes of an endless stream that is no backup, and leave nothing", async () => {
       const order = { file: "/dev/zero", dataDir: path("deep/down"), nodeId: "n9" };
 
-      await assert.rejects(restoreBackup({ kind: "restore_backup", ...order }), /not a backup/);
+      await assert.rejects(
+        restoreBackup({ kind: "restore_backup", ...order }),
+        /not a Holdfast backup/,
+      );
 
       assert.ok(!existsSync(path("deep")));
     });
@@ -251,7 +254,7 @@ describe("the backup commands", function () {
         await proveUnsealKey(ofRestoredRegion, { keyProgram: bound }),
         "opens every key",
       );
-      await assert.rejects(prove({ keyProgram: ["false"] }), /ended with exit code 1/);
+      await assert.rejects(prove({ keyProgram: ["false"] }), /failed with exit code 1/);
       await assert.rejects(prove("a passphrase"), /sealed with a key program: give --key-program/);
     });
   });

@@ -51,13 +51,13 @@ describe("a key program", () => {
   });
 
   for (const [what, line, complaint] of [
-    ["fails", "exit 3", /ended with exit code 3$/],
+    ["fails", "exit 3", /failed with exit code 3$/],
     [
       "answers something else",
       "echo no",
-      /answered neither 32 raw bytes nor 64 hexadecimal digits$/,
+      /returned neither 32 raw bytes nor 64 hexadecimal digits$/,
     ],
-    ["does not stop answering", "cat /dev/zero", /answered more than 8192 bytes$/],
+    ["does not stop answering", "cat /dev/zero", /returned more than 8192 bytes$/],
   ] as const) {
     it(`that ${what} is refused`, async () => {
       await assert.rejects(unwrapKey(program(line), home, utf8("wrapped")), complaint);
@@ -79,7 +79,7 @@ describe("a key program", () => {
 
     await assert.rejects(
       unwrapKey(command, home, utf8("wrapped")),
-      /did not answer within 400 ms$/,
+      /did not respond within 400 ms$/,
     );
   });
 });

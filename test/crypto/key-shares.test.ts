@@ -74,7 +74,7 @@ describe("shares of a key", () => {
       (error) =>
         failsAs("of_another_set")(error) &&
         error instanceof ShareError &&
-        error.message.includes(`share 2 of the set ${other.source.setId}`) &&
+        error.message.includes(`Share 2 belongs to set ${other.source.setId}`) &&
         error.message.includes(one.source.setId),
     );
   });
@@ -109,7 +109,7 @@ describe("shares of a key", () => {
 
     assert.throws(
       () => proveShare(shares[3] ?? "", { ...source, checks }),
-      /^ShareError: Share 4 is not what was handed out/,
+      /^ShareError: Share 4 was altered/,
     );
   });
 

@@ -97,7 +97,7 @@ describe("loadRootKeyFile", () => {
     const path = keyFile(raw);
     linkSync(path, join(folder, "second"));
 
-    assertRefused(path, /it has 2 names/);
+    assertRefused(path, /it has 2 hard links/);
   });
 
   it("refuses a folder", () => {
@@ -119,7 +119,7 @@ describe("loadRootKeyFile", () => {
     const path = keyFile(raw);
     execFileSync("chown", ["65534", path]);
 
-    assertRefused(path, /it belongs to another user/);
+    assertRefused(path, /it is owned by another user/);
   });
 
   it("says nothing of what is in the file", () => {

@@ -35,7 +35,7 @@ describe("distrust", () => {
     await (await openStore(folder.path))[Symbol.asyncDispose]();
     writeFileSync(join(folder.path, "distrusted"), "");
 
-    await assert.rejects(openStore(folder.path), /its state differs from that of others/);
+    await assert.rejects(openStore(folder.path), /its state differs from that of its peers/);
 
     rmSync(join(folder.path, "distrusted"));
     await (await openStore(folder.path))[Symbol.asyncDispose]();

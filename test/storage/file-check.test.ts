@@ -55,7 +55,7 @@ describe("checkFiles", () => {
         const place = /the write-ahead log is damaged.* \((.+), byte (\d+)\)/.exec(error.message);
         assert.equal(place?.[1], wal);
         assert.ok(Number(place[2]) <= 9_000 && Number(place[2]) > 3_000, error.message);
-        assert.match(error.message, /with a good copy of that file.* it starts again/);
+        assert.match(error.message, /restore that file.* and restart/);
         return true;
       });
       assert.deepEqual(readFileSync(wal), bad);
@@ -97,7 +97,7 @@ describe("checkFiles", () => {
 
     await assert.rejects(openStore(folder.path), (error) => {
       assert.ok(error instanceof CorruptionError);
-      assert.match(error.message, /the last 1 of \d+ batches that were written are gone/);
+      assert.match(error.message, /the last 1 of \d+ written batches are missing/);
       assert.ok(error.where.startsWith(wal), error.where);
       return true;
     });

@@ -273,7 +273,7 @@ describe("data restored from a backup", function () {
     assert.ok(!existsSync(place("made")));
     assert.equal(objectionToDirectory(place("absent")), undefined);
     assert.match(objectionToDirectory(place("full")) ?? "", /is not empty/);
-    assert.match(objectionToDirectory(place("file")) ?? "", /is not a folder/);
+    assert.match(objectionToDirectory(place("file")) ?? "", /is not a readable directory/);
   });
 });
 

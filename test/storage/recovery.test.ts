@@ -65,7 +65,7 @@ const tampering: Readonly<
   },
   "the last entry is missing": {
     changes: () => [{ type: "del", key: entryKey(logIndex(20)) }],
-    says: /the log ends at entry 19, and it was written up to 20/,
+    says: /the log ends at entry 19, but was written up to 20/,
   },
   "there is an entry too many": {
     changes: (database) => {
@@ -74,7 +74,7 @@ const tampering: Readonly<
       const { bytes } = storeEntry(lastChain, { ...entry, payload: new Uint8Array() });
       return [put(entryKey(entry.index), frame(entryKey(entry.index), bytes))];
     },
-    says: /the log ends at entry 21, and it was written up to 20/,
+    says: /the log ends at entry 21, but was written up to 20/,
   },
   "an entry far beyond the end is left over": {
     changes: (database) => [moved(database, entryKey(logIndex(3)), entryKey(logIndex(500)))],
@@ -85,7 +85,7 @@ const tampering: Readonly<
       moved(database, entryKey(logIndex(4)), entryKey(logIndex(5))),
       moved(database, entryKey(logIndex(5)), entryKey(logIndex(4))),
     ],
-    says: /an entry does not follow on the one before \(log entry 4\)/,
+    says: /an entry does not chain to the previous one \(log entry 4\)/,
   },
   "an entry is another, well chained": {
     changes: () => {
@@ -94,7 +94,7 @@ const tampering: Readonly<
       const { bytes } = storeEntry(rootChain, { ...entry, payload: new Uint8Array() });
       return [put(key, frame(key, bytes))];
     },
-    says: /an entry does not follow on the one before \(log entry 2\)/,
+    says: /an entry does not chain to the previous one \(log entry 2\)/,
   },
   "a row stands under another key": {
     changes: (database) => [put(secretKey(3), rowAt(database, secretKey(4)))],
@@ -105,27 +105,27 @@ const tampering: Readonly<
       moved(database, secretKey(3), secretKey(4)),
       moved(database, secretKey(4), secretKey(3)),
     ],
-    says: /the state rows do not add up/,
+    says: /the state rows do not match their digest/,
   },
   "a row is missing": {
     changes: () => [{ type: "del", key: secretKey(3) }],
-    says: /the state rows do not add up/,
+    says: /the state rows do not match their digest/,
   },
   "a row is there twice, under a name that nobody gave": {
     changes: (database) => [moved(database, secretKey(3), secretKey(999))],
-    says: /the state rows do not add up/,
+    says: /the state rows do not match their digest/,
   },
   "a row is an older one": {
     changes: (database) => [moved(database, secretKey(3), secretKey(4))],
-    says: /the state rows do not add up/,
+    says: /the state rows do not match their digest/,
   },
   "the head is missing": {
     changes: () => [{ type: "del", key: headKey }],
-    says: /a row that is always there is missing \(the head\)/,
+    says: /a required row is missing \(the head\)/,
   },
   "the applied row is missing": {
     changes: () => [{ type: "del", key: appliedKey(firstGeneration) }],
-    says: /a row that is always there is missing \(the applied index\)/,
+    says: /a required row is missing \(the applied index\)/,
   },
   "the identity is missing": {
     changes: () => [{ type: "del", key: identityKey }],
@@ -136,7 +136,7 @@ const tampering: Readonly<
       const head = decodeHead(unframe(headKey, rowAt(database, headKey), "the head"));
       return [put(headKey, frame(headKey, encodeHead({ ...head, batch: head.batch - 2 })))];
     },
-    says: /the last 2 of \d+ batches that were written are gone/,
+    says: /the last 2 of \d+ written batches are missing/,
   },
   "the log ends before the state": {
     changes: (database) => {
@@ -147,7 +147,7 @@ const tampering: Readonly<
       });
       return [...entries, put(headKey, frame(headKey, encodeHead(shorter)))];
     },
-    says: /the state is not within the log/,
+    says: /it is outside the range of the log/,
   },
   "a row is of a format that is not known": {
     changes: (database) => {
@@ -256,7 +256,7 @@ describe("opening a node's data", () => {
     rmSync(join(node, "db"), { recursive: true });
     cpSync(older, join(node, "db"), { recursive: true });
 
-    await assert.rejects(openStore(node), /the last 1 of \d+ batches that were written are gone/);
+    await assert.rejects(openStore(node), /the last 1 of \d+ written batches are missing/);
   });
 
   it("begins anew when its very first start did not get as far as a batch", async () => {

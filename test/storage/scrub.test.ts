@@ -134,7 +134,10 @@ describe("scrubRows", () => {
       await scrubRows(database, pace);
 
       assert.ok(rowsRead > 101);
-      await assert.rejects(scrubRows(database, unhurried()), /the state rows do not add up/);
+      await assert.rejects(
+        scrubRows(database, unhurried()),
+        /the state rows do not match their digest/,
+      );
     });
   });
 
@@ -154,7 +157,7 @@ describe("scrubRows", () => {
         const other = unframe(secretKey(4), needed(database.get(secretKey(4))), "a row");
         return [put(secretKey(3), frame(secretKey(3), other))];
       },
-      /the state rows do not add up/,
+      /the state rows do not match their digest/,
     ],
     [
       "a missing entry",
@@ -164,7 +167,7 @@ describe("scrubRows", () => {
     [
       "a missing head",
       () => [{ type: "del", key: headKey }],
-      /always there is missing \(the head\)/,
+      /required row is missing \(the head\)/,
     ],
     [
       "a head that makes no sense",

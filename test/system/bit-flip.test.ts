@@ -120,10 +120,9 @@ describe("a node whose data has a flipped bit", function () {
         assert.equal(lastExit, "exit code 65 (its data is corrupt)");
         const said = readFileSync(log(), "utf8").slice(saidBefore);
         const [, sentence, remedy] =
-          /"msg":"Cannot trust the data of this node: ([^"]+ \([^"]+\))\. ([^"]+)"/.exec(said) ??
-          [];
+          /"msg":"The data of this node is corrupt: ([^"]+ \([^"]+\))\. ([^"]+)"/.exec(said) ?? [];
         assert.ok(sentence?.includes(basename(file)), "it says what is wrong, and where");
-        assert.match(remedy ?? "", /with a good copy of that file/);
+        assert.match(remedy ?? "", /restore that file/);
         console.log(`          ${sentence?.replaceAll(region.home, "") ?? ""}`);
         await region.fleet.stop({ kind: "node", nodeId: victim }, "at_once");
         writeFileSync(file, whole);

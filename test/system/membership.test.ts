@@ -148,7 +148,7 @@ describe("a region whose members change", function () {
     assert.match(invited.stderr, /belongs to a current or former member/);
     assert.equal(empty.code, 78);
     assert.equal(withData.code, 77, withData.log);
-    assert.match(withData.log, /was removed from its region and stops for good/);
+    assert.match(withData.log, /was removed from its region and has stopped permanently/);
     assert.equal((await standings())[lost], undefined);
   });
 

@@ -94,8 +94,8 @@ export class NodeRemovedError extends Error {
 
   constructor(node: string) {
     super(
-      `Node "${node}" was removed from its region and stops for good. To bring this machine back, ` +
-        "delete its data directory and let it join as a new node, with a new id",
+      `Node "${node}" was removed from its region and has stopped permanently. To reuse this machine, ` +
+        "delete its data directory and join it as a new node with a new ID",
     );
   }
 }

@@ -151,7 +151,7 @@ function entriesFrom(
   return encoded.map((bytes) => {
     const entry = decodeEntry(bytes);
     if (entry.index !== last.index + 1 || entry.term < last.term || entry.term > inTerm) {
-      throw new MalformedBytesError("Cannot read an append: its entries do not follow each other");
+      throw new MalformedBytesError("Cannot read an append: its entries are not consecutive");
     }
     last = entry;
     return entry;
@@ -227,7 +227,7 @@ export function decodeReport(report: Fields<"PeerReport">): PeerReport {
   const { lowSpace, locked, checkpoints, commonSettings } = report;
   const told = checkpoints ?? [];
   if (told.length > checkpointsMax) {
-    throw new MalformedBytesError("Cannot read a report: it tells too much");
+    throw new MalformedBytesError("Cannot read a report: it has too many checkpoints");
   }
   const wallClockMs = counterOf(report.wallClockMs, "a wall clock");
   const version = report.version?.slice(0, maxVersionLength) ?? "";
@@ -243,7 +243,7 @@ export function decodeReport(report: Fields<"PeerReport">): PeerReport {
 
 function checkpointFrom({ index, digest }: Fields<"Checkpoint">): Checkpoint {
   if (digest?.length !== digestLength) {
-    throw new MalformedBytesError("Cannot read a checkpoint: its digest has another length");
+    throw new MalformedBytesError("Cannot read a checkpoint: its digest has the wrong length");
   }
   return { index: logIndex(counterOf(index, "a checkpoint's index")), digest: digestOf(digest) };
 }
@@ -306,5 +306,5 @@ function bytesOf(
 ): Uint8Array {
   const bytes = present(field, what);
   if (bytes.length === length) return bytes;
-  throw new MalformedBytesError(`Cannot read ${what}: it has another length`);
+  throw new MalformedBytesError(`Cannot read ${what}: its length is wrong`);
 }

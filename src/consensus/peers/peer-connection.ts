@@ -63,7 +63,7 @@ class PeerCallError extends Error {
 
   constructor(ending: CallEnding) {
     const code = ending.kind === "answered" ? ending.status : statusOfEnding[ending.kind];
-    super(`Cannot ask a peer: the call has ended with status ${code}`, { cause: ending });
+    super(`A call to a peer failed with gRPC status ${code}`, { cause: ending });
     this.code = code;
   }
 }

@@ -7,7 +7,7 @@ import { addressesFrom } from "../../storage/codecs/member-fields.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { peerProtocol } from "./peer-service.ts";
 
-export const notANode = "the certificate is not that of a node of this cluster";
+export const notANode = "the certificate does not belong to a node of this cluster";
 
 /**
  * What a node is to this one. `known`: no member as far as this node can tell, which may be behind,
@@ -57,13 +57,17 @@ export function objectionToGreeting(
   caller: NodeId,
   hello: Fields<"Hello"> | null | undefined,
 ): string | undefined {
-  if (!hello) return "the first frame is not a greeting";
-  if (hello.clusterId !== identity.clusterId) return `node "${caller}" is of another cluster`;
-  if (hello.from !== caller) return `node "${caller}" calls itself "${hello.from ?? ""}"`;
-  if (hello.to !== identity.nodeId) return `node "${caller}" means to call "${hello.to ?? ""}"`;
-  if (hello.protocol !== peerProtocol) return `node "${caller}" speaks another protocol`;
+  if (!hello) return "the first frame is not a handshake";
+  if (hello.clusterId !== identity.clusterId)
+    return `node "${caller}" belongs to another cluster: check its clusterId`;
+  if (hello.from !== caller)
+    return `node "${caller}" identifies itself as "${hello.from ?? ""}": its certificate and nodeId must match`;
+  if (hello.to !== identity.nodeId)
+    return `node "${caller}" expected node "${hello.to ?? ""}" at this address: check the peer addresses`;
+  if (hello.protocol !== peerProtocol)
+    return `node "${caller}" uses an incompatible peer protocol version`;
   if (hello.addresses && !isReachable(addressesFrom(hello.addresses))) {
-    return `node "${caller}" gives an address that is none`;
+    return `node "${caller}" advertises an invalid address: expected host:port`;
   }
   return undefined;
 }

@@ -65,7 +65,7 @@ export function trustInNode(
   return trustUnless(certificates, identity, (found) =>
     found === expected
       ? undefined
-      : `Cannot trust this peer: its certificate is not that of node "${expected}"`,
+      : `Cannot trust this peer: its certificate does not belong to node "${expected}"`,
   );
 }
 
@@ -76,7 +76,7 @@ export function anyNodeCredentials(
 ): ChannelCredentials {
   const trust = trustUnless(certificates, identity, (found) =>
     found === undefined
-      ? "Cannot trust this peer: its certificate is not that of a node of this cluster"
+      ? "Cannot trust this peer: its certificate does not belong to a node of this cluster"
       : undefined,
   );
   return credentialsOf(trust);

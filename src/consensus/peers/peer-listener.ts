@@ -162,7 +162,7 @@ function exchange(
     } else if (takeGreeting(parts, caller, frame, turnAway)) {
       speaker = speakers.begin(caller, frame.hello?.incarnation ?? "");
       if (speaker === undefined) {
-        refuse(`node "${caller}" runs twice: another process speaks in its name`);
+        refuse(`node "${caller}" is already connected from another process: stop the duplicate`);
         return;
       }
       reply({ hello: { protocol: peerProtocol, incarnation: parts.incarnation } });
@@ -257,7 +257,8 @@ function joinAttempt(
     return `node "${caller}" is not a node of this region`;
   }
   const addresses = reachableAddresses(request);
-  if (addresses === undefined) return `node "${caller}" gives an address that is none`;
+  if (addresses === undefined)
+    return `node "${caller}" advertises an invalid address: expected host:port`;
   const newcomer = onBehalfOf ? nodeId(onBehalfOf) : caller;
   const token = textOr(request.token);
   const deadlineMs = monotonicMs() + (remainingMs ?? 0);
@@ -285,7 +286,7 @@ async function answerForwarded(
   sender: Pick<ReceivedRequest, "from" | "signal">,
 ): Promise<HandOverReply> {
   if (request.clusterId !== parts.identity.clusterId) {
-    throw new Error("Cannot take a request: it is for another cluster");
+    throw new Error("Rejected a forwarded request: it is for another cluster");
   }
   try {
     const answer = await parts.onForwarded({

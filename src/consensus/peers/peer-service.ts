@@ -180,7 +180,7 @@ export function answerOf<Reply>(
   return new Promise((resolve, reject) => {
     const answer = (error: ServiceError | null, reply?: Reply): void => {
       if (error === null && reply !== undefined) resolve(reply);
-      else reject(error ?? new Error("Cannot read the leader's answer: it is empty"));
+      else reject(error ?? new Error("Cannot read the leader's response: it is empty"));
     };
     call({ deadline: Date.now() + deadlineMs }, answer);
   });

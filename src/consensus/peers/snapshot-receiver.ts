@@ -41,15 +41,15 @@ export class SnapshotReceiver {
   async take(frame: SnapshotFrame): Promise<SnapshotReply> {
     if (frame.offer) return this.#begin(decodeOffer(frame.offer));
     const stage = this.#stage;
-    if (stage === undefined) throw outOfPlace("a snapshot begins with its offer");
-    if (!this.#deps.isCurrent()) return { refused: "another snapshot has come" };
+    if (stage === undefined) throw outOfPlace("the first frame must be an offer");
+    if (!this.#deps.isCurrent()) return { refused: "a newer snapshot replaced this one" };
     if (frame.chunk) {
       const { number, rows } = frame.chunk;
       if ((number ?? 0) !== stage.nextChunk) throw outOfPlace("a chunk is missing");
       await stage.add(rows ?? new Uint8Array());
       return { nextChunk: stage.nextChunk };
     }
-    if (!frame.end) throw outOfPlace("a frame holds nothing");
+    if (!frame.end) throw outOfPlace("a frame is empty");
     return this.#finish(stage);
   }
 
@@ -69,7 +69,7 @@ export class SnapshotReceiver {
     this.#stage = undefined;
     if (!stage.isComplete()) {
       await stage.discard();
-      return { refused: "the rows do not add up to what was offered" };
+      return { refused: "the rows do not match the offered digest" };
     }
     await this.#deps.install(stage);
     return { installedIndex: stage.meta.position.index };
@@ -77,7 +77,7 @@ export class SnapshotReceiver {
 }
 
 function outOfPlace(what: string): MalformedBytesError {
-  return new MalformedBytesError(`Cannot take a snapshot: ${what}`);
+  return new MalformedBytesError(`Cannot receive a snapshot: ${what}`);
 }
 
 type Call = ServerDuplexStream<SnapshotFrame, SnapshotReply>;
@@ -122,7 +122,7 @@ function endAfter(deps: PeerListenerParts, call: Call, error: unknown): void {
     refuse(deps, call, error.message);
     return;
   }
-  call.emit("error", { code: status.ABORTED, details: "the snapshot was not taken" });
+  call.emit("error", { code: status.ABORTED, details: "the snapshot was not installed" });
   deps.onInternalError(error);
 }
 

@@ -169,7 +169,7 @@ async function transfer(
       number += 1;
       // What arrived before the stream broke is durable there: the same view gives the same chunks.
       if (number < first) continue;
-      if (!isOn()) throw new Error("nobody waits for it any more");
+      if (!isOn()) throw new Error("the snapshot is no longer needed");
       while (number - acknowledged >= windowChunks) acknowledged = await answers.nextChunk();
       if (!stream.write({ chunk: { number, rows } })) await drained(stream);
     }

@@ -151,7 +151,7 @@ export class RaftDriver {
    */
   install(stage: SnapshotStage): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#installing?.reject(new Error("Cannot install a snapshot: another one has come"));
+      this.#installing?.reject(new Error("Cannot install a snapshot: a newer one replaced it"));
       this.#installing = { stage, resolve, reject };
       this.#schedulePump();
     });
@@ -188,7 +188,11 @@ export class RaftDriver {
     if (disk === "stalled") this.#inputs.push({ kind: "disk_stalled" });
     if (disk === "slow") this.#parts.onSlowDisk?.();
     if (disk === "hung") {
-      this.#fail(new StorageWriteError("Cannot write to the data directory: the disk hangs"));
+      this.#fail(
+        new StorageWriteError(
+          "Cannot write to the data directory: the disk has not responded for 30 seconds. Check the disk and restart the node",
+        ),
+      );
     }
   }
 
@@ -249,7 +253,7 @@ export class RaftDriver {
       case "halt":
         throw new LostEntriesError(
           "the log",
-          `this node acknowledged entries up to ${effect.expectedIndex} and holds them only up to ` +
+          `this node acknowledged entries up to ${effect.expectedIndex} but has them only up to ` +
             `${effect.lastIndex}`,
         );
       default:
@@ -357,7 +361,9 @@ export class RaftDriver {
     const { position, configuration } = install.stage.meta;
     if (install.stage.isRetired || this.#state.role.kind === "leader") {
       install.reject(
-        new Error("Cannot install a snapshot: another one has come, or no use is left"),
+        new Error(
+          "Cannot install a snapshot: a newer one replaced it, or this node is now the leader",
+        ),
       );
       this.#schedulePump();
       return;

@@ -33,14 +33,14 @@ export class NodeSnapshots {
       openSource: () => store.openSnapshot(entropy.uuid()),
       offer: (to, term, source) => {
         const link = linkTo(to);
-        if (link === undefined) throw new Error("the follower is not known any more");
+        if (link === undefined) throw new Error("the follower is no longer a member");
         return link.openSnapshot(term, source.meta);
       },
       pause: (ms) => pause(ms),
       later,
       monotonicMs: () => clock.monotonicMs(),
       onFailed: (to, reason) => {
-        onPeerRefused(`a snapshot for node "${to}" did not arrive: ${reason}`);
+        onPeerRefused(`a snapshot for node "${to}" failed: ${reason}`);
       },
     });
   }

@@ -111,11 +111,11 @@ export class RecordReader {
     const name = backupMagic.length - 1;
     const isOurs = Buffer.compare(found.subarray(0, name), backupMagic.subarray(0, name)) === 0;
     if (!isOurs || found.length < backupMagic.length) {
-      throw new BackupError("it is not a backup of holdfast: it does not begin like one");
+      throw new BackupError("it is not a Holdfast backup: the file signature is missing");
     }
     if (found[name] !== formatVersion) {
       throw new BackupError(
-        `it has the format ${found[name] ?? 0}, and this release reads format ${formatVersion} only`,
+        `it has format ${found[name] ?? 0}, but this release reads only format ${formatVersion}. Use the release that wrote it`,
       );
     }
     return found;
@@ -130,7 +130,7 @@ export class RecordReader {
     const kind = kindOf(view.getUint8(0));
     const length = view.getUint32(5);
     if (kind === undefined || length > payloadLimits[kind]) {
-      throw new BackupError(`${where} is damaged: its beginning makes no sense`);
+      throw new BackupError(`${where} is damaged: its type or length is invalid`);
     }
     const rest = await this.#take(length + checksumLength, where);
     const payload = rest.subarray(0, length);
@@ -139,7 +139,7 @@ export class RecordReader {
       throw new BackupError(`${where} is damaged: it does not match its checksum`);
     }
     if (view.getUint32(1) !== number) {
-      throw new BackupError(`${where} belongs elsewhere: it has the number ${view.getUint32(1)}`);
+      throw new BackupError(`${where} is out of order: it has the number ${view.getUint32(1)}`);
     }
     this.#next += 1;
     return { kind, number, payload, bytes: concat([head, rest]), offset };
@@ -149,14 +149,16 @@ export class RecordReader {
   async end(): Promise<void> {
     const more = await this.#source.read(1);
     if (more.length === 0) return;
-    throw new BackupError(`there are bytes behind its end, from byte ${this.#offset} on`);
+    throw new BackupError(`it has extra data after its end, at byte ${this.#offset}`);
   }
 
   async #take(count: number, where: string): Promise<Uint8Array> {
     const bytes = await this.#source.read(count);
     this.#offset += bytes.length;
     if (bytes.length === count) return bytes;
-    throw new BackupError(`it is cut off: the file ends at byte ${this.#offset}, within ${where}`);
+    throw new BackupError(
+      `it is truncated: the file ends at byte ${this.#offset}, within ${where}`,
+    );
   }
 }
 
@@ -257,7 +259,7 @@ export function inBackup<Result>(where: string, read: () => Result): Result {
     return read();
   } catch (cause) {
     if (!(cause instanceof MalformedBytesError)) throw cause;
-    throw new BackupError(`${where} makes no sense`, { cause });
+    throw new BackupError(`${where} is malformed`, { cause });
   }
 }
 

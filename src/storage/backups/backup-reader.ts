@@ -74,7 +74,7 @@ async function* readRows(
     whole.update(record.bytes);
     for (const row of rowsOf(record)) {
       if (lastKey !== undefined && Buffer.compare(lastKey, row.key) >= 0) {
-        throw new BackupError(`${placeOf(record)} has a row out of its order`);
+        throw new BackupError(`${placeOf(record)} has a row out of order`);
       }
       lastKey = row.key;
       tally.add(row);
@@ -119,7 +119,7 @@ function checkSums({ header, trailer, tally, sizeBytes, chunkCount, sha256 }: Su
     trailer.sizeBytes === sizeBytes &&
     trailer.chunkCount === chunkCount;
   if (!isWhole) {
-    throw new BackupError("it is not the file that was written: its SHA-256 differs from its own");
+    throw new BackupError("it was modified: its SHA-256 does not match the one in its trailer");
   }
   const { rowCount, secretCount, valueCount, digest } = tally;
   const isComplete =
@@ -129,7 +129,7 @@ function checkSums({ header, trailer, tally, sizeBytes, chunkCount, sha256 }: Su
     trailer.valueCount === valueCount;
   if (!isComplete) {
     throw new BackupError(
-      `its rows do not add up: there are ${rowCount}, and the state had ${header.rowCount}`,
+      `its rows do not match their digest: found ${rowCount} rows, expected ${header.rowCount}`,
     );
   }
 }

@@ -102,7 +102,9 @@ export async function proveData(
   await using store = await NodeStore.open({ directory, identity, founders, now }, onCorruption);
   const { digest, rowCount } = store.state.applied;
   if (digest !== written.digest || rowCount !== written.rowCount) {
-    throw new BackupError("what was written from it does not read back the same");
+    throw new BackupError(
+      "the restored data does not match it when read back. Check the target disk",
+    );
   }
   await look(store);
 }
@@ -118,9 +120,9 @@ export function objectionToDirectory(directory: string): string | undefined {
       name === "lost+found" || name.startsWith(restoringPrefix);
     if (readdirSync(directory).every(isIgnored)) return undefined;
   } catch {
-    return `${directory} is not a folder that can be read`;
+    return `${directory} is not a readable directory. Check the path and its permissions`;
   }
-  return `${directory} is not empty, and a backup is only ever restored into an empty folder`;
+  return `${directory} is not empty. Restore into an empty directory`;
 }
 
 /**

@@ -62,11 +62,16 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
 /** Throws `UnknownCommandError` for a newer format or kind, `MalformedBytesError` for garbage. */
 export function decodeEnvelope(payload: Uint8Array): Envelope {
   if (payload[0] !== commandFormat) {
-    throw new UnknownCommandError(`Cannot apply a command of format ${payload[0] ?? "none"}`);
+    throw new UnknownCommandError(
+      `Cannot apply a command of format ${payload[0] ?? "none"}: a newer release wrote it. Upgrade this node`,
+    );
   }
   const message = decodeAs(internal.Envelope, payload.subarray(1), "a command");
   const field = message.command;
-  if (field === undefined) throw new UnknownCommandError("Cannot apply a command of unknown kind");
+  if (field === undefined)
+    throw new UnknownCommandError(
+      "Cannot apply a command of unknown kind: a newer release wrote it. Upgrade this node",
+    );
   const at = epochMs(counterOf(message.atMs, "a command's time"));
   return { at, command: decoders[field](message) };
 }

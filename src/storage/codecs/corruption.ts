@@ -2,11 +2,12 @@
 // what it found, and its peers hold the truth.
 
 const remedies = {
-  rejoin: "Keep the directory for analysis, and give the node an empty one and a new id to rejoin",
+  rejoin:
+    "Keep the data directory for analysis, and rejoin the node with an empty directory and a new ID",
   restore:
-    "Nothing in the directory was changed: with a good copy of that file, as of the node's last " +
-    "stop, it starts again. Otherwise keep the directory for analysis, and give the node an empty " +
-    "one and a new id to rejoin",
+    "Nothing in the directory was changed: restore that file as of the node's last stop, and " +
+    "restart. Otherwise, keep the data directory for analysis, and rejoin the node with an empty " +
+    "directory and a new ID",
 } as const;
 
 /** What was found, and where. The message is a sentence for the operator. */
@@ -24,7 +25,7 @@ export class CorruptionError extends Error {
   ) {
     const { remedy = "rejoin", ...rest } = options;
     super(
-      `Cannot trust the data of this node: ${found} (${where}). It is not served. ` +
+      `The data of this node is corrupt: ${found} (${where}). The node will not serve it. ` +
         remedies[remedy],
       rest,
     );

@@ -63,7 +63,7 @@ const kinds = new Map(Object.entries(kindCodes).map(([kind, code]) => [code, kin
 function kindFrom(code: Fields<"SecretEventItem">["kind"]): SecretEventKind {
   const kind = code === null || code === undefined ? undefined : kinds.get(code);
   if (kind === undefined) {
-    throw new MalformedBytesError("Cannot read an event: what happened is not known");
+    throw new MalformedBytesError("Cannot read an event: its kind is unknown");
   }
   return kind as SecretEventKind;
 }

@@ -77,7 +77,7 @@ export function idOf(field: string | null | undefined, what: string): string {
 /** A field that must be there. */
 export function present<Field>(field: Field | null | undefined, what: string): Field {
   if (field === null || field === undefined) {
-    throw new MalformedBytesError(`Cannot read ${what}: it is not there`);
+    throw new MalformedBytesError(`Cannot read ${what}: it is missing`);
   }
   return field;
 }

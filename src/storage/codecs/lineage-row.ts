@@ -52,7 +52,7 @@ export function encodeLineage(steps: readonly LineageStep[]): Uint8Array {
 export function decodeLineage(bytes: Uint8Array): readonly LineageStep[] {
   return decodeAs(internal.LineageRow, bytes, "the lineage").steps.map((step) => {
     if (step.kind !== restored && step.kind !== forced) {
-      throw new MalformedBytesError("Cannot read the lineage: a step is of a kind not known here");
+      throw new MalformedBytesError("Cannot read the lineage: a step has an unknown kind");
     }
     const backupAtMs = counterOf(step.backupAtMs, "the time of a backup");
     return {

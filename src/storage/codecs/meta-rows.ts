@@ -118,7 +118,7 @@ export function configurationFrom(
 ): Configuration {
   const { voters, outgoingVoters, learners } = present(field, "the applied configuration");
   const ids = (names: readonly string[] | null | undefined) =>
-    new Set((names ?? []).map((name) => nodeId(idOf(name, "the id of a node that counts"))));
+    new Set((names ?? []).map((name) => nodeId(idOf(name, "a member's ID"))));
   return {
     voters: ids(voters),
     outgoingVoters: ids(outgoingVoters),

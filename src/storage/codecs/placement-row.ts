@@ -58,8 +58,8 @@ export function markTo(mark: DocumentMark): Fields<"DocumentMark"> {
 export function markFrom(field: Maybe<Fields<"DocumentMark">>): DocumentMark {
   return {
     epoch: counterOf(field?.epoch, "an epoch"),
-    home: idOf(field?.home, "the home of a secret"),
-    grantedBy: idOf(field?.grantedBy, "who made it the home"),
+    home: idOf(field?.home, "the primary region of a secret"),
+    grantedBy: idOf(field?.grantedBy, "the region that assigned the primary"),
     generation: counterOf(field?.generation, "a generation"),
   };
 }
@@ -107,7 +107,7 @@ function overwritingFrom({
 function taskFrom(code: Maybe<TaskCode>): CopyTask {
   const [task] = (Object.keys(taskCodes) as CopyTask[]).filter((each) => taskCodes[each] === code);
   if (task === undefined) {
-    throw new MalformedBytesError("Cannot read a copy: its task is not known");
+    throw new MalformedBytesError("Cannot read a replica: its task is unknown");
   }
   return task;
 }

@@ -96,7 +96,7 @@ function runFrom(run: Fields<"RotationRun">): RotationRun {
 function wordFrom<Word extends string>(field: Maybe<string>, words: readonly Word[]): Word {
   const word = words.find((each) => each === field);
   if (word === undefined) {
-    throw new MalformedBytesError("Cannot read a rotation: a word is unknown");
+    throw new MalformedBytesError("Cannot read a rotation: its purpose, state or step is unknown");
   }
   return word;
 }

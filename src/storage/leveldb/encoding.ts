@@ -27,12 +27,12 @@ export class ByteReader {
       value += (byte & 127) * factor;
       if (byte < 128) return value;
     }
-    throw new UnexpectedEndError("Cannot read a number: it does not end");
+    throw new UnexpectedEndError("Cannot read a varint: it is truncated");
   }
 
   slice(length: number): Uint8Array {
     const end = this.#offset + length;
-    if (end > this.#bytes.length) throw new UnexpectedEndError("Cannot read on: the bytes end");
+    if (end > this.#bytes.length) throw new UnexpectedEndError("Unexpected end of data");
     const slice = this.#bytes.subarray(this.#offset, end);
     this.#offset = end;
     return slice;

@@ -129,7 +129,9 @@ export class KeptView implements DatabaseView {
   #requireWhole(): void {
     if (this.#isClosed) throw new Error("Cannot read a view of the database that was closed");
     if (!this.#isOutrun()) return;
-    throw new OutrunError("Too much was written since the view of the database was taken");
+    throw new OutrunError(
+      "The database view expired because too much was written while it was open. Retry under less write load",
+    );
   }
 
   /** `rows` are all that are there now in `range`. */

@@ -35,7 +35,7 @@ export async function readManifest(databasePath: string): Promise<Manifest | und
   }
   const name = await readFile(current, "latin1");
   if (!/^MANIFEST-\d+\n$/.test(name)) {
-    throw damagedFile(current, "the file that names the manifest makes no sense");
+    throw damagedFile(current, "the file that names the manifest is malformed");
   }
   const path = join(databasePath, name.trimEnd());
   if (!existsSync(path)) throw damagedFile(path, "the manifest is missing");
@@ -64,12 +64,12 @@ function manifestOf(path: string, records: readonly Uint8Array[]): Manifest {
     for (const record of records) applyEdit(edited, record);
   } catch (cause) {
     if (!(cause instanceof UnexpectedEndError)) throw cause;
-    throw damagedFile(path, "the manifest makes no sense", { cause });
+    throw damagedFile(path, "the manifest is malformed", { cause });
   }
   const { tables, numbers } = edited;
   const logNumber = numbers.get(tags.logNumber);
   const isWhole = numbers.has(tags.nextFileNumber) && numbers.has(tags.lastSequence);
-  if (logNumber === undefined || !isWhole) throw damagedFile(path, "the manifest is cut short");
+  if (logNumber === undefined || !isWhole) throw damagedFile(path, "the manifest is truncated");
   return {
     tables: [...tables].map(([number, length]) => ({
       fileName: numberedFile(number, "ldb"),
@@ -116,7 +116,7 @@ function applyEdit(edited: Edited, record: Uint8Array): void {
         addTable(edited.tables, reader);
         break;
       default:
-        throw new UnexpectedEndError("Cannot read a manifest: it holds something unknown");
+        throw new UnexpectedEndError("Cannot read a manifest: it contains an unknown tag");
     }
   }
 }

@@ -58,12 +58,14 @@ export function* recordFileSteps(bytes: Uint8Array): Generator<number, RecordFil
   while (offset < bytes.length) {
     const filler = fillerAt(bytes, offset);
     if (filler.length > 0) {
-      if (filler.some((byte) => byte !== 0)) return damaged(offset, "a block's end is not empty");
+      if (filler.some((byte) => byte !== 0))
+        return damaged(offset, "a block's padding is not zero");
       offset += filler.length;
       continue;
     }
     const fragment = fragmentAt(bytes, offset);
-    if (fragment === undefined) return damaged(offset, "a record is not whole");
+    if (fragment === undefined)
+      return damaged(offset, "a record is incomplete or fails its checksum");
     const misfit = misfitOf(fragment, parts.length);
     if (misfit !== undefined) return damaged(parts.length > 0 ? begun : offset, misfit);
     if (parts.length === 0) begun = offset;
@@ -82,12 +84,12 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
   return parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts);
 }
 
-const unended = "a record does not end";
+const unended = "a record lacks its last fragment";
 
 /** Why a fragment cannot follow on as many of a record that has not ended. */
 function misfitOf({ kind }: Fragment, openParts: number): string | undefined {
   if (isBeginning(kind)) return openParts > 0 ? unended : undefined;
-  return openParts > 0 ? undefined : "a record has no beginning";
+  return openParts > 0 ? undefined : "a record lacks its first fragment";
 }
 
 /** LevelDB fills what is left of a block and too short for a record with zeros. */

@@ -126,7 +126,7 @@ export function* tableSteps(
   { length }: LiveTable,
 ): Generator<number, string | undefined> {
   if (bytes.length !== length) {
-    return `a table has ${bytes.length} bytes, and ${length} were written`;
+    return `a table has ${bytes.length} bytes instead of ${length}`;
   }
   try {
     const footer = new ByteReader(bytes.subarray(bytes.length - footerLength));
@@ -142,7 +142,7 @@ export function* tableSteps(
     return undefined;
   } catch (error) {
     if (error instanceof DamagedBlockError) return error.message;
-    if (error instanceof UnexpectedEndError) return "the table's index makes no sense";
+    if (error instanceof UnexpectedEndError) return "the table's index is malformed";
     throw error;
   }
 }
@@ -161,7 +161,7 @@ function checkBlock(bytes: Uint8Array, block: BlockHandle): void {
 
 function blockAt(bytes: Uint8Array, { offset, length }: BlockHandle): Uint8Array {
   if (offset + length + trailerLength - 1 > bytes.length) {
-    throw new UnexpectedEndError("Cannot read a block: it lies beyond the table");
+    throw new UnexpectedEndError("Cannot read a block: it extends past the end of the table");
   }
   return bytes.subarray(offset, offset + length);
 }
@@ -201,6 +201,6 @@ function rowReader(block: Uint8Array): ByteReader {
   const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
   const restarts = view.getUint32(block.length - 4, true);
   const end = block.length - 4 * (restarts + 1);
-  if (end < 0) throw new UnexpectedEndError("Cannot read a block: its restarts do not fit");
+  if (end < 0) throw new UnexpectedEndError("Cannot read a block: its restart count is invalid");
   return new ByteReader(block.subarray(0, end));
 }

@@ -57,7 +57,7 @@ export async function liveLogs(databasePath: string, first: number): Promise<rea
 function damagedLog(path: string, { offset, found }: Damage): CorruptionError {
   return damagedFile(
     `${path}, byte ${offset}`,
-    `the write-ahead log is damaged, and it goes on after that: ${found}`,
+    `the write-ahead log is damaged before its last record: ${found}`,
   );
 }
 
@@ -85,7 +85,7 @@ function writtenIn(batch: Uint8Array, wanted: Uint8Array): Uint8Array | undefine
     const key = reader.prefixed();
     if (tag === changeTags.del) continue;
     if (tag !== changeTags.put) {
-      throw new UnexpectedEndError("Cannot read a batch: it holds something unknown");
+      throw new UnexpectedEndError("Cannot read a batch: it contains an unknown tag");
     }
     const value = reader.prefixed();
     if (hasSameBytes(key, wanted)) last = value;

@@ -31,7 +31,10 @@ export function applyEntry(state: StateStore, entry: Entry): CommandOutcome | un
       const envelope = decodeEnvelope(entry.payload);
       const isMembership = envelope.command.kind === "change_membership";
       if (isMembership !== (entry.kind === "membership")) {
-        throw new CorruptionError(`log entry ${entry.index}`, "its command is of another kind");
+        throw new CorruptionError(
+          `log entry ${entry.index}`,
+          "the entry type does not match its command",
+        );
       }
       const { changes, outcome } = applyCommand(state, envelope);
       state.absorb(changes, position);

@@ -34,7 +34,7 @@ export async function* checkedEntries(
     if (!hasSameBytes(key, entryKey(index))) throw new CorruptionError(where, "the log has a gap");
     const entry = decodeEntry(unframe(key, framed, where));
     if (entry.index !== index || !isChained(chain, entry)) {
-      throw new CorruptionError(where, "an entry does not follow on the one before");
+      throw new CorruptionError(where, "an entry does not chain to the previous one");
     }
     yield entry;
     chain = entry.chain;
@@ -43,7 +43,7 @@ export async function* checkedEntries(
   if (lastIndex === expectedLast && hasSameBytes(chain, lastChain)) return;
   throw new CorruptionError(
     "the log",
-    `the log ends at entry ${lastIndex}, and it was written up to ${expectedLast}`,
+    `the log ends at entry ${lastIndex}, but was written up to ${expectedLast}`,
   );
 }
 
@@ -64,7 +64,7 @@ export async function* checkedStateRows(
   if (rowCount === applied.rowCount && digest === applied.digest) return;
   throw new CorruptionError(
     "the state",
-    `the state rows do not add up: there are ${rowCount}, and ${applied.rowCount} were written`,
+    `the state rows do not match their digest: found ${rowCount} rows, expected ${applied.rowCount}`,
   );
 }
 
@@ -76,7 +76,7 @@ export function readGeneration(reader: RowReader): number {
 
 export function needRow(reader: RowReader, key: Uint8Array, what: string): Uint8Array {
   const row = readRow(reader, key, what);
-  if (row === undefined) throw new CorruptionError(what, "a row that is always there is missing");
+  if (row === undefined) throw new CorruptionError(what, "a required row is missing");
   return row;
 }
 

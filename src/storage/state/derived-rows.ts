@@ -178,7 +178,8 @@ export function readProgress(
 
 function indexedName({ key, payload }: FoundRow): IndexedName {
   const name = textOf(payload);
-  if (name === undefined) throw new CorruptionError("the search index", "a name is no text");
+  if (name === undefined)
+    throw new CorruptionError("the search index", "a name is not valid UTF-8");
   const { term, order } = placeOfIndexRow(key);
   return { term, order, name };
 }
@@ -208,7 +209,7 @@ export function decodeProgress(bytes: Uint8Array): DerivedProgress {
   const row = decodeAs(internal.DerivedProgressRow, bytes, "the progress of derived rows");
   return {
     format: counterOf(row.format, "a format of derived rows"),
-    make: counterOf(row.make, "a make of derived rows"),
+    make: counterOf(row.make, "a build number of derived rows"),
     appliedIndex: logIndex(counterOf(row.appliedIndex, "the index of derived rows")),
     builtThrough: counterOf(row.builtThrough, "the progress of the search index"),
     isComplete: row.isComplete,

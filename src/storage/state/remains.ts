@@ -16,7 +16,7 @@ export interface Remains {
 }
 
 const firstKeyAt = 9;
-const what = "a note of what was purged";
+const what = "a purge record";
 
 export function noteRemains(batch: PendingBatch, { range, removedAt }: Remains): void {
   const key = remainsKey(removedAt, range.gte);

@@ -182,7 +182,9 @@ describe("the peer port", function () {
       const { code, replies } = await exchange(certificates, [goodHello]);
 
       assert.deepEqual({ code, replies }, { code: status.PERMISSION_DENIED, replies: 0 });
-      assert.deepEqual(region.refused, ["the certificate is not that of a node of this cluster"]);
+      assert.deepEqual(region.refused, [
+        "the certificate does not belong to a node of this cluster",
+      ]);
     });
   }
 
@@ -239,27 +241,27 @@ describe("the peer port", function () {
   for (const [what, { frames, reason }] of Object.entries({
     "a message before the greeting": {
       frames: [heartbeat],
-      reason: "the first frame is not a greeting",
+      reason: "the first frame is not a handshake",
     },
     "a greeting in the name of another node": {
       frames: [{ hello: { ...goodHello.hello, from: "n3" } }],
-      reason: 'node "n2" calls itself "n3"',
+      reason: 'node "n2" identifies itself as "n3": its certificate and nodeId must match',
     },
     "a greeting for another node": {
       frames: [{ hello: { ...goodHello.hello, to: "n3" } }],
-      reason: 'node "n2" means to call "n3"',
+      reason: 'node "n2" expected node "n3" at this address: check the peer addresses',
     },
     "a greeting for another cluster": {
       frames: [{ hello: { ...goodHello.hello, clusterId: "decade" } }],
-      reason: 'node "n2" is of another cluster',
+      reason: 'node "n2" belongs to another cluster: check its clusterId',
     },
     "a greeting in another protocol": {
       frames: [{ hello: { ...goodHello.hello, protocol: 2 } }],
-      reason: 'node "n2" speaks another protocol',
+      reason: 'node "n2" uses an incompatible peer protocol version',
     },
     "bytes that are no frame": {
       frames: [{ bytes: Uint8Array.of(0x0a, 0xff, 0xff) }],
-      reason: "the first frame is not a greeting",
+      reason: "the first frame is not a handshake",
     },
     "bytes that are no frame, after a good greeting": {
       frames: [goodHello, { bytes: Uint8Array.of(0x12, 0xff, 0xff) }, heartbeat],
@@ -271,7 +273,7 @@ describe("the peer port", function () {
     },
     "a message of no kind": {
       frames: [goodHello, { message: { term: 1_000_000 } }, heartbeat],
-      reason: `node "n2": Cannot read a message's kind: it is not there`,
+      reason: `node "n2": Cannot read a message's kind: it is missing`,
     },
     "an entry that is garbage": {
       frames: [
@@ -287,7 +289,7 @@ describe("the peer port", function () {
         { message: { term: 1, appendRequest: { entries: [entryBytes(5), entryBytes(9)] } } },
         heartbeat,
       ],
-      reason: 'node "n2": Cannot read an append: its entries do not follow each other',
+      reason: 'node "n2": Cannot read an append: its entries are not consecutive',
     },
   } satisfies Record<string, { frames: readonly Outgoing[]; reason: string }>)) {
     it(`ends the stream on which came ${what}, and says why`, async () => {
@@ -314,7 +316,9 @@ describe("the peer port", function () {
     const { code, replies } = await exchange(certificates, [copy]);
 
     assert.deepEqual({ code, replies }, { code: status.PERMISSION_DENIED, replies: 0 });
-    assert.deepEqual(region.refused, ['node "n2" runs twice: another process speaks in its name']);
+    assert.deepEqual(region.refused, [
+      'node "n2" is already connected from another process: stop the duplicate',
+    ]);
     first.close();
     stream.cancel();
     await region.startNode(n2);

@@ -240,7 +240,7 @@ describe("the snapshot method", function () {
     const anew = (await attack().send(offer())) as SnapshotReply;
 
     assert.equal(welcome.nextChunk, 1);
-    assert.match(verdict.refused ?? "", /do not add up/);
+    assert.match(verdict.refused ?? "", /do not match the offered digest/);
     assert.equal(anew.nextChunk, 0);
   });
 

@@ -318,7 +318,7 @@ describe("RaftDriver", () => {
     await node.settle();
 
     assert.ok(node.fatal[0] instanceof CorruptionError);
-    assert.match(node.fatal[0].message, /acknowledged entries up to 9 and holds them only up to 0/);
+    assert.match(node.fatal[0].message, /acknowledged entries up to 9 but has them only up to 0/);
     assert.deepEqual(kinds(node.takeSent()), []);
   });
 

@@ -194,7 +194,7 @@ describe("a node that lost what it had told its leader that it has", function ()
     await region.until(() => (region.fatal.length > 0 ? true : undefined));
     await region.stopNode(node);
 
-    assert.match(String(region.fatal[0]), /acknowledged entries up to \d+ and holds them only up/);
+    assert.match(String(region.fatal[0]), /acknowledged entries up to \d+ but has them only up/);
     await assert.rejects(region.startNode(node), /acknowledged entries up to/);
   });
 });
@@ -363,9 +363,12 @@ describe("a node that scrubs", function () {
     await region.stopNode(n1);
 
     const [error] = region.fatal;
-    assertDiverged(error, /the state rows do not add up/);
+    assertDiverged(error, /the state rows do not match their digest/);
     await assert.rejects(region.startNode(n1), (again) => {
-      assertDiverged(again, /the state rows do not add up: .*\(the state\) \(.*distrusted\)/);
+      assertDiverged(
+        again,
+        /the state rows do not match their digest: .*\(the state\) \(.*distrusted\)/,
+      );
       return true;
     });
   });

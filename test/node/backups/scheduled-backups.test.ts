@@ -165,7 +165,7 @@ describe("scheduled backups", function () {
 
     assert.deepEqual([files().slice(0, 2), sequences()], [good, [1, 2, 5]]);
     assert.deepEqual([status()?.failing, status()?.lastVerifiedAt], [true, verifiedAt]);
-    assert.match(status()?.lastFailure ?? "", /^Cannot store a verified backup in .*cut off/);
+    assert.match(status()?.lastFailure ?? "", /^Cannot store a verified backup in .*truncated/);
 
     faults = () => ({});
     await round(20_000);

@@ -124,7 +124,7 @@ describe("audit verify", () => {
     const further = { ...head, seq: 4 };
     await assert.rejects(
       verifyAudit({ ...order, paths: [folder.path], heads: [further] }),
-      /trail of n1 is not as it was written: the region knows 4 records, and the trail ends after 3/,
+      /trail of n1 is not as it was written: the region committed 4 records, but the audit log ends after record 3/,
     );
   });
 
@@ -140,7 +140,10 @@ describe("audit verify", () => {
 
     assert.deepEqual(facts.at(-1), ["n1", "n1", "2 records in 1 files, signed up to record 1"]);
     const another = signer.publicKey.replace(/^./, (digit) => (digit === "0" ? "1" : "0"));
-    await assert.rejects(verifyAudit({ ...order, paths, publicKey: another }), /not a signature/);
+    await assert.rejects(
+      verifyAudit({ ...order, paths, publicKey: another }),
+      /has an invalid signature/,
+    );
     await assert.rejects(
       verifyAudit({ ...order, paths, publicKey: "abc" }),
       /64 hexadecimal digits/,
@@ -163,7 +166,7 @@ describe("audit verify", () => {
     assert.equal(await said(paths.slice(0, 1)), "2 records in 1 files, later files not looked at");
     assert.equal(await said(paths.slice(1)), "3 records in 2 files, none before record 3");
     await assert.rejects(said(paths.toSpliced(1, 1)), /record 5 does not follow record 2/);
-    await assert.rejects(said(paths, { ...last, seq: 6 }), /the trail ends after 5/);
+    await assert.rejects(said(paths, { ...last, seq: 6 }), /the audit log ends after record 5/);
   });
 
   it("says which line was edited, and ends with 1", async () => {
@@ -175,7 +178,10 @@ describe("audit verify", () => {
     const { stderr, exitCode } = await runHoldfast(["audit", "verify", other.path], {});
 
     assert.equal(exitCode, 1);
-    assert.match(stderr, /audit-n1-00000001\.jsonl, line 3: the record after record 2 was changed/);
+    assert.match(
+      stderr,
+      /audit-n1-00000001\.jsonl, line 3: the record after record 2 was modified/,
+    );
   });
 
   it("says what it looks for where there is no trail", async () => {

@@ -153,7 +153,7 @@ describe("verifying a backup", function () {
     flip(place.backup, whole.length >> 1);
     await assert.rejects(verifyBackup(order), refusal(/^Cannot use the backup .*backup: record/));
     writeFileSync(place.backup, whole.subarray(0, -1));
-    await assert.rejects(verifyBackup(order), refusal(/it is cut off/));
+    await assert.rejects(verifyBackup(order), refusal(/it is truncated/));
     const absent = verifyBackup({ ...order, file: place.path("absent") });
     await assert.rejects(absent, refusal(/it cannot be opened \(ENOENT\)/));
     const folder = verifyBackup({ ...order, file: place.path("data") });
@@ -245,7 +245,7 @@ describe("restoring a backup", function () {
     [
       "over data that is there",
       { dataDir: "data" },
-      /data is not empty, and a backup is only ever/,
+      /data is not empty\. Restore into an empty directory/,
     ],
     [
       "as the cluster it is a backup of",
@@ -357,7 +357,7 @@ describe("the command line for what is at rest", function () {
 
     const again = await holdfast(`backup restore ${backup} --data-dir ${path("new")} --node-id n9`);
     assert.deepEqual([again.exitCode, again.stdout], [1, ""]);
-    assert.match(again.stderr, /^Cannot restore: .*new is not empty, .*\n$/);
+    assert.match(again.stderr, /^Cannot restore: .*new is not empty\. .*\n$/);
 
     const forced = await holdfast(
       `cluster force-new-cluster --data-dir ${path("new")}`,

@@ -86,10 +86,10 @@ describe("a node that waits for shares", () => {
 
     assert.match(
       refusals[0] ?? "",
-      /^That is share 2 of the set [0-9a-f]{16}, and these keys want/,
+      /^Share 2 belongs to set [0-9a-f]{16}\. Enter a share of the region's current set/,
     );
-    assert.match(refusals[1] ?? "", /^That is no share/);
-    assert.match(refusals[2] ?? "", /^That is no share/);
+    assert.match(refusals[1] ?? "", /^The share is malformed/);
+    assert.match(refusals[2] ?? "", /^The share is malformed/);
     assert.deepEqual((await node.state()).shares?.given, [1]);
   });
 
@@ -107,7 +107,7 @@ describe("a node that waits for shares", () => {
     const wrong: NodeOrder = { kind: "unlock", proof: { kind: "share", share: "garbage" } };
     const right: NodeOrder = { kind: "unlock", proof: { kind: "share", share: shares[0] ?? "" } };
     for (let tries = 0; tries < 5; tries += 1) {
-      assert.match(await node.refusal(wrong), /^That is no share/);
+      assert.match(await node.refusal(wrong), /^The share is malformed/);
     }
 
     assert.match(await node.refusal(right), /^Too many wrong keys were tried: wait 60 seconds/);

@@ -56,7 +56,7 @@ describe("a region whose unseal key a program keeps", () => {
     assert.deepEqual(again.keys.status(), { kind: "open" });
     const status = outage.keys.status();
     assert.ok(status.kind === "locked");
-    assert.match(status.reason, /^The key program ".*" ended with exit code 1$/);
+    assert.match(status.reason, /^The key program ".*" failed with exit code 1$/);
     assert.equal(timers.waits.length, 1, "it is asked again");
   });
 

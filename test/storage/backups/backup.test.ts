@@ -115,9 +115,9 @@ describe("a backup file", () => {
   it("is refused wherever it is cut off, and with anything behind it", async () => {
     const bytes = await bytesOfBackup(sourceOf(fewRows));
     for (let length = 0; length < bytes.length; length += 1) {
-      await refuses(bytes.subarray(0, length), /cut off|does not begin like one/);
+      await refuses(bytes.subarray(0, length), /truncated|signature is missing/);
     }
-    await refuses(concat([bytes, Uint8Array.of(0)]), /bytes behind its end, from byte \d+ on/);
+    await refuses(concat([bytes, Uint8Array.of(0)]), /extra data after its end, at byte \d+/);
   });
 
   it("is refused with a piece of it altered, missing or repeated", async () => {
@@ -156,7 +156,7 @@ describe("what a damaged backup is refused with", () => {
     const bytes = await bytesOfBackup(sourceOf(fewRows));
     bytes[8] = 2;
 
-    await refuses(bytes, /has the format 2, and this release reads format 1 only/);
+    await refuses(bytes, /has format 2, but this release reads only format 1/);
   });
 
   it("names the record and the byte", async () => {
@@ -181,7 +181,7 @@ describe("what a damaged backup is refused with", () => {
       },
     };
 
-    await assert.rejects(readBackup(source), refusal(/its beginning makes no sense/));
+    await assert.rejects(readBackup(source), refusal(/its type or length is invalid/));
     assert.ok(Math.max(...asked) < 100);
   });
 
@@ -189,7 +189,7 @@ describe("what a damaged backup is refused with", () => {
     const [header, one, two, trailer] = await recordsOf(await bytesOfBackup(sourceOf(fewRows)));
     assert.ok(header && one && two && trailer);
 
-    await refuses(fileOf([header, two, one, trailer]), /belongs elsewhere: it has the number 2/);
+    await refuses(fileOf([header, two, one, trailer]), /is out of order: it has the number 2/);
     await refuses(fileOf([header, one, one, two, trailer]), /belongs elsewhere/);
     const renumbered = { ...trailer, number: 2 };
     await refuses(fileOf([header, one, renumbered]), /SHA-256 differs/);
@@ -212,15 +212,18 @@ describe("what a damaged backup is refused with", () => {
     const others = sourceOf(fewRows.slice(1));
     const fewer = { ...source, chunks: () => others.chunks() };
 
-    await refuses(await bytesOfBackup(fewer), /do not add up: there are 3, and the state had 4/);
+    await refuses(
+      await bytesOfBackup(fewer),
+      /do not match their digest: found 3 rows, expected 4/,
+    );
   });
 
   it("is refused with rows out of order, or one twice", async () => {
     const [first, ...others] = fewRows;
     assert.ok(first !== undefined);
 
-    await refuses(await bytesOfBackup(sourceOf([...others, first])), /row out of its order/);
-    await refuses(await bytesOfBackup(sourceOf([first, first])), /row out of its order/);
+    await refuses(await bytesOfBackup(sourceOf([...others, first])), /row out of order/);
+    await refuses(await bytesOfBackup(sourceOf([first, first])), /row out of order/);
   });
 
   it("is refused with a chunk or an end that checks and makes no sense", async () => {
@@ -237,11 +240,11 @@ describe("what a damaged backup is refused with", () => {
       sha256: Uint8Array.of(1),
     });
 
-    await refuses(fileOf([header, { ...one, payload: nonsense }]), /record 1 .* makes no sense/);
-    await refuses(fileOf([{ ...header, payload: nonsense }]), /its header makes no sense/);
+    await refuses(fileOf([header, { ...one, payload: nonsense }]), /record 1 .* is malformed/);
+    await refuses(fileOf([{ ...header, payload: nonsense }]), /its header is malformed/);
     await refuses(
       fileOf([header, { ...trailer, number: 1, payload: short }]),
-      /its trailer makes no sense/,
+      /its trailer is malformed/,
     );
   });
 });

@@ -2,14 +2,14 @@
 import { strict as assert } from "node:assert";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
-import { openDatabase, type Change, type Database } from "../../src/storage/leveldb/database.ts";
-import { encodeProgress, readProgress } from "../../src/storage/state/derived-rows.ts";
-import { frame } from "../../src/storage/codecs/frame.ts";
-import { derivedRowsOf, firstGeneration, progressKey } from "../../src/storage/codecs/keys.ts";
-import { Pace, scrubRows } from "../../src/storage/scrub.ts";
-import { folderInMemory, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { live, openStore } from "./example-data.ts";
+import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
+import { openDatabase, type Change, type Database } from "../../../src/storage/leveldb/database.ts";
+import { encodeProgress, readProgress } from "../../../src/storage/state/derived-rows.ts";
+import { frame } from "../../../src/storage/codecs/frame.ts";
+import { derivedRowsOf, firstGeneration, progressKey } from "../../../src/storage/codecs/keys.ts";
+import { Pace, scrubRows } from "../../../src/storage/scrub.ts";
+import { folderInMemory, type TemporaryFolder } from "../../support/temporary-folder.ts";
+import { live, openStore } from "../example-data.ts";
 
 const first = { generation: firstGeneration, make: 1 };
 

@@ -5,10 +5,10 @@ import { strict as assert } from "node:assert";
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
-import { Chance } from "../../simulation/chance.ts";
-import { folderInMemory, type TemporaryFolder } from "../../support/temporary-folder.ts";
-import { compact, live, openStore, readEverything } from "../example-data.ts";
+import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
+import { Chance } from "../simulation/chance.ts";
+import { folderInMemory, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { compact, live, openStore, readEverything } from "./example-data.ts";
 
 type FileKind = "write-ahead log" | "table" | "manifest" | "current" | "floor";
 
@@ -93,7 +93,7 @@ describe("a damaged data directory", function () {
       found = await contentsOf(copy.path);
     } catch (error) {
       assert.ok(error instanceof CorruptionError, `${what}: ${String(error)}`);
-      assert.match(error.message, /^Cannot trust the data of this node: .+ \(.+\)\. /s, what);
+      assert.match(error.message, /^The data of this node is corrupt: .+ \(.+\)\. /s, what);
       assert.match(error.message, /Nothing in the directory was changed/, what);
       assert.deepEqual(dataIn(copy.path), harmed, `${what}: refusing it changed it`);
       await opensWithTheGoodFiles(what, copy.path);
