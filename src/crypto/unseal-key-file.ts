@@ -1,9 +1,6 @@
 // Where the unseal key comes from: a file that is private to the user of the process
 // (private-file.ts). Any other is refused, for a key that leaked is worse than none.
-import { closeSync, constants, fstatSync, fsyncSync, openSync, readSync, writeSync } from "node:fs";
-import type { Stats } from "node:fs";
-import { assert } from "../base/assert.ts";
-import type { Entropy } from "../base/entropy.ts";
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { privateFileFault } from "../base/private-file.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 
@@ -29,24 +26,6 @@ export function loadUnsealKeyFile(path: string): SecretKey {
     if (fault !== undefined) throw refusal(path, fault);
     return readKey(path, file);
   } finally {
-    closeSync(file);
-  }
-}
-
-/** Makes a file with a fresh key. Never overwrites: an old key may be all that opens a store. */
-export function createUnsealKeyFile(path: string, entropy: Entropy): void {
-  let file: number;
-  try {
-    file = openSync(path, "wx", 0o600);
-  } catch (cause) {
-    throw refusal(path, `it could not be created (${errorCode(cause)})`, cause);
-  }
-  const key = entropy.bytes(keyBytes);
-  try {
-    assert(writeSync(file, key) === keyBytes, "a key is written whole");
-    fsyncSync(file);
-  } finally {
-    key.fill(0);
     closeSync(file);
   }
 }

@@ -17,11 +17,6 @@ export interface SpaceSettings {
   readonly lowBytes: number;
 }
 
-export const usualSpace: SpaceSettings = {
-  reserveBytes: 64 * mebibyte,
-  lowBytes: 256 * mebibyte,
-};
-
 /** What LevelDB needs to make tables of a full write-ahead log, and a little more. */
 const reserveBytesMin = 24 * mebibyte;
 const lowBytesMin = 32 * mebibyte;

@@ -274,10 +274,9 @@ export class NodeStore implements AsyncDisposable {
     } catch (cause) {
       // What the batch was to replace was read first, for a view.
       if (cause instanceof CorruptionError) throw cause;
-      throw new StorageWriteError(
-        "Cannot write to the data directory. Check its disk and free space, and restart the node",
-        { cause },
-      );
+      const message =
+        "Cannot write to the data directory. Check its disk and free space, and restart the node";
+      throw new StorageWriteError(message, { cause });
     }
   }
 }

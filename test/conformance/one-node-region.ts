@@ -3,10 +3,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { administratorOf, firstStartOf, mintCredentials } from "../../cluster/local/credentials.ts";
-import { systemEntropy } from "../../src/base/entropy.ts";
 import { clusterId, nodeId } from "../../src/base/ids.ts";
 import { nodeUri } from "../../src/consensus/peers/peer-identity.ts";
-import { createUnsealKeyFile } from "../../src/crypto/unseal-key-file.ts";
 import { createLog } from "../../src/observability/log.ts";
 import { startNode, type RunningNode } from "../../src/node/assembly.ts";
 import { ampleLimits } from "../../cluster/local/ample-limits.ts";
@@ -18,6 +16,7 @@ import { grpcFace } from "./grpc-face.ts";
 import { jsonFace } from "./json-face.ts";
 import { prepareKeys } from "./prepared-keys.ts";
 import type { Face } from "./aws-answer.ts";
+import { createUnsealKeyFile } from "../support/key-file.ts";
 
 export type FaceName = "https" | "grpc";
 
@@ -127,7 +126,7 @@ export async function writeConfiguration(
     writeFileSync(join(folder, name), text, { mode: 0o600 });
     return name;
   };
-  createUnsealKeyFile(join(folder, "root.key"), systemEntropy);
+  createUnsealKeyFile(join(folder, "root.key"));
   write(
     "config.json",
     JSON.stringify({

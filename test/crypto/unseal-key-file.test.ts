@@ -5,21 +5,14 @@ import {
   linkSync,
   mkdirSync,
   mkdtempSync,
-  readFileSync,
   rmSync,
-  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { systemEntropy } from "../../src/base/entropy.ts";
-import {
-  createUnsealKeyFile,
-  loadUnsealKeyFile,
-  UnsealKeyFileError,
-} from "../../src/crypto/unseal-key-file.ts";
+import { loadUnsealKeyFile, UnsealKeyFileError } from "../../src/crypto/unseal-key-file.ts";
 
 const raw = Uint8Array.from({ length: 32 }, (_, at) => at + 100);
 const digits = Buffer.from(raw).toString("hex");
@@ -129,25 +122,6 @@ describe("loadRootKeyFile", () => {
       () => loadUnsealKeyFile(path),
       (error) => error instanceof Error && !error.message.includes(digits.slice(8, 16)),
     );
-  });
-
-  it("takes what createRootKeyFile made, which only its owner may use", () => {
-    const path = join(folder, "made");
-
-    createUnsealKeyFile(path, systemEntropy);
-
-    using key = loadUnsealKeyFile(path);
-    assert.equal(statSync(path).mode & 0o777, 0o600);
-    assert.deepEqual(new Uint8Array(readFileSync(path)), key.reveal());
-  });
-
-  it("is never overwritten by createRootKeyFile", () => {
-    const path = keyFile(raw);
-
-    assert.throws(() => {
-      createUnsealKeyFile(path, systemEntropy);
-    }, /could not be created \(EEXIST\)/);
-    assert.deepEqual(new Uint8Array(readFileSync(path)), raw);
   });
 
   function keyFile(content: Uint8Array | string): string {

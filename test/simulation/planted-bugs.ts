@@ -61,7 +61,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "write error ignored",
     file: nodeStore,
-    find: 'throw new StorageWriteError("Cannot write to the data directory", { cause });',
+    find: "throw new StorageWriteError(message, { cause });",
     replace: "if (cause === undefined) throw cause;",
   },
   {
@@ -262,8 +262,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "snapshot acknowledged before it is installed",
     file: "src/consensus/peers/snapshot-receiver.ts",
-    find: "await this.#parts.install(stage);",
-    replace: "void this.#parts.install(stage).catch(() => undefined);",
+    find: "await this.#deps.install(stage);",
+    replace: "void this.#deps.install(stage).catch(() => undefined);",
   },
   {
     name: "snapshot goes back",

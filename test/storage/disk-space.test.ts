@@ -10,7 +10,6 @@ import {
   diskSizeAt,
   spaceAfter,
   spaceLimitsFor,
-  usualSpace,
   type DiskSize,
 } from "../../src/storage/disk-space.ts";
 import { StorageWriteError } from "../../src/storage/node-store.ts";
@@ -19,6 +18,8 @@ import { flush, live, openStore } from "./example-data.ts";
 
 const mebibyte = 1024 * 1024;
 const gibibyte = 1024 * mebibyte;
+
+const usualSpace = { reserveBytes: 64 * 1024 * 1024, lowBytes: 256 * 1024 * 1024 };
 
 describe("spaceLimitsFor", () => {
   for (const [total, reserveMiB, lowMiB] of [

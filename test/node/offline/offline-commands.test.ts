@@ -6,11 +6,7 @@ import { describe, it } from "mocha";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { clusterId, epochMs, logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import { createKeyring, openKeyring } from "../../../src/crypto/open-keyring.ts";
-import {
-  createUnsealKeyFile,
-  loadUnsealKeyFile,
-  UnsealKeyFileError,
-} from "../../../src/crypto/unseal-key-file.ts";
+import { loadUnsealKeyFile, UnsealKeyFileError } from "../../../src/crypto/unseal-key-file.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import type { Command } from "../../../src/machine/command.ts";
 import { inspectData } from "../../../src/node/offline/data-report.ts";
@@ -33,6 +29,7 @@ import {
 } from "../../storage/example-data.ts";
 import { commandTime } from "../../storage/example-records.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
+import { createUnsealKeyFile } from "../../support/key-file.ts";
 
 const secrets = 8;
 
@@ -46,7 +43,7 @@ interface Place extends AsyncDisposable {
 async function someNode(): Promise<Place> {
   const folder = await temporaryFolder();
   const path = (name: string): string => join(folder.path, name);
-  createUnsealKeyFile(path("root.key"), systemEntropy);
+  createUnsealKeyFile(path("root.key"));
   await writeNode(path("data"), path("root.key"));
   await writeBackup(path("data"), path("backup"));
   return {
@@ -130,7 +127,7 @@ describe("verifying a backup", function () {
 
   it("proves that a root key opens its keys, or tells that it does not", async () => {
     await using place = await someNode();
-    createUnsealKeyFile(place.path("other.key"), systemEntropy);
+    createUnsealKeyFile(place.path("other.key"));
     const order = { kind: "verify_backup", file: place.backup } as const;
 
     const { facts } = await verifyBackup({ ...order, rootKeyFile: place.rootKey });
@@ -210,7 +207,7 @@ describe("restoring a backup", function () {
 
   it("touches nothing before the root key has proved to be the right one", async () => {
     await using place = await someNode();
-    createUnsealKeyFile(place.path("other.key"), systemEntropy);
+    createUnsealKeyFile(place.path("other.key"));
     const before = readdirSync(place.path("."));
 
     const restoring = restoreBackup({
