@@ -254,7 +254,7 @@ describe("the snapshot method", function () {
     const ended = (await first.send({ end: {} })) as SnapshotReply;
 
     assert.equal(welcome.nextChunk, 0);
-    assert.match(late.refused ?? "", /another snapshot/);
-    assert.match(ended.refused ?? "", /another snapshot/);
+    assert.match(late.refused ?? "", /a newer snapshot/);
+    assert.match(ended.refused ?? "", /a newer snapshot/);
   });
 });

@@ -190,9 +190,9 @@ describe("what a damaged backup is refused with", () => {
     assert.ok(header && one && two && trailer);
 
     await refuses(fileOf([header, two, one, trailer]), /is out of order: it has the number 2/);
-    await refuses(fileOf([header, one, one, two, trailer]), /belongs elsewhere/);
+    await refuses(fileOf([header, one, one, two, trailer]), /is out of order/);
     const renumbered = { ...trailer, number: 2 };
-    await refuses(fileOf([header, one, renumbered]), /SHA-256 differs/);
+    await refuses(fileOf([header, one, renumbered]), /SHA-256 does not match/);
   });
 
   it("is refused with parts of two backups, however well each checks", async () => {
@@ -201,8 +201,8 @@ describe("what a damaged backup is refused with", () => {
     const [, foreign] = await recordsOf(await bytesOfBackup(sourceOf(other)));
     assert.ok(header && one && two && trailer && foreign);
 
-    await refuses(fileOf([header, foreign, two, trailer]), /SHA-256 differs/);
-    await refuses(fileOf([one, header, two, trailer]), /belongs elsewhere/);
+    await refuses(fileOf([header, foreign, two, trailer]), /SHA-256 does not match/);
+    await refuses(fileOf([one, header, two, trailer]), /is out of order/);
     await refuses(fileOf([{ ...one, number: 0 }]), /does not begin with a header/);
     await refuses(fileOf([header, { ...header, number: 1 }]), /is a second header/);
   });
