@@ -125,11 +125,13 @@ class TrailWalk {
 
   /** Says what is wrong with it. */
   #record({ text, isEnded }: RecordLine): string | undefined {
-    if (!isEnded)
+    if (!isEnded) {
       return "the file ends in the middle of a record: it was truncated, or the node crashed";
+    }
     const record = readLink(text);
-    if (record === undefined)
+    if (record === undefined) {
       return `the record after ${this.#place()} was modified or is malformed`;
+    }
     const misfit = this.#misfit(record) ?? this.#wrongSignature(record, text);
     if (misfit !== undefined) return misfit;
     this.#records += 1;

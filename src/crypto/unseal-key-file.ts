@@ -50,8 +50,9 @@ function faultOf(stats: Stats): string | undefined {
   if (fault === "mode") {
     return `its mode is ${(stats.mode & 0o777).toString(8)}, which lets others use it; chmod it to 600, or mount it with mode 440`;
   }
-  if (stats.nlink !== 1)
+  if (stats.nlink !== 1) {
     return `it has ${stats.nlink} hard links; remove the others, or use a copy`;
+  }
   return undefined;
 }
 

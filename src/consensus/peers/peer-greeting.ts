@@ -58,14 +58,18 @@ export function objectionToGreeting(
   hello: Fields<"Hello"> | null | undefined,
 ): string | undefined {
   if (!hello) return "the first frame is not a handshake";
-  if (hello.clusterId !== identity.clusterId)
+  if (hello.clusterId !== identity.clusterId) {
     return `node "${caller}" belongs to another cluster: check its clusterId`;
-  if (hello.from !== caller)
+  }
+  if (hello.from !== caller) {
     return `node "${caller}" identifies itself as "${hello.from ?? ""}": its certificate and nodeId must match`;
-  if (hello.to !== identity.nodeId)
+  }
+  if (hello.to !== identity.nodeId) {
     return `node "${caller}" expected node "${hello.to ?? ""}" at this address: check the peer addresses`;
-  if (hello.protocol !== peerProtocol)
+  }
+  if (hello.protocol !== peerProtocol) {
     return `node "${caller}" uses an incompatible peer protocol version`;
+  }
   if (hello.addresses && !isReachable(addressesFrom(hello.addresses))) {
     return `node "${caller}" advertises an invalid address: expected host:port`;
   }

@@ -257,8 +257,9 @@ function joinAttempt(
     return `node "${caller}" is not a node of this region`;
   }
   const addresses = reachableAddresses(request);
-  if (addresses === undefined)
+  if (addresses === undefined) {
     return `node "${caller}" advertises an invalid address: expected host:port`;
+  }
   const newcomer = onBehalfOf ? nodeId(onBehalfOf) : caller;
   const token = textOr(request.token);
   const deadlineMs = monotonicMs() + (remainingMs ?? 0);

@@ -68,10 +68,11 @@ export function decodeEnvelope(payload: Uint8Array): Envelope {
   }
   const message = decodeAs(internal.Envelope, payload.subarray(1), "a command");
   const field = message.command;
-  if (field === undefined)
+  if (field === undefined) {
     throw new UnknownCommandError(
       "Cannot apply a command of unknown kind: a newer release wrote it. Upgrade this node",
     );
+  }
   const at = epochMs(counterOf(message.atMs, "a command's time"));
   return { at, command: decoders[field](message) };
 }

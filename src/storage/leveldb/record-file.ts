@@ -58,14 +58,16 @@ export function* recordFileSteps(bytes: Uint8Array): Generator<number, RecordFil
   while (offset < bytes.length) {
     const filler = fillerAt(bytes, offset);
     if (filler.length > 0) {
-      if (filler.some((byte) => byte !== 0))
+      if (filler.some((byte) => byte !== 0)) {
         return damaged(offset, "a block's padding is not zero");
+      }
       offset += filler.length;
       continue;
     }
     const fragment = fragmentAt(bytes, offset);
-    if (fragment === undefined)
+    if (fragment === undefined) {
       return damaged(offset, "a record is incomplete or fails its checksum");
+    }
     const misfit = misfitOf(fragment, parts.length);
     if (misfit !== undefined) return damaged(parts.length > 0 ? begun : offset, misfit);
     if (parts.length === 0) begun = offset;

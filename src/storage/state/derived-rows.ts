@@ -178,8 +178,9 @@ export function readProgress(
 
 function indexedName({ key, payload }: FoundRow): IndexedName {
   const name = textOf(payload);
-  if (name === undefined)
+  if (name === undefined) {
     throw new CorruptionError("the search index", "a name is not valid UTF-8");
+  }
   const { term, order } = placeOfIndexRow(key);
   return { term, order, name };
 }

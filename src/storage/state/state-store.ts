@@ -336,8 +336,9 @@ export class StateStore implements QueryView {
 
 function orderedName({ key, payload }: FoundRow): OrderedName {
   const name = textOf(payload);
-  if (name === undefined)
+  if (name === undefined) {
     throw new CorruptionError("the order of secrets", "a name is not valid UTF-8");
+  }
   return { order: u64AtEnd(key), name };
 }
 
