@@ -123,7 +123,7 @@ describe("checkFiles", () => {
     const batches = FloorFile.read(floor) ?? 0;
     FloorFile.open(floor, batches + 1)[Symbol.dispose]();
 
-    await assert.rejects(openStore(folder.path), /the last 1 of \d+ batches/);
+    await assert.rejects(openStore(folder.path), /the last 1 of \d+ written batches/);
 
     FloorFile.open(floor, batches)[Symbol.dispose]();
     await using store = await openStore(folder.path);
