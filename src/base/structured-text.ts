@@ -1,6 +1,6 @@
 // JSON and YAML that people write. An error has a line and a column, and never quotes the text,
 // which may hold a credential; the parsers' own messages do.
-import { isScalar, parseDocument, visit, type Document } from "yaml";
+import { isMap, isNode, isScalar, isSeq, parseDocument, visit, type Document } from "yaml";
 import { positionIn, TextError } from "./text-file.ts";
 
 /** How many nodes the aliases of one anchor may expand to, as the `yaml` package counts them. */
@@ -93,4 +93,26 @@ function checkNames(text: string, document: Document): void {
       }
     },
   });
+}
+
+/**
+ * The line, from 1, of the field at `path` in valid JSON or YAML. For a field that is absent, or
+ * comes from an alias, the line of the nearest one above it; undefined when that is the whole text.
+ */
+export function lineOfField(text: string, path: readonly PropertyKey[]): number | undefined {
+  let node: unknown = parseDocument(text, { uniqueKeys: false, prettyErrors: false }).contents;
+  let offset: number | undefined;
+  for (const step of path) {
+    const { key, value } = fieldIn(node, step);
+    if (!isNode(key)) break;
+    [node, offset] = [value, key.range?.[0]];
+  }
+  return offset === undefined ? undefined : text.slice(0, offset).split("\n").length;
+}
+
+function fieldIn(node: unknown, step: PropertyKey): { key?: unknown; value?: unknown } {
+  if (isSeq(node)) return { key: node.items[Number(step)], value: node.items[Number(step)] };
+  const pairs = isMap(node) ? node.items : [];
+  // Of duplicate keys in JSON, the last counts.
+  return pairs.findLast(({ key }) => isScalar(key) && String(key.value) === step) ?? {};
 }

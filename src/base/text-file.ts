@@ -62,3 +62,9 @@ export function positionIn(text: string, offset: number): string {
   const lines = text.slice(0, offset).split("\n");
   return `line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`;
 }
+
+/** The lines of a passphrase or key-share file: trimmed, and without the empty ones. */
+export function linesIn(text: string): readonly string[] {
+  const lines = text.split("\n").map((line) => line.trim());
+  return lines.filter((line) => line !== "");
+}

@@ -21,9 +21,15 @@ export class SettingsError extends Error {
  */
 export function optionsFromEnvironment(environment: Environment): ClientOptions {
   const files = (environment["HOLDFAST_OTHER_REGIONS"] ?? "").split(":").filter(Boolean);
-  const otherRegions = files.map((file) =>
-    accessFrom(variablesIn(readSetting("HOLDFAST_OTHER_REGIONS", file))),
-  );
+  const otherRegions = files.map((file) => {
+    const variables = variablesIn(readSetting("HOLDFAST_OTHER_REGIONS", file));
+    try {
+      return accessFrom(variables);
+    } catch (error) {
+      if (!(error instanceof SettingsError)) throw error;
+      throw new SettingsError(`${error.message} (in "${file}")`, { cause: error });
+    }
+  });
   return { ...accessFrom(environment), ...(otherRegions.length > 0 && { otherRegions }) };
 }
 

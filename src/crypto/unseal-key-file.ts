@@ -5,7 +5,14 @@ import { privateFileFault } from "../base/private-file.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 
 const hexDigits = 2 * keyBytes;
-const newline = 0x0a;
+/** Room for the digits in UTF-16, with white space around them. */
+const maxFileBytes = 1024;
+
+const byteOrderMarks = [
+  [0xef, 0xbb, 0xbf],
+  [0xff, 0xfe],
+  [0xfe, 0xff],
+];
 
 /** The key file cannot be used. The message names the file, the fault and what to do about it. */
 export class UnsealKeyFileError extends Error {
@@ -13,8 +20,7 @@ export class UnsealKeyFileError extends Error {
 }
 
 /**
- * Reads the key: 32 raw bytes, or 64 hexadecimal digits with at most one newline after them, which
- * is what an editor or `openssl rand -hex 32` leaves.
+ * Reads the key: 32 raw bytes, or 64 hexadecimal digits as any editor or shell saves them.
  *
  * Throws `UnsealKeyFileError` for a file that is missing, not a regular file, not private, linked
  * twice, or of another length. A symbolic link is followed, and the file behind it is checked.
@@ -57,12 +63,11 @@ function faultOf(stats: Stats): string | undefined {
 }
 
 function readKey(path: string, file: number): SecretKey {
-  // One byte more than the longest key, so that a longer file is seen to be longer.
-  const content = new Uint8Array(hexDigits + 2);
+  const content = new Uint8Array(maxFileBytes + 1);
   const key = new Uint8Array(keyBytes);
   try {
     const length = readAll(file, content);
-    if (!decodeKey(content.subarray(0, length), key)) {
+    if (length > maxFileBytes || !decodeKey(content.subarray(0, length), key)) {
       key.fill(0);
       throw refusal(path, "it contains neither 32 raw bytes nor 64 hexadecimal digits");
     }
@@ -78,9 +83,13 @@ export function decodeKey(content: Uint8Array, into: Uint8Array): boolean {
     into.set(content);
     return true;
   }
-  const endsInNewline = content.length === hexDigits + 1 && content[hexDigits] === newline;
-  if (content.length !== hexDigits && !endsInNewline) return false;
-  return decodeHex(content.subarray(0, hexDigits), into);
+  // Not through `decodeText`, because a string of the key could not be wiped.
+  const isPadding = (byte: number): boolean => [0x00, 0x09, 0x0a, 0x0d, 0x20].includes(byte);
+  const mark = byteOrderMarks.find((bytes) => bytes.every((byte, at) => content[at] === byte));
+  const digits = content.subarray(mark?.length).filter((byte) => !isPadding(byte));
+  const isKey = digits.length === hexDigits && decodeHex(digits, into);
+  digits.fill(0);
+  return isKey;
 }
 
 function readAll(file: number, into: Uint8Array): number {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { describe, it } from "mocha";
+import { renderEnvFile, variablesIn } from "../../src/base/env-file.ts";
 import { parseJson, parseYaml } from "../../src/base/structured-text.ts";
 import { decodeText, readTextFile, TextError } from "../../src/base/text-file.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
@@ -79,6 +80,23 @@ describe("YAML that people write", () => {
   for (const [text, message] of mistakes) {
     it(`is rejected with ${message.source}`, () => {
       assert.throws(() => parseYaml(text), { name: "TextError", message });
+    });
+  }
+});
+
+describe("an env file", () => {
+  for (const [line, value] of [
+    ["  export A='b c'  ", "b c"],
+    ["A=b#c # a comment", "b#c"],
+    ['A="b \\"c\\" #d";', 'b "c" #d'],
+    ["A = b", "b"],
+    ["A= # none", ""],
+    ["# A=b", undefined],
+    ["A='b", undefined],
+    [renderEnvFile({ A: `it's "$b" \\` }), `it's "$b" \\`],
+  ] as const) {
+    it(`reads ${line.trim()}`, () => {
+      assert.equal(variablesIn(line)["A"], value);
     });
   }
 });

@@ -36,7 +36,10 @@ export interface WholeNode extends AsyncDisposable {
   restart(meanwhile: () => void): Promise<void>;
 }
 
-export async function startWholeNode(tickMs = 10): Promise<WholeNode> {
+export async function startWholeNode(
+  tickMs = 10,
+  limits?: ConfigurationFile["limits"],
+): Promise<WholeNode> {
   const folder = await folderInMemory();
   const [grpc, https, peer] = await findFreePorts(3);
   const credentials = mintCredentials("administrator");
@@ -52,6 +55,7 @@ export async function startWholeNode(tickMs = 10): Promise<WholeNode> {
       tls,
       administrator: administratorOf(credentials),
       tickMs,
+      limits,
     }),
   );
   const start = (): Promise<RunningNode> =>
@@ -113,11 +117,12 @@ interface ConfigurationParts {
   readonly tickMs?: number;
   /** Where the node gets its unseal key; from a file unless said otherwise. */
   readonly unseal?: ConfigurationFile["unseal"];
+  readonly limits?: ConfigurationFile["limits"];
 }
 
 export async function writeConfiguration(
   folder: string,
-  { listen, tls, administrator, unseal, tickMs = 10 }: ConfigurationParts,
+  { listen, tls, administrator, unseal, tickMs = 10, limits = ampleLimits }: ConfigurationParts,
 ): Promise<string> {
   const self = { clusterId: clusterId("c0ffee"), region: home.region, nodeId: nodeId("n1") };
   const authority = await peerAuthority();
@@ -147,7 +152,7 @@ export async function writeConfiguration(
       administratorFile: write("administrator.json", JSON.stringify(administrator)),
       firstStartFile: write("first-start.json", JSON.stringify(firstStartOf())),
       hostNames: ["localhost", "127.0.0.1"],
-      limits: ampleLimits,
+      limits,
       raft: { tickMs, electionTicks: 5 },
       logLevel: "silent",
     }),

@@ -31,6 +31,9 @@ describe("loadRootKeyFile", () => {
     "64 hexadecimal digits": digits,
     "capital hexadecimal digits": digits.toUpperCase(),
     "hexadecimal digits and a newline": `${digits}\n`,
+    "digits with white space and CRLF": ` ${digits} \r\n\r\n`,
+    "digits after a byte order mark": `\ufeff${digits}`,
+    "digits in UTF-16": Buffer.from(`\ufeff${digits}\r\n`, "utf16le"),
   };
   for (const [name, content] of Object.entries(contents)) {
     it(`takes ${name}`, () => {
@@ -46,8 +49,8 @@ describe("loadRootKeyFile", () => {
     "33 bytes": Uint8Array.from([...raw, 10]),
     "63 digits": digits.slice(1),
     "a digit that is none": `g${digits.slice(1)}`,
-    "digits and two newlines": `${digits}\n\n`,
-    "digits and a space": `${digits} `,
+    "digits and a word": `${digits} key`,
+    "two keys": `${digits}\n${digits}\n`,
     "a long file": "a".repeat(10_000),
   };
   for (const [name, content] of Object.entries(wrong)) {

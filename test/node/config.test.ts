@@ -1,11 +1,10 @@
 import { ConfigurationError } from "../../src/base/configuration-error.ts";
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import {
-  loadAdministrator,
   loadConfiguration,
   parseAddress,
   type Configuration,
@@ -30,13 +29,6 @@ const good = {
   rootKeyFile: "root.key",
   administratorFile: "admin",
   hostNames: ["localhost", "127.0.0.1"],
-};
-
-const administrator = {
-  principalArn: "arn:aws:iam::000000000000:user/administrator",
-  tokenSha256: "ab".repeat(32),
-  accessKeyId: "HFKAABCDEFGHIJKLMNOP",
-  secretAccessKey: "s".repeat(40),
 };
 
 describe("loadConfiguration", () => {
@@ -149,6 +141,36 @@ describe("loadConfiguration", () => {
       () => load({ ...good, rootKeyFile: undefined, unseal: missing }),
       /unseal\[0\]\.file names .*none, which cannot be read \(ENOENT\)/,
     );
+  });
+
+  it("takes fixed words in any letter case, and host names with underscores", () => {
+    const unseal = [{ kind: "By_Hand" }];
+    const given = {
+      logLevel: "DEBUG",
+      start: { kind: "Found" },
+      hostNames: ["holdfast_1"],
+      unseal,
+    };
+
+    const read = load({ ...good, ...given, rootKeyFile: undefined }) as Configuration;
+
+    assert.deepEqual(
+      [read.logLevel, read.start, read.unseal, read.hostNames],
+      ["debug", { kind: "found" }, [{ kind: "by_hand" }], ["holdfast_1"]],
+    );
+  });
+
+  it("names the line of a wrong value, a misspelled key, or the section that lacks a key", () => {
+    const text = JSON.stringify(good, undefined, "\t").replaceAll("\n", "\r\n");
+    for (const [from, to, message] of [
+      ['"127.0.0.1:7002"', "7002", /listen.https must be of type string \(line 9\)\.$/],
+      ['"dataDir"', '"datadir"', /unknown key: "datadir" \(line 6\)\.$/],
+      ['"grpc": "127.0.0.1:7001",', "", /listen.grpc is missing \(line 7\)\.$/],
+      ['"[::1]:7023"', '"n1"', /start.through\[1\] .* \(line 17\)\.$/],
+    ] as const) {
+      writeFileSync(file, text.replace(from, to));
+      assert.throws(() => loadConfiguration(file), message);
+    }
   });
 
   it("keeps what is given", () => {
@@ -361,80 +383,6 @@ describe("the limits of a configuration", () => {
       message: /limits\.requestsPerSecond has an unknown key: "createSecrets"\.$/,
     });
   });
-});
-
-describe("loadAdministrator", () => {
-  let folder: string;
-  let file: string;
-
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "holdfast-administrator-"));
-    file = join(folder, "administrator.json");
-    writeFileSync(file, JSON.stringify(administrator), { mode: 0o600 });
-  });
-
-  afterEach(() => {
-    rmSync(folder, { recursive: true });
-  });
-
-  it("reads a file that only its owner can read", () => {
-    assert.deepEqual(loadAdministrator(file), { ...administrator, oneTime: true });
-  });
-
-  it("takes its credentials for those of the beginning only, unless it says otherwise", () => {
-    const lasting = { ...administrator, oneTime: false };
-    writeFileSync(file, JSON.stringify(lasting), { mode: 0o600 });
-    assert.deepEqual(loadAdministrator(file), lasting);
-  });
-
-  it("needs no access key, and takes no half of one", () => {
-    const { accessKeyId, secretAccessKey, ...withoutKey } = administrator;
-    writeFileSync(file, JSON.stringify(withoutKey), { mode: 0o600 });
-    assert.deepEqual(loadAdministrator(file), { ...withoutKey, oneTime: true });
-    for (const half of [{ accessKeyId }, { secretAccessKey }]) {
-      writeFileSync(file, JSON.stringify({ ...withoutKey, ...half }), { mode: 0o600 });
-      assert.throws(() => loadAdministrator(file), /must have both of accessKeyId and secret/);
-    }
-  });
-
-  it("reads it as Kubernetes mounts it: a link to a read-only file of the group", () => {
-    symlinkSync(file, join(folder, "link"));
-    chmodSync(file, 0o440);
-
-    assert.deepEqual(loadAdministrator(join(folder, "link")), { ...administrator, oneTime: true });
-    assert.throws(() => loadAdministrator(folder), /is a directory, not a file/);
-  });
-
-  for (const mode of [0o640, 0o604, 0o620]) {
-    it(`refuses a file of mode ${mode.toString(8)}`, () => {
-      chmodSync(file, mode);
-
-      assert.throws(
-        () => loadAdministrator(file),
-        new ConfigurationError(
-          `${file} can be read by others (mode ${mode.toString(8)}): chmod 600 it.`,
-        ),
-      );
-    });
-  }
-
-  const bad = {
-    principalArn: "root",
-    tokenSha256: "AB".repeat(32),
-    accessKeyId: "AKIAABCDEFGHIJKLMNOP",
-    secretAccessKey: "planted value",
-  };
-  for (const [field, value] of Object.entries(bad)) {
-    it(`refuses a bad ${field} without repeating it`, () => {
-      writeFileSync(file, JSON.stringify({ ...administrator, [field]: value }));
-
-      assert.throws(
-        () => loadAdministrator(file),
-        (error: ConfigurationError) =>
-          error.message.startsWith(`${file}: ${field} must be `) && !error.message.includes(value),
-      );
-    });
-  }
 });
 
 describe("parseAddress", () => {

@@ -92,13 +92,25 @@ describe("loadFirstStart", () => {
     ["users: [", "is neither YAML nor JSON"],
     [`a: &a [1]\nusers: [${"*a, ".repeat(2_000)}]`, "is neither YAML nor JSON: its aliases expand"],
     ["users:\n\t- name: a", "is neither YAML nor JSON: tab as indent at line 2, column 1"],
+    [written.replace("name: alice", "name: a b"), "+=,.@-_ (line 23)."],
+    [written.replace("[readers]", "[reader]"), "the file does not define (line 23)."],
+    [written.replace("tags:", "tag:"), 'users[0] has an unknown key: "tag" (line 25).'],
     [{ user: [] }, 'the file has an unknown key: "user"'],
     [{ users: [{ name: "a b" }] }, "users[0].name must be 1 to 128 letters"],
     [{ users: [user, user] }, "users must name alice once"],
-    [{ users: [{ ...user, groups: ["none"] }] }, "the file names none, which it does not have"],
-    [{ users: [{ ...user, policies: ["none"] }] }, "the file names none, which it does not have"],
+    [
+      { users: [{ ...user, groups: ["none"] }] },
+      "users[0] names none, which the file does not define",
+    ],
+    [
+      { users: [{ ...user, policies: ["none"] }] },
+      "users[0] names none, which the file does not define",
+    ],
     [{ users: [{ ...user, token: `${token}a` }] }, "users[0].token must be a token"],
-    [{ roles: [{ ...user, permissionsBoundary: "b" }] }, "names b, which it does not have"],
+    [
+      { roles: [{ ...user, permissionsBoundary: "b" }] },
+      "roles[0] names b, which the file does not define",
+    ],
     [{ keys: [{ alias: "alias/aws/app" }] }, "keys[0].alias must be alias/<name>"],
     [{ keys: [{ alias: "alias/a" }, { alias: "alias/a" }] }, "keys must name alias/a once"],
     [

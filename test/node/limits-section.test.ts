@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { connect } from "node:tls";
 import { describe, it } from "mocha";
 import { regenerate } from "../../scripts/docs/pages.ts";
 import { sections } from "../../scripts/docs/sections.ts";
@@ -14,6 +16,7 @@ import {
 } from "../../src/node/config/limits-section.ts";
 import { callNames, operations } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
+import { startWholeNode } from "../conformance/one-node-region.ts";
 
 const page = regenerate(readFileSync(join(packageFolder(), "docs/limits.md"), "utf8"), sections);
 
@@ -101,4 +104,32 @@ describe("markOfLimits", () => {
     );
     assert.equal(new Set(marks).size, 3);
   });
+});
+
+describe("limits.connections", function () {
+  this.timeout(30_000);
+
+  for (const connections of [{ total: 2 }, { perAddress: 2 }]) {
+    it(`closes the third connection to each port with ${JSON.stringify(connections)}`, async () => {
+      await using whole = await startWholeNode(undefined, { connections });
+
+      for (const port of [Number(whole.grpc.split(":")[1]), whole.httpsPort]) {
+        const options = {
+          host: "127.0.0.1",
+          port,
+          ca: whole.tls.cert,
+          ALPNProtocols: ["h2", "http/1.1"],
+        };
+        const open = async () => {
+          const socket = connect(options);
+          await once(socket, "secureConnect");
+          return socket;
+        };
+        const admitted = [await open(), await open()];
+
+        await assert.rejects(open(), { code: /ECONNRESET|EPIPE/ });
+        for (const socket of admitted) socket.destroy();
+      }
+    });
+  }
 });

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { Option, type Command } from "commander";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
+import { linesIn } from "../../base/text-file.ts";
 import type { KeyProof, NextSeal, SealKind, SealState } from "../../contract/local/node-order.ts";
 import { command, wholeNumber, type CliCommand } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
@@ -230,7 +231,5 @@ async function* typedFor({ shares }: SealState): AsyncGenerator<string> {
 }
 
 async function linesOf(file: string): Promise<readonly string[]> {
-  const text = await readText(file, { what: "the key", limitBytes: 16 * 1024 });
-  const lines = text.split("\n").map((line) => line.trim());
-  return lines.filter((line) => line !== "");
+  return linesIn(await readText(file, { what: "the key", limitBytes: 16 * 1024 }));
 }

@@ -136,7 +136,7 @@ function nodeEnvironment(config: string): NodeJS.ProcessEnv {
 function trustsExtraAuthorities(config: string): boolean {
   try {
     const text = readFileSync(config, "latin1").replaceAll("\0", "");
-    return /"extraAuthorities"\s*:\s*"trusted"/.test(text);
+    return /"extraAuthorities"\s*:\s*"trusted"/i.test(text);
   } catch {
     return false;
   }

@@ -3,6 +3,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { decodeText, readFailure } from "../../base/text-file.ts";
 import type { BackupSettings } from "../config/backup-section.ts";
 import { StoreError } from "./backup-store.ts";
 
@@ -105,9 +106,9 @@ async function readSmallFile(path: string, what: string): Promise<string> {
   let reason = "not a regular file of at most 1 MiB";
   try {
     const stats = await stat(path);
-    if (stats.isFile() && stats.size <= maxFileBytes) return await readFile(path, "utf8");
+    if (stats.isFile() && stats.size <= maxFileBytes) return decodeText(await readFile(path));
   } catch (error) {
-    reason = (error as NodeJS.ErrnoException).code ?? "unreadable";
+    reason = readFailure(error);
   }
   throw new StoreError(`cannot read ${what} ${path} (${reason})`);
 }

@@ -41,7 +41,7 @@ const requestSchema = z.object({
   credential: z.string().max(512),
   peerCsr: z.string().max(4_096),
   serverCsr: z.string().max(4_096),
-  hostNames: z.array(z.string().regex(/^[A-Za-z0-9.:[\]-]{1,253}$/)).max(64),
+  hostNames: z.array(z.string().regex(/^[\w.:[\]-]{1,253}$/)).max(64),
   /** False if the node has its own copy of the key file. */
   needsUnsealKey: z.boolean(),
 });

@@ -6,7 +6,7 @@ import { dirname, resolve } from "node:path";
 import { z } from "zod";
 import { clusterId, nodeId } from "../../base/ids.ts";
 import { privateFileFault } from "../../base/private-file.ts";
-import { parseJson, parseYaml } from "../../base/structured-text.ts";
+import { lineOfField, parseJson, parseYaml } from "../../base/structured-text.ts";
 import { maxFileBytes, readFailure, readTextFile, TextError } from "../../base/text-file.ts";
 import type { FirstStart } from "../../services/access/first-start.ts";
 import { fixLetterCase } from "./letter-case.ts";
@@ -249,8 +249,9 @@ export function loadConfiguration(path: string): Configuration {
 
 /** A valid configuration file as it was written: no defaults added, no paths resolved. */
 export function readConfigurationFile(path: string): ConfigurationFile {
-  const content = jsonOf(path, readText(path));
-  checkConfiguration(path, content);
+  const text = readText(path);
+  const content = jsonOf(path, text);
+  parsedFile(path, content, configurationSchema, text);
   return content as ConfigurationFile;
 }
 
@@ -277,7 +278,8 @@ export function parseAddress(text: string): Address | undefined {
 
 /** Reads what a new region begins with, which only its owner may be able to read. */
 export function loadFirstStart(path: string): FirstStart {
-  return parsedFile(path, yamlOf(path, readOwnersText(path)), firstStartSchema);
+  const text = readOwnersText(path);
+  return parsedFile(path, yamlOf(path, text), firstStartSchema, text);
 }
 
 function readText(
@@ -328,21 +330,32 @@ function parseFile<Schema extends z.ZodType>(
   text: string,
   schema: Schema,
 ): z.infer<Schema> {
-  return parsedFile(path, jsonOf(path, text), schema);
+  return parsedFile(path, jsonOf(path, text), schema, text);
 }
 
 function parsedFile<Schema extends z.ZodType>(
   path: string,
   content: unknown,
   schema: Schema,
+  text = "",
 ): z.infer<Schema> {
   const parsed = schema.safeParse(content, { error: describeIssue });
   if (parsed.success) return parsed.data;
   const fixed = parsed.error.issues.filter((each) => fixLetterCase(content, each));
-  if (fixed.length > 0) return parsedFile(path, content, schema);
-  const issue = parsed.error.issues[0];
-  const field = issue === undefined ? "" : fieldOf(issue.path);
-  throw new ConfigurationError(`${path}: ${field} ${issue?.message ?? "is not valid"}.`);
+  if (fixed.length > 0) return parsedFile(path, content, schema, text);
+  // A misspelled key also makes the right one missing, and is the better hint.
+  const { issues } = parsed.error;
+  const issue = issues.find(({ code }) => code === "unrecognized_keys") ?? issues[0];
+  const problem = issue ? `${fieldOf(issue.path)} ${issue.message}${lineOf(issue, text)}` : "";
+  throw new ConfigurationError(`${path}: ${problem}.`);
+}
+
+/** Such as ` (line 7)`. Empty for a file of one line. */
+function lineOf(issue: z.core.$ZodIssue, text: string): string {
+  if (!text.trim().includes("\n")) return "";
+  const unknown = issue.code === "unrecognized_keys" ? issue.keys.slice(0, 1) : [];
+  const line = lineOfField(text, [...issue.path, ...unknown]);
+  return line === undefined ? "" : ` (line ${line})`;
 }
 
 function jsonOf(path: string, text: string): unknown {

@@ -72,17 +72,16 @@ export const firstStartSchema = content.superRefine((given, context) => {
     if (twice === undefined) continue;
     context.addIssue({ code: "custom", path: [list], message: `must name ${twice} once` });
   }
-  const principals = [...users, ...roles];
-  const boundaries = principals.flatMap(({ permissionsBoundary: name }) => name ?? []);
-  const attached = [...groups, ...principals].flatMap((holder) => holder.policies);
-  const missing =
-    missingFrom(policies, [...attached, ...boundaries]) ??
-    missingFrom(
-      groups,
-      principals.flatMap((each) => each.groups),
-    );
-  if (missing === undefined) return;
-  context.addIssue({ code: "custom", message: `names ${missing}, which it does not have` });
+  for (const [list, holders] of Object.entries({ groups, users, roles })) {
+    for (const [at, holder] of holders.entries()) {
+      const held: Holder = holder;
+      const attached = holder.policies.concat(held.permissionsBoundary ?? []);
+      const missing = missingFrom(policies, attached) ?? missingFrom(groups, held.groups ?? []);
+      if (missing === undefined) continue;
+      const message = `names ${missing}, which the file does not define`;
+      context.addIssue({ code: "custom", path: [list, at], message });
+    }
+  }
 }) satisfies z.ZodType<FirstStart>;
 
 /** As a text, or written out as part of the file. */
@@ -97,6 +96,11 @@ function document(kind: PolicyKind) {
       const reason = first?.sentence.replace(/\.$/, "") ?? "";
       context.addIssue({ code: "custom", message: `is not a policy: ${reason}` });
     });
+}
+
+interface Holder extends Named {
+  readonly groups?: readonly string[];
+  readonly permissionsBoundary?: string | undefined;
 }
 
 interface Named {

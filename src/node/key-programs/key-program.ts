@@ -1,9 +1,9 @@
 // What the key programs that ship with Holdfast share: the `wrap` and `unwrap` contract of
 // crypto/key-command.ts, and HTTP requests with a deadline and a bounded response.
-import { readFileSync, statSync } from "node:fs";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import type { Readable } from "node:stream";
+import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { Argument, CommanderError, type Command } from "commander";
 
 /** An expected failure. Its message goes to the node's log, so it holds no key or credential. */
@@ -19,7 +19,6 @@ export interface KeyService {
 
 const maxInputBytes = 8 * 1024;
 const maxResponseBytes = 64 * 1024;
-const maxFileBytes = 1024 * 1024;
 /** A login and a call both fit into the 15 s that a node gives a key program by default. */
 const requestTimeoutMs = 6_000;
 
@@ -60,11 +59,10 @@ export async function runKeyProgram(
 /** A small text file without surrounding white space. */
 export function readSetting(file: string): string {
   try {
-    if (statSync(file).size <= maxFileBytes) return readFileSync(file, "utf8").trim();
+    return readTextFile(file, maxFileBytes.settings).trim();
   } catch (error) {
-    throw new KeyProgramError(`Cannot read ${file} (${causeOf(error)}).`);
+    throw new KeyProgramError(`Cannot read ${file} (${readFailure(error)}).`);
   }
-  throw new KeyProgramError(`${file} is larger than ${maxFileBytes} bytes.`);
 }
 
 /** The unseal key crosses this connection, so plain HTTP is for the same machine only. */

@@ -1,10 +1,10 @@
 // Opens the keys in a backup with whatever unsealed its region when it was taken: a key file, a
 // passphrase, shares or a key program.
 import { createReadStream, statSync } from "node:fs";
-import { textOf } from "../../base/bytes.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
 import { later } from "../../base/clock.ts";
+import { decodeText, linesIn, TextError } from "../../base/text-file.ts";
 import type { UnsealChoice } from "../../contract/local/offline-order.ts";
 import type { SealSource } from "../../contract/seal-source.ts";
 import { KeyCommandError, type KeyCommand } from "../../crypto/key-command.ts";
@@ -75,7 +75,11 @@ export async function openBackupKeys(
 function explained(cause: unknown, name: string): unknown {
   const refusal = (reason: string): OfflineRefusal =>
     new OfflineRefusal(`Cannot open the backup's keys with ${name}: ${reason}`, { cause });
-  if (cause instanceof ShareError || cause instanceof KeyCommandError) {
+  if (
+    cause instanceof ShareError ||
+    cause instanceof KeyCommandError ||
+    cause instanceof TextError
+  ) {
     return refusal(cause.message);
   }
   if (!(cause instanceof KeyringError)) return cause;
@@ -130,7 +134,7 @@ function waysByHand(
   if (file === undefined && unseal === undefined) return [];
   const fetch = async (): Promise<SecretKey> => {
     const question = source.kind === "shares" ? "Share: " : "Passphrase: ";
-    const lines = file === undefined ? typedLines(question) : linesIn(file);
+    const lines = file === undefined ? typedLines(question) : linesOfFile(file);
     if (source.kind === "shares") return keyFromShares(lines, source);
     for await (const passphrase of lines) return passphraseKey(passphrase, source);
     throw new OfflineRefusal(`The backup is sealed with ${needs.passphrase}`);
@@ -158,9 +162,8 @@ async function* typedLines(question: string): AsyncGenerator<string> {
   }
 }
 
-async function* linesIn(file: string): AsyncGenerator<string> {
-  const lines = (textOf(await readKeyInput(file)) ?? "").split("\n").map((line) => line.trim());
-  yield* lines.filter((line) => line !== "");
+async function* linesOfFile(file: string): AsyncGenerator<string> {
+  yield* linesIn(decodeText(await readKeyInput(file)));
 }
 
 /** A pipe has no mode to check, and is read once. */

@@ -1,5 +1,7 @@
 // What the text of a database secret says (AWS: "JSON structure of AWS Secrets Manager secrets"):
 // where to log in, as whom, and which secret has the superuser. Keys we do not know are kept.
+import { parseJson } from "../../base/structured-text.ts";
+import { readFailure } from "../../base/text-file.ts";
 import { misconfigured } from "./rotation-function.ts";
 
 /** One way into one database. Invariant: no text has a NUL, which would end it on the wire. */
@@ -37,12 +39,14 @@ export type SecretMembers = Readonly<Record<string, unknown>>;
 export function parseMembers(text: string): SecretMembers {
   const members = membersIfAny(text);
   if (members !== undefined) return members;
-  throw misconfigured("The secret's value must be a JSON object with host, username and password.");
+  throw misconfigured(
+    `The secret's value must be a JSON object with host, username and password${syntaxError(text)}.`,
+  );
 }
 
 /** Undefined unless the text is a JSON object. An editor may have put a byte order mark first. */
 export function membersIfAny(text: string): SecretMembers | undefined {
-  const parsed = parseJson(text.replace(/^\uFEFF/, ""));
+  const parsed = jsonIfAny(text.replace(/^\uFEFF/, ""));
   const isObject = typeof parsed === "object" && parsed !== null && !Array.isArray(parsed);
   return isObject ? (parsed as SecretMembers) : undefined;
 }
@@ -153,7 +157,17 @@ function isOff(ssl: unknown): boolean {
   return ssl === false || (typeof ssl === "string" && ssl.toLowerCase() === "false");
 }
 
-function parseJson(text: string): unknown {
+/** Only for what was meant as an object: a position in a bare password would reveal some of it. */
+function syntaxError(text: string): string {
+  try {
+    if (text.includes('":')) parseJson(text.replace(/^\uFEFF/, ""));
+    return "";
+  } catch (error) {
+    return `, but has ${readFailure(error)}`;
+  }
+}
+
+function jsonIfAny(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -229,6 +229,20 @@ describe("callers whom others vouch for", function () {
     assert.equal(await whoIs(over), missing);
   });
 
+  it("takes the scheme of a token in lower and upper case", async () => {
+    for (const scheme of ["bearer", "BEARER"]) {
+      const whoAmI = (shown: string) =>
+        callsWith().call(
+          ["Access", "WhoAmI"],
+          {},
+          { headers: { authorization: `${scheme} ${shown}` } },
+        );
+
+      assert.equal(arnIn(await whoAmI(await token())), deployer);
+      assert.equal((await whoAmI(whole.credentials.token)).code, status.OK);
+    }
+  });
+
   it("lets a token count before a certificate, also a bad one", async () => {
     const own = await issueNamedLeaf(authority, [{ type: "url", value: "spiffe://acme/shop" }]);
     const headers = { authorization: `Bearer ${await token()}` };

@@ -92,6 +92,12 @@ describe("enrollment", () => {
     );
   });
 
+  it("takes a host name with an underscore, as the configuration does", async () => {
+    const { settings } = await enroll({ hostNames: ["holdfast_2"] });
+
+    assert.deepEqual(settings.hostNames, ["holdfast_2", "lb.test"]);
+  });
+
   it("does not use up the token on a malformed request", async () => {
     await assert.rejects(enroll({ peerCsr: "no request" }), /malformed/);
     await assert.rejects(enroll({ hostNames: ["two words"] }), /malformed/);

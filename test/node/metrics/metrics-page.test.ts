@@ -60,6 +60,7 @@ describe("GET /metrics", () => {
     for (const local of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
       assert.equal((await ask(local)).status, 200);
     }
+    assert.equal((await ask("192.0.2.7", { authorization: "bearer hft_good" })).status, 200);
     const { status, body } = await ask("192.0.2.7", { authorization: "Bearer hft_good" });
     assert.equal(status, 200);
     assert.match(body, /^holdfast_requests_total\{operation="GetSecretValue",outcome="ok"\} 1$/m);

@@ -94,6 +94,16 @@ describe("a database secret as people write it", () => {
     await assert.rejects(nextPassword({ host: undefined, Host: "db" }), /rename "Host"/);
   });
 
+  it("is told where its JSON is broken", async () => {
+    const secret = new RotatedSecret("postgres-single-user", {});
+    secret.secrets.versions.set("v1", {
+      text: '{"host": "db",\n}',
+      labels: new Set(["AWSCURRENT"]),
+    });
+
+    assert.match((await secret.problem()) ?? "", /a trailing comma at line 2, column 1/);
+  });
+
   it("is told of a port in its host", async () => {
     await assert.rejects(nextPassword({ host: "db.example.com:5432" }), /host includes a port/);
     assert.equal((await nextPassword({ host: "fd00::5432" })).length, 32);
