@@ -403,7 +403,7 @@ export const publicRows: {
 };
 
 /** Accesses in one NoteAccesses request; apply accepts any number. */
-export const noteAccessesMax = 500;
+const noteAccessesMax = 500;
 
 const day = required(integer({ min: 0 }));
 

@@ -9,7 +9,7 @@ export interface NoteAccesses {
   readonly kind: "note_accesses";
   /** In whole days since the Unix epoch. */
   readonly day: number;
-  /** At most `noteAccessesMax`. */
+  /** At most 500, the limit of a NoteAccesses request. */
   readonly reads: readonly SecretRead[];
 }
 
