@@ -10,9 +10,9 @@ import {
   secretTagReaders,
 } from "../../src/access/secret-actions.ts";
 import { NodeMetrics } from "../../src/observability/node-metrics.ts";
-import { backupFigures, type BackupStatusDeps } from "../../src/node/backups/backup-status.ts";
-import { limitsSection } from "../../src/node/config/limits-section.ts";
-import { addNodeFigures, type FiguredNode } from "../../src/node/metrics/node-figures.ts";
+import { backupFigures, type BackupStatusDeps } from "../../src/node/backups/scheduled-backups.ts";
+import { limitsSection } from "../../src/node/config/sections.ts";
+import { addNodeFigures, type FiguredNode } from "../../src/node/metrics.ts";
 import { wireStatus } from "../../src/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";

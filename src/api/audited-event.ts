@@ -63,11 +63,11 @@ export interface RequestOutcome {
 }
 
 export function requestEvent(
-  parts: EventDeps,
+  deps: EventDeps,
   asked: AuditedRequest,
   cameTo: RequestOutcome,
 ): AuditEvent {
-  const { region, account, clock, entropy } = parts;
+  const { region, account, clock, entropy } = deps;
   const { responseElements = null, secrets, error } = cameTo;
   const { clientCertificate, invokedBy: inside = "" } = asked;
   const { errorCode, errorMessage } = cameTo.refused ?? errorMembers(error);

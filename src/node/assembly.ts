@@ -1,38 +1,68 @@
-// Builds a whole node from its configuration, from the bottom up: Raft and its data, the audit
-// trail, the keyring, services, wires. Only this file knows every part. Closing goes the other way
-// round.
-import { systemClock } from "../base/clock.ts";
+// Builds a node from its configuration, from the bottom up: Raft and its storage, the audit trail,
+// the keyring, services, background jobs, listeners. It closes in the opposite order.
+import { systemClock, later, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import { compactionLimits } from "../consensus/runtime/compaction.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../consensus/raft-group.ts";
 import { RaftNode } from "../consensus/runtime/raft-node.ts";
-import { ownFeatureLevel } from "../machine/feature-level.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
-import { diskSizeAt, type SpaceSettings } from "../storage/disk-space.ts";
 import { Dispatcher } from "../services/dispatch/dispatcher.ts";
-import { startUpkeep } from "../services/upkeep/node-upkeep.ts";
+import { startUpkeep, type NodeUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-change.ts";
 import type { ServiceParts } from "../services/parts.ts";
-import { openNodeAudit } from "./audit/node-audit.ts";
-import { backupFigures } from "./backups/backup-status.ts";
-import { backupsOf } from "./backups/node-backups.ts";
+import { openNodeAudit, type NodeAudit } from "./node-audit.ts";
+import { backupFigures, ScheduledBackups } from "./backups/scheduled-backups.ts";
 import { loadAdministrator, loadFirstStart, type Configuration } from "./config/config.ts";
-import { foundOrJoin } from "./found-or-join.ts";
+import { startRaft, recoveryWindowsOf } from "./start-raft.ts";
 import { enrollNode, isEnrollment } from "./certificates/enrollment.ts";
 import { ManagedCertificates } from "./certificates/managed-certificates.ts";
-import { nodeCertificates, requirePeerIdentity } from "./certificates/node-certificates.ts";
+import {
+  nodeCertificates,
+  requirePeerIdentity,
+  type NodeCertificates,
+} from "./certificates/live-certificates.ts";
 import { administratorCredentials } from "../api/auth/credentials.ts";
-import { markOfLimits } from "./config/limits-section.ts";
-import { addNodeFigures } from "./metrics/node-figures.ts";
+import { addNodeFigures } from "./metrics.ts";
 import { handlersOf, servicesOn } from "./node-services.ts";
-import { raftNotices, recoveryWindowsOf } from "./raft-notices.ts";
-import { nodeRegions } from "./open-regions.ts";
+import { nodeRegions, type NodeRegions } from "./open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
-import { startRotations } from "./rotation-section.ts";
-import type { Parts, Surroundings } from "./node-parts.ts";
 import { openListeners } from "./listeners.ts";
+import { BackupService } from "../services/cluster/create-backup.ts";
+import type { KeyringService } from "../services/unsealing/keyring-service.ts";
+import { RotationUpkeep } from "../rotation/rotation-upkeep.ts";
+import { functionAt } from "../rotation/function-at.ts";
+import type { RotationEvent } from "../rotation/run-rotation.ts";
+import { nodeCaller } from "../services/node-caller.ts";
+import { rotationRequestId } from "../services/secrets/audit-events.ts";
+import { openStore } from "./backups/open-store.ts";
+
+/** What every component is given. */
+export interface NodeContext {
+  readonly configuration: Configuration;
+  readonly log: Log;
+  readonly clock: Clock;
+  readonly certificates: NodeCertificates;
+  readonly metrics: NodeMetrics;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** A node's components, apart from its listeners. */
+export interface Components {
+  readonly node: RaftNode;
+  readonly keys: KeyringService;
+  readonly closeKeys: () => Promise<void>;
+  readonly services: ServiceParts;
+  readonly dispatcher: Dispatcher;
+  readonly backups: BackupService;
+  readonly schedule: ScheduledBackups | undefined;
+  readonly upkeep: NodeUpkeep;
+  readonly rotations: RotationUpkeep;
+  readonly audit: NodeAudit;
+  readonly regions: NodeRegions;
+  /** Calls back, now and whenever it changes, with whether the node can serve callers. */
+  readonly onServing: (callback: (serving: boolean) => void) => void;
+}
 
 const backgroundGraceMs = 1_500;
 
@@ -67,14 +97,17 @@ export async function startNode(
   const certificates = nodeCertificates(configuration, { log, clock });
   requirePeerIdentity(configuration, certificates.peer);
   const metrics = new NodeMetrics();
-  const around: Surroundings = { configuration, log, clock, certificates, metrics, onFatal };
-  const parts = await startParts(around);
-  addNodeFigures(metrics, { ...parts, certificates, clock });
-  for (const figure of backupFigures({ ...around, ...parts })) metrics.add(figure);
-  const listeners = await openListeners({ ...around, ...parts }, administrator);
-  const managedCertificates = new ManagedCertificates({ ...around, services: parts.services });
+  const context: NodeContext = { configuration, log, clock, certificates, metrics, onFatal };
+  const components = await startComponents(context);
+  addNodeFigures(metrics, { ...components, certificates, clock });
+  for (const figure of backupFigures({ ...context, ...components })) metrics.add(figure);
+  const listeners = await openListeners({ ...context, ...components }, administrator);
+  const managedCertificates = new ManagedCertificates({
+    ...context,
+    services: components.services,
+  });
   return {
-    services: parts.services,
+    services: components.services,
     managedCertificates,
     lookForCertificates: () => {
       certificates.look();
@@ -82,25 +115,33 @@ export async function startNode(
     close: async (graceMs) => {
       certificates.close();
       await managedCertificates.close();
-      await parts.node.resign();
+      await components.node.resign();
       await listeners.close(graceMs);
       // Without a quorum, as on the last node to stop, jobs would wait out deadlines of up to 30 s.
-      const cutOff = setTimeout(parts.node.stopWaiting.bind(parts.node), backgroundGraceMs);
-      const jobs = [parts.regions, parts.upkeep, parts.rotations, parts.schedule];
+      const cutOff = setTimeout(
+        components.node.stopWaiting.bind(components.node),
+        backgroundGraceMs,
+      );
+      const jobs = [
+        components.regions,
+        components.upkeep,
+        components.rotations,
+        components.schedule,
+      ];
       await Promise.all(jobs.map(async (job) => job?.close()));
       clearTimeout(cutOff);
-      await parts.closeKeys();
-      await parts.audit.close();
-      await parts.node[Symbol.asyncDispose]();
+      await components.closeKeys();
+      await components.audit.close();
+      await components.node[Symbol.asyncDispose]();
     },
   };
 }
 
-async function startParts(around: Surroundings): Promise<Parts> {
-  const { configuration, log, onFatal } = around;
+async function startComponents(context: NodeContext): Promise<Components> {
+  const { configuration, log, onFatal } = context;
   const { nodeId, firstStartFile } = configuration;
   // eslint-disable-next-line prefer-const -- the callbacks below may come before it is there
-  let running: Parts | undefined;
+  let running: Components | undefined;
   let tellServing: (serving: boolean) => void = () => undefined;
 
   const onProgress = (): void => {
@@ -112,16 +153,16 @@ async function startParts(around: Surroundings): Promise<Parts> {
     regions.poll();
     tellServing(keys.status().kind === "open" && node.status().leader !== undefined);
   };
-  const node = await startRaft(around, {
+  const node = await startRaft(context, {
     onFatal,
     onProgress,
     isLocked: () => running?.keys.keyring() === undefined,
     onForwarded: (request) => answerForwarded(configuration, running, request),
   });
   // The lock on the data is the lock on the trail.
-  const audit = await openNodeAudit({ ...around, entropy: systemEntropy });
+  const audit = await openNodeAudit({ ...context, entropy: systemEntropy });
   const { keys, close: closeKeys } = await openKeyringService({
-    ...around,
+    ...context,
     group: node,
     onOrder: (order, outcome) => {
       audit.tellOrder(order, outcome);
@@ -129,7 +170,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
     },
   });
   const services = servicesOn({ configuration, clock: node.regionClock, node, keys, trail: audit });
-  const regions = nodeRegions({ ...around, certificates: around.certificates.peer, services });
+  const regions = nodeRegions({ ...context, certificates: context.certificates.peer, services });
   const handlers = { ...handlersOf(services), ...regions.handlers };
   const dispatcher = new Dispatcher(services, handlers);
   running = {
@@ -138,7 +179,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
     closeKeys,
     services,
     dispatcher,
-    ...backupsOf(around, { node, services }),
+    ...backupsOf(context, { node, services }),
     regions,
     audit,
     upkeep: startUpkeep({
@@ -156,7 +197,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
       onProgress();
     },
   };
-  log.notice("The node's data is whole", { reason: `applied up to ${node.status().applied}` });
+  log.notice("The node's data is verified", { reason: `applied up to ${node.status().applied}` });
   await regions.open(dispatcher);
   onProgress();
   return running;
@@ -165,7 +206,7 @@ async function startParts(around: Surroundings): Promise<Parts> {
 /** A request that a member sent to this node as its leader. */
 function answerForwarded(
   configuration: Configuration,
-  running: Parts | undefined,
+  running: Components | undefined,
   request: ReceivedRequest,
 ): Promise<ForwardedAnswer> {
   if (running === undefined) throw refuseCall("no_leader", {});
@@ -175,45 +216,58 @@ function answerForwarded(
     : running.dispatcher.serveForwarded(request);
 }
 
-type RaftCallbacks = Pick<
-  Parameters<typeof RaftNode.start>[0],
-  "onFatal" | "onProgress" | "isLocked" | "onForwarded"
->;
+// The part of a node that rotates secrets while it leads, with what the log and the audit trail
+// hear of it.
 
-async function startRaft(
-  { configuration, log, clock, metrics, certificates: { peer: certificates } }: Surroundings,
-  callbacks: RaftCallbacks,
-): Promise<RaftNode> {
-  const { clusterId, region, nodeId, listen, advertise } = configuration;
-  const { founders, peers } = await foundOrJoin({ configuration, certificates, log, clock });
-  return RaftNode.start({
-    ...callbacks,
-    ...raftNotices(log),
-    storage: {
-      directory: configuration.dataDir,
-      identity: { clusterId, region, nodeId },
-      founders,
-      now: clock.now(),
+interface RotationSectionDeps {
+  readonly configuration: Pick<Configuration, "nodeId">;
+  readonly services: ServiceParts;
+  readonly log: Log;
+  readonly onFatal: (error: unknown) => void;
+}
+
+function startRotations(components: RotationSectionDeps): RotationUpkeep {
+  const { services, log, onFatal, configuration } = components;
+  return new RotationUpkeep({
+    services,
+    caller: (options) => nodeCaller(services, configuration.nodeId, options),
+    functionAt: (place) => functionAt(place, services.functionRules),
+    later,
+    onEvent: (event) => {
+      const { name, errorMessage, ...told } = event;
+      const requestID = rotationRequestId(event.SecretId, event);
+      services.trail.tell(name, told, { errorMessage, requestID });
+      logEvent(log, event);
     },
-    peers,
-    listenAddress: listen.peer,
-    addresses: advertise ?? listen,
-    promotion: configuration.promotion,
-    featureLevel: Math.min(configuration.maxFeatureLevel ?? Infinity, ownFeatureLevel),
-    certificates,
-    timing: configuration.raft,
-    compaction: compactionLimits,
-    commonSettings: markOfLimits(configuration.limits),
-    space: { settings: spaceSettings(configuration.disk), sizeAt: diskSizeAt },
-    clock,
-    entropy: systemEntropy,
-    onSynced: metrics.observeSync,
-    onPeerTooLong: () => {
-      metrics.countLimit("peer_message_bytes");
+    // Its message may be anything that a database or its driver said.
+    onInternalError: (error) => {
+      const reason = error instanceof Error ? error.name : "a value that is not an Error";
+      log.error("A rotation function failed with an internal error", { reason });
     },
+    onFatal,
   });
 }
 
-function spaceSettings({ reserveMiB, lowSpaceMiB }: Configuration["disk"]): SpaceSettings {
-  return { reserveBytes: reserveMiB * 1_048_576, lowBytes: lowSpaceMiB * 1_048_576 };
+function logEvent(log: Log, { name, SecretId: secret, errorMessage }: RotationEvent): void {
+  if (name === "RotationSucceeded") log.notice("A secret was rotated", { reason: secret });
+  if (name === "RotationFailed" || name === "TestRotationFailed") {
+    log.warn("A rotation failed", { reason: `${secret}: ${errorMessage ?? ""}` });
+  }
+}
+
+function backupsOf(
+  { configuration, clock, log, onFatal }: NodeContext,
+  { node, services }: Pick<Components, "node" | "services">,
+): Pick<Components, "backups" | "schedule"> {
+  const { clusterId, region, nodeId, backup: settings } = configuration;
+  const identity = { clusterId, region, nodeId };
+  const openSnapshot = () => node.openSnapshot();
+  const shared = { group: node, identity, openSnapshot, clock, onCorruption: onFatal };
+  // Its own service, so that a caller who reads a backup slowly cannot delay the schedule.
+  const backups = new BackupService({ ...shared, authorize: () => undefined });
+  const deps = { identity, services, backups, openStore, log, later, onFatal };
+  return {
+    backups: new BackupService({ ...shared, authorize: services.authorize }),
+    schedule: settings && new ScheduledBackups({ ...deps, settings }),
+  };
 }

@@ -15,8 +15,8 @@ import { AwsGateway } from "../transport/https/aws-gateway.ts";
 import { listenHttps, unrouted } from "../transport/https/listen.ts";
 import { healthRoutes, metricsRoute } from "../transport/https/monitoring.ts";
 import { parseAddress } from "./config/config.ts";
-import { watchLimits } from "./config/watch-section.ts";
-import type { Parts, Surroundings } from "./node-parts.ts";
+import { watchLimits } from "./config/sections.ts";
+import type { Components, NodeContext } from "./assembly.ts";
 import { healthOf, statusOf } from "./node-status.ts";
 
 export interface Listeners {
@@ -24,7 +24,7 @@ export interface Listeners {
   close(graceMs: number): Promise<void>;
 }
 
-type NodeDeps = Surroundings & Parts;
+type NodeDeps = NodeContext & Components;
 
 export async function openListeners(
   deps: NodeDeps,
@@ -70,7 +70,7 @@ export async function openListeners(
       limits: { ...connections, onLimit: metrics.countLimit, proxies },
     }),
   ]);
-  log.notice("The node answers", { nodeId, region, address: listen.grpc });
+  log.notice("The node is listening", { nodeId, region, address: listen.grpc });
   deps.onServing((isServing) => {
     grpc.setHealth(isServing ? "SERVING" : "NOT_SERVING");
   });

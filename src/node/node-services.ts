@@ -11,8 +11,7 @@ import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
 import { serviceHandlers } from "../services/dispatch/handlers.ts";
 import type { Handlers } from "../services/operation-call.ts";
 import type { Configuration } from "./config/config.ts";
-import { functionRules } from "./config/function-section.ts";
-import { serviceLimits } from "./config/limits-section.ts";
+import { functionRules, serviceLimits } from "./config/sections.ts";
 
 export interface ServedNode {
   readonly configuration: Configuration;

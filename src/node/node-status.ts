@@ -9,12 +9,12 @@ import { shownMember } from "../services/cluster/change-members.ts";
 import type { KeyringHolder } from "../services/parts.ts";
 import { holdOf } from "../services/recovery-hold.ts";
 import { digestBytes } from "../storage/codecs/state-digest.ts";
-import { backupStatusOf, type BackupStatusDeps } from "./backups/backup-status.ts";
-import type { NodeCertificates } from "./certificates/node-certificates.ts";
+import { backupStatusOf, type BackupStatusDeps } from "./backups/scheduled-backups.ts";
+import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
 import type { NodeHealth } from "../transport/https/monitoring.ts";
 
-export interface StandingParts {
+export interface StandingDeps {
   readonly configuration: Pick<Configuration, "nodeId" | "region">;
   readonly node: RaftNode;
   readonly keys: KeyringHolder;
@@ -22,8 +22,8 @@ export interface StandingParts {
   readonly certificates: Pick<NodeCertificates, "states">;
 }
 
-export function healthOf(parts: StandingParts): NodeHealth {
-  const { configuration, node, keys, rotations } = parts;
+export function healthOf(deps: StandingDeps): NodeHealth {
+  const { configuration, node, keys, rotations } = deps;
   const { nodeId, region } = configuration;
   const status = node.status();
   return {
@@ -41,11 +41,11 @@ export function healthOf(parts: StandingParts): NodeHealth {
   };
 }
 
-export function statusOf(parts: StandingParts & BackupStatusDeps): StatusResponse {
-  const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(parts);
-  const { clusterId, members } = parts.node.membership.members();
-  const expiries = parts.certificates.states().map(({ expiresAt }) => expiresAt);
-  const [backup, hold] = [backupStatusOf(parts), holdOf(parts.node.view)];
+export function statusOf(deps: StandingDeps & BackupStatusDeps): StatusResponse {
+  const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(deps);
+  const { clusterId, members } = deps.node.membership.members();
+  const expiries = deps.certificates.states().map(({ expiresAt }) => expiresAt);
+  const [backup, hold] = [backupStatusOf(deps), holdOf(deps.node.view)];
   return {
     nodeId,
     region,
@@ -54,18 +54,18 @@ export function statusOf(parts: StandingParts & BackupStatusDeps): StatusRespons
     locked,
     ...(leader === undefined ? {} : { leader }),
     appliedIndex: applied,
-    stateDigest: Buffer.from(digestBytes(parts.node.stateDigest())).toString("hex"),
+    stateDigest: Buffer.from(digestBytes(deps.node.stateDigest())).toString("hex"),
     clusterId,
-    members: membersOf(parts, members),
+    members: membersOf(deps, members),
     certificateExpiresAt: epochMs(Math.min(...expiries)),
     ...(backup && { backup }),
     ...(hold && { hold }),
   };
 }
 
-function membersOf(parts: StandingParts, members: readonly Member[]): ClusterMember[] {
-  const { node } = parts;
-  const { nodeId: self, locked, space } = healthOf(parts);
+function membersOf(deps: StandingDeps, members: readonly Member[]): ClusterMember[] {
+  const { node } = deps;
+  const { nodeId: self, locked, space } = healthOf(deps);
   const own = { isLocked: locked, space, version: packageVersion() };
   const [skews, reports] = [node.regionClock.skews(), node.peerReports()];
   return members.map((member) => {

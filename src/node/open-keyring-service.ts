@@ -40,9 +40,9 @@ export function checkKeyFiles({ unseal }: Configuration): void {
 
 /** Throws `ConfigurationError` when the operator's socket cannot be had. */
 export async function openKeyringService(
-  parts: KeyringServiceSetting,
+  deps: KeyringServiceSetting,
 ): Promise<OpenedKeyringService> {
-  const { configuration, group, log, clock, onFatal, onOrder } = parts;
+  const { configuration, group, log, clock, onFatal, onOrder } = deps;
   const { clusterId, region, nodeId, dataDir, operatorSocket } = configuration;
   const shared = {
     group,
@@ -55,7 +55,7 @@ export async function openKeyringService(
   const keys = new KeyringService({
     ...shared,
     onTrouble: (reason) => {
-      log.warn("The node is locked", { reason });
+      log.warn("The node is sealed", { reason });
     },
     onFatal,
   });
@@ -65,13 +65,13 @@ export async function openKeyringService(
     answer: async (order) => {
       const answer = await operator.answer(order);
       if (order.kind !== "status") {
-        log.notice("The operator asked for something", { operation: order.kind });
+        log.notice("Received an operator command", { operation: order.kind });
         onOrder(order.kind, answer.kind === "refused" ? "refused" : "done");
       }
       return answer;
     },
     onInternalError: (error) => {
-      log.error("What the operator asked for went wrong", { error });
+      log.error("An operator command failed with an internal error", { error });
     },
   });
   return {

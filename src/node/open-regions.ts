@@ -27,7 +27,7 @@ import { answerEnrollmentCall, isEnrollmentCall } from "./certificates/enrollmen
 import { listenForRegions } from "../transport/regions/listen-regions.ts";
 import { RegionCaller } from "../transport/regions/region-caller.ts";
 
-export interface RegionsParts {
+export interface RegionsDeps {
   readonly configuration: Configuration;
   readonly certificates: PeerCertificates;
   readonly services: ServiceParts;
@@ -57,12 +57,12 @@ export interface NodeRegions {
 
 const announceMs = 5_000;
 
-export function nodeRegions(parts: RegionsParts): NodeRegions {
-  const { configuration, certificates, services, log, metrics, onFatal } = parts;
+export function nodeRegions(deps: RegionsDeps): NodeRegions {
+  const { configuration, certificates, services, log, metrics, onFatal } = deps;
   const { nodeId, listen, advertise } = configuration;
   const regionCaller = new RegionCaller(certificates);
   const wire = unlessOnHold(regionCaller, services);
-  const service = regionService(parts);
+  const service = regionService(deps);
   const linkDeps = { service, wire, later, onFatal };
   const troubleWith = (region: string): string | undefined => links.errorOf(region);
   const protection = new RegionProtection({ ...linkDeps, troubleWith });
@@ -92,7 +92,7 @@ export function nodeRegions(parts: RegionsParts): NodeRegions {
             ? answerEnrollmentCall(services, received)
             : answerLink({ ...service, onHeard }, received),
         onInternalError: (error) => {
-          log.error("A call of another region failed", { error });
+          log.error("A request from another region failed with an internal error", { error });
         },
         onLimit: metrics.countLimit,
       });
@@ -154,7 +154,7 @@ function regionService({
   configuration: { clusterId, nodeId },
   certificates,
   services,
-}: RegionsParts): Omit<RegionServiceParts, "onHeard"> {
+}: RegionsDeps): Omit<RegionServiceParts, "onHeard"> {
   return {
     services,
     clusterId,

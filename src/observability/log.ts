@@ -54,7 +54,7 @@ function shown(fields: LogFields | undefined): object {
 const causesShown = 4;
 
 function describeError(error: unknown, depth = 0): unknown {
-  if (!(error instanceof Error)) return { message: "something that is not an error was thrown" };
+  if (!(error instanceof Error)) return { message: "a value that is not an Error was thrown" };
   const { name, message, stack, cause } = error;
   const told = depth === 0 ? { name, message, stack } : { name, message };
   if (cause === undefined || depth === causesShown) return told;

@@ -43,7 +43,7 @@ export class NodeMetrics {
     const registers = [this.#registry];
     this.add({
       name: "holdfast_requests_total",
-      help: "Requests of callers, by operation and by what they came to: ok, or the refusal.",
+      help: "API requests, by operation and outcome: ok, or the error code.",
       kind: "counter",
       labels: ["operation", "outcome"],
       read: () =>
@@ -53,19 +53,19 @@ export class NodeMetrics {
     });
     this.#limits = new Counter({
       name: "holdfast_limits_hit_total",
-      help: "How often somebody ran into a limit.",
+      help: "The number of times that each limit was hit.",
       labelNames: ["limit"],
       registers,
     });
     this.#syncs = new Histogram({
       name: "holdfast_log_sync_seconds",
-      help: "How long the disk took for one batch of the log and the state, synced.",
+      help: "The time to write and fsync one batch of log entries and state.",
       buckets: syncBuckets,
       registers,
     });
     this.#lags = new Histogram({
       name: "holdfast_event_loop_lag_seconds",
-      help: "How late the event loop was, sampled every 10 ms, for quantiles over any period.",
+      help: "Event loop lag, sampled every 10 ms, for quantiles over any period.",
       buckets: lagBuckets,
       registers,
     });

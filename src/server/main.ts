@@ -2,4 +2,4 @@
 // read every key in memory: so nothing else is loaded before that is over.
 process.on("SIGUSR1", () => undefined);
 
-await import("#bundled/node/node-process");
+await import("#bundled/node/launch/node-process");

@@ -26,14 +26,14 @@ const usualPatienceMs = 10_000;
 const connectionsMax = 16;
 
 /** Throws `ConfigurationError` when the socket cannot lie there safely. */
-export async function listenForOperator(parts: OperatorSocketDeps): Promise<OperatorSocket> {
-  const { path } = parts;
+export async function listenForOperator(deps: OperatorSocketDeps): Promise<OperatorSocket> {
+  const { path } = deps;
   preparePlace(path);
   const open = new Set<Socket>();
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     open.add(socket);
     socket.on("close", () => open.delete(socket));
-    serve(socket, parts);
+    serve(socket, deps);
   });
   server.maxConnections = connectionsMax;
   try {
@@ -42,7 +42,7 @@ export async function listenForOperator(parts: OperatorSocketDeps): Promise<Oper
     chmodSync(path, 0o600);
   } catch (cause) {
     throw new ConfigurationError(
-      `Cannot listen for the node's operator at ${path}: ${messageOf(cause)}`,
+      `Cannot open the operator socket at ${path}: ${messageOf(cause)}`,
       { cause },
     );
   }
@@ -63,25 +63,25 @@ function preparePlace(path: string): void {
   const { uid, mode } = lstatSync(folder);
   if (uid !== process.geteuid?.() || (mode & 0o077) !== 0) {
     throw new ConfigurationError(
-      `The folder of the operator's socket, ${folder}, can be entered by others: it must belong ` +
-        'to the user of the node and have mode 700. "operatorSocket" names another place',
+      `The directory of the operator socket, ${folder}, is accessible to other users: it must belong ` +
+        'to the node\'s user and have mode 700. Fix it, or set "operatorSocket" to another path',
     );
   }
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found !== undefined && !found.isSocket() && !(found.isFile() && found.size === 0)) {
     throw new ConfigurationError(
-      `Cannot listen for the node's operator at ${path}: something that is not a socket is ` +
+      `Cannot open the operator socket at ${path}: something that is not a socket is ` +
         'there. Move it, or set "operatorSocket" to another path',
     );
   }
   rmSync(path, { force: true });
 }
 
-function serve(socket: Socket, parts: OperatorSocketDeps): void {
+function serve(socket: Socket, deps: OperatorSocketDeps): void {
   let line = "";
   const patience = setTimeout(() => {
     socket.destroy();
-  }, parts.patienceMs ?? usualPatienceMs);
+  }, deps.patienceMs ?? usualPatienceMs);
   socket.setEncoding("utf8");
   // Who hangs up early does not wait for the answer; what was asked for is done all the same.
   socket.on("error", () => socket.destroy());
@@ -94,20 +94,27 @@ function serve(socket: Socket, parts: OperatorSocketDeps): void {
   });
   socket.on("end", () => {
     clearTimeout(patience);
-    void answerLine(line, parts).then((answer) => socket.end(`${JSON.stringify(answer)}\n`));
+    void answerLine(line, deps).then((answer) => socket.end(`${JSON.stringify(answer)}\n`));
   });
 }
 
-async function answerLine(line: string, parts: OperatorSocketDeps): Promise<NodeAnswer> {
+async function answerLine(line: string, deps: OperatorSocketDeps): Promise<NodeAnswer> {
   const order = parseOrder(line);
   if (order === undefined) {
-    return { kind: "refused", sentence: "The node does not understand that order" };
+    return {
+      kind: "refused",
+      sentence:
+        "The node does not recognize this command: check that the CLI and the node have the same version",
+    };
   }
   try {
-    return await parts.answer(order);
+    return await deps.answer(order);
   } catch (error) {
-    parts.onInternalError(error);
-    return { kind: "refused", sentence: "That went wrong: the log of the node says how" };
+    deps.onInternalError(error);
+    return {
+      kind: "refused",
+      sentence: "The command failed with an internal error: see the node's log",
+    };
   }
 }
 

@@ -9,7 +9,8 @@ import { until } from "../system/test-region.ts";
 import { bearer, CallerMaker, everything } from "./made-callers.ts";
 import { askOverHttps, GrpcWire, methods } from "./public-callers.ts";
 
-const maxFiles = 85;
+/** The present count. Lower it when the path gets shorter. */
+const maxFiles = 83;
 
 describe("a warm GetSecretValue on the leader", function () {
   this.timeout(60_000);
@@ -17,7 +18,13 @@ describe("a warm GetSecretValue on the leader", function () {
   let user: Awaited<ReturnType<CallerMaker["user"]>>;
 
   before(async () => {
-    node = await startWholeNode(100);
+    const intervals: NodeJS.Timeout[] = [];
+    const { setInterval } = globalThis;
+    globalThis.setInterval = ((callback: () => void, ms: number) => {
+      intervals.push(setInterval(callback, ms));
+      return intervals.at(-1);
+    }) as typeof setInterval;
+    node = await startWholeNode().finally(() => (globalThis.setInterval = setInterval));
     const { grpc, tls, credentials } = node;
     using client = new HoldfastClient({
       endpoints: [grpc],
@@ -32,6 +39,8 @@ describe("a warm GetSecretValue on the leader", function () {
       secretString: "hunter2",
     });
     user = await new CallerMaker(node, client).user(everything);
+    // Raft's ticks would count as part of a read. A leader that is the only voter needs none.
+    intervals.forEach(clearInterval);
   });
 
   after(() => node[Symbol.asyncDispose]());
@@ -53,7 +62,7 @@ function assertShort(files: readonly string[]): void {
   assert.ok(files.length <= maxFiles, `${files.length} files:\n${files.join("\n")}`);
 }
 
-/** The files of src/ in which a function runs during every one of 20 reads, which omits timers. */
+/** The files of src/ in which a function runs during each of 20 reads. */
 async function filesCrossed(read: () => Promise<string>): Promise<readonly string[]> {
   const session = new Session();
   session.connect();
@@ -70,7 +79,5 @@ async function filesCrossed(read: () => Promise<string>): Promise<readonly strin
   await session.post("Profiler.stopPreciseCoverage");
   session.disconnect();
   const [first = []] = rounds;
-  // Its timer fires every 10 ms, more often than coverage can be taken.
-  const own = first.filter((file) => !file.endsWith("event-loop-delay.js"));
-  return own.filter((file) => rounds.every((round) => round.includes(file))).sort();
+  return first.filter((file) => rounds.every((round) => round.includes(file))).sort();
 }

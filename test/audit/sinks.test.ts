@@ -10,7 +10,7 @@ import {
   streamSink,
 } from "../../src/audit/audit-sinks.ts";
 import { textOf, utf8 } from "../../src/base/bytes.ts";
-import { warnOfDrops } from "../../src/node/audit/drop-warnings.ts";
+import { warnOfDrops } from "../../src/node/node-audit.ts";
 import { SetClock } from "../support/set-clock.ts";
 import { SetTimers } from "../support/set-timers.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";

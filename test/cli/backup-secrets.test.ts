@@ -155,7 +155,7 @@ describe("the backup commands", function () {
         `${mount} mounted ${process.execPath} ${holdfastProgram} backup restore b --data-dir mounted --node-id n9`,
       );
 
-      assert.match(stdout, /^Its only node +n9$/m);
+      assert.match(stdout, /^Only node +n9$/m);
     });
 
     it("take a directory for its newest scheduled backup, unless several clusters wrote to it", async () => {

@@ -9,7 +9,7 @@ import {
   parseAddress,
   type Configuration,
 } from "../../src/node/config/config.ts";
-import { serviceLimits } from "../../src/node/config/limits-section.ts";
+import { serviceLimits } from "../../src/node/config/sections.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
 
 const named = ["server.pem", "server.key", "ca.pem", "peer.pem", "peer.key", "root.key", "admin"];
@@ -119,7 +119,7 @@ describe("loadConfiguration", () => {
     assert.equal(audit.directory, join(folder, "trail"));
     assert.deepEqual(audit.https, { ...https, caFile: join(folder, "ca.pem") });
     const plain = { ...good, audit: { https: { url: "http://collector/in" } } };
-    assert.throws(() => load(plain), /audit\.https\.url must be an address that begins with https/);
+    assert.throws(() => load(plain), /audit\.https\.url must be a URL that begins with https/);
   });
 
   it("reads where the unseal key comes from, in place of one key file", () => {
@@ -225,7 +225,7 @@ describe("loadConfiguration", () => {
     [{ ...good, listen: { ...good.listen, peer: "a b:1" } }, `listen.peer ${address}`],
     [
       { ...good, members: [{ id: "us-east-1-n1" }] },
-      "members is not used any more: a region knows its members; leave it out",
+      "members is no longer used, because a region stores its membership; remove it",
     ],
     [{ ...good, start: "found" }, "start must be of type object"],
     [{ ...good, start: {} }, "start.kind must be one of found, join"],

@@ -5,19 +5,19 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { type Configuration } from "../../src/node/config/config.ts";
-import { foundOrJoin, type StartParts } from "../../src/node/found-or-join.ts";
+import { foundOrJoin, type StartDeps } from "../../src/node/start-raft.ts";
 import { SetClock } from "../support/set-clock.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 
 const end = "2026-01-31T12:00:00Z";
 
 /** The parts that are asked before anybody else is. */
-function partsAt(dataDir: string, now: string, until: string | undefined = end): StartParts {
+function partsAt(dataDir: string, now: string, until: string | undefined = end): StartDeps {
   const clock = new SetClock();
   clock.advance(Date.parse(now) - clock.now());
   const start = { kind: "found", until } as const;
   const configuration = { start, dataDir, nodeId: "n1", lastSeen: [] } as unknown as Configuration;
-  return { configuration, clock, log: { notice: () => undefined } } as unknown as StartParts;
+  return { configuration, clock, log: { notice: () => undefined } } as unknown as StartDeps;
 }
 
 describe("foundOrJoin", () => {
@@ -36,7 +36,7 @@ describe("foundOrJoin", () => {
 
     await assert.rejects(begun, (error: unknown) => {
       assert.ok(error instanceof ConfigurationError);
-      assert.match(error.message, /was to do so by 2026-01-31.*"holdfast cluster add"/);
+      assert.match(error.message, /expired at 2026-01-31.*"holdfast cluster add"/);
       return true;
     });
   });
@@ -46,7 +46,7 @@ describe("foundOrJoin", () => {
     const parts = partsAt(folder.path, end);
     const configuration = { ...parts.configuration, start: { kind: "found" } } as const;
 
-    await assert.rejects(foundOrJoin({ ...parts, configuration }), /does not say until when/);
+    await assert.rejects(foundOrJoin({ ...parts, configuration }), /has no deadline/);
   });
 
   it("goes on with the data that is there, whatever the time", async () => {

@@ -1,15 +1,15 @@
 // The process of a node, as a supervisor starts it: what it refuses to be told, and its signals.
-import { ConfigurationError } from "../../src/base/configuration-error.ts";
-import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { after, before, describe, it } from "mocha";
+import assert from "node:assert/strict";
+import { ConfigurationError } from "../../src/base/configuration-error.ts";
 import { administratorOf, mintCredentials } from "../../cluster/local/credentials.ts";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
-import { requireKnownAuthorities, requireSafeSettings } from "../../src/node/process-settings.ts";
+import { requireKnownAuthorities, requireSafeSettings } from "../../src/node/launch/preflight.ts";
 import { writeConfiguration } from "../conformance/one-node-region.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
@@ -132,7 +132,7 @@ describe("the process of a node", function () {
     let text = "";
     child.stderr?.on("data", (chunk: Buffer) => (text += chunk.toString()));
     const signals = setInterval(() => child.kill("SIGUSR1"), 5);
-    const answers = said(child, "The node answers").then(
+    const answers = said(child, "The node is listening").then(
       () => true,
       () => false,
     );
@@ -147,7 +147,7 @@ describe("the process of a node", function () {
 
   it("opens no inspector on SIGUSR1, and takes new certificates on SIGHUP", async () => {
     const child = start();
-    await said(child, "The node answers");
+    await said(child, "The node is listening");
     const before = await shownTo(tls.cert);
     const next = await loopbackCertificate();
     writeFileSync(join(folder.path, "server.crt"), next.cert);

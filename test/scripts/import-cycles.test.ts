@@ -9,7 +9,7 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 type Import = readonly [from: string, to: string];
 
 /** Folders that still have cycles. */
-const exceptions = ["cli", "consensus", "node", "rotation", "storage", "api", "transport"];
+const exceptions = ["cli", "consensus", "rotation", "storage"];
 
 function importsIn(root: string): Import[] {
   return readdirSync(root, { recursive: true, encoding: "utf8" })

@@ -106,7 +106,7 @@ describe("a region that is lost", function () {
 
     for (const run of [verified, restored, opened]) assert.equal(run.exitCode, 1, run.stdout);
     assert.match(verified.stderr, /^Cannot use the backup .*: record \d+ at byte \d+ is damaged: /);
-    assert.match(opened.stderr, /it is not the root key that the backup's keys were sealed with/);
+    assert.match(opened.stderr, /it is not the root key that encrypted the backup's keys/);
     assert.ok(!existsSync(dataDir));
   });
 

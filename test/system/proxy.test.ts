@@ -15,7 +15,7 @@ import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { publicService } from "../../src/contract/public-services.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
-import { searchAudit } from "../../src/node/offline/search-audit.ts";
+import { searchAudit } from "../../src/node/offline/audit-tools.ts";
 import { nginxProgram, startNginx } from "../support/nginx-server.ts";
 import { freePort, type RunningServer } from "../support/private-server.ts";
 import { signedCall } from "./https-call.ts";

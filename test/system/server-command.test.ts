@@ -380,7 +380,7 @@ describe("holdfast server", function () {
     await fails(first, `${line}.missing`, /cannot be read|ENOENT/i);
     await server.stop();
 
-    const running = await first.start(line).printed(/The node answers|serving/);
+    const running = await first.start(line).printed(/The node is listening|serving/);
 
     assert.equal(await read(first), "s3cret");
     assert.equal(await running.stop(), 0);

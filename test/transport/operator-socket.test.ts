@@ -101,7 +101,8 @@ describe("the operator's socket", () => {
 
     for (const line of garbage) {
       const answer = JSON.parse(await send(line)) as unknown;
-      const sentence = "The node does not understand that order";
+      const sentence =
+        "The node does not recognize this command: check that the CLI and the node have the same version";
       assert.deepEqual(answer, { kind: "refused", sentence }, line);
     }
     assert.deepEqual(orders, []);
@@ -121,7 +122,7 @@ describe("the operator's socket", () => {
     const answer = await send('{"kind":"lock"}');
 
     assert.ok(!answer.includes("hunter2"));
-    assert.match(answer, /the log of the node says how/);
+    assert.match(answer, /see the node's log/);
     assert.equal(errors.length, 1);
   });
 

@@ -135,15 +135,15 @@ export interface RegionCredentialDeps {
 const rememberedKeys = 10_000;
 const noSecret = new Uint8Array(32);
 
-export function regionCredentials(parts: RegionCredentialDeps): CredentialStore {
-  const { administrator, known, account, clock } = parts;
-  const day = dayKeysOf(parts.keys);
+export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
+  const { administrator, known, account, clock } = deps;
+  const day = dayKeysOf(deps.keys);
   return {
     usedSignatures: administrator.usedSignatures,
     administratorKeyId: administrator.administratorKeyId,
 
     signer: (accessKeyId, scope, sessionToken): Signer => {
-      const shown = sessionToken && inSession({ accessKeyId, sessionToken }, parts);
+      const shown = sessionToken && inSession({ accessKeyId, sessionToken }, deps);
       if (shown) return signerIn(shown, scope);
       const signer = administrator.signer(accessKeyId, scope);
       if (signer.principal !== undefined) {
@@ -151,7 +151,7 @@ export function regionCredentials(parts: RegionCredentialDeps): CredentialStore 
         return isOver ? { ...signer, principal: undefined } : signer;
       }
       const key = known.accessKey(accessKeyId);
-      const holder = key && holderOfCredential(key.id, parts);
+      const holder = key && holderOfCredential(key.id, deps);
       if (key === undefined || holder === undefined) {
         return { principal: undefined, signingKey: day().ofNobody(accessKeyId, scope) };
       }
@@ -161,10 +161,10 @@ export function regionCredentials(parts: RegionCredentialDeps): CredentialStore 
 
     bearerToken: (token) => {
       const keys = readBearer(token);
-      if (keys !== undefined) return bearerInSession(keys, parts);
+      if (keys !== undefined) return bearerInSession(keys, deps);
       const first = administrator.bearerToken(token);
       const credential = provenToken(token, known);
-      const holder = credential === undefined ? undefined : holderOfCredential(credential, parts);
+      const holder = credential === undefined ? undefined : holderOfCredential(credential, deps);
       if (holder !== undefined) return principalOf(holder, { account, credential });
       return first !== undefined && isSpent(first, known, clock.now()) ? undefined : first;
     },
@@ -205,8 +205,8 @@ function inSession(
   return { principal: sessionPrincipal(account, session, shown.accessKeyId), secretAccessKey };
 }
 
-function bearerInSession(keys: SessionKeys, parts: RegionCredentialDeps): Principal | undefined {
-  const shown = inSession(keys, parts);
+function bearerInSession(keys: SessionKeys, deps: RegionCredentialDeps): Principal | undefined {
+  const shown = inSession(keys, deps);
   if (shown === undefined) return undefined;
   const isShown = isSameSecret(utf8(keys.secretAccessKey), utf8(shown.secretAccessKey));
   return isShown ? shown.principal : undefined;

@@ -13,7 +13,7 @@ export interface ThrottleSettings {
   readonly perMinute: number;
   /** What each one more waits for its answer. */
   readonly delayMs: number;
-  /** So many wait at a time; the next is turned away at once. */
+  /** How many may wait concurrently; the next is rejected immediately. */
   readonly waiting: number;
 }
 
@@ -55,8 +55,8 @@ export class LoginThrottle {
   readonly #waiting = new Map<string, number>();
   #waitingInAll = 0;
 
-  constructor(parts: LoginThrottleDeps) {
-    const { clock, settings = defaultThrottle, pause = pauseUnseen, onLimit } = parts;
+  constructor(deps: LoginThrottleDeps) {
+    const { clock, settings = defaultThrottle, pause = pauseUnseen, onLimit } = deps;
     this.#clock = clock;
     this.#onLimit = onLimit;
     this.#settings = settings;

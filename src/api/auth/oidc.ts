@@ -50,23 +50,23 @@ interface Proof {
 }
 
 export class TokenProofs {
-  readonly #parts: TokenProofDeps;
+  readonly #deps: TokenProofDeps;
   /** By the digest of the token: nobody keeps tokens here. */
   readonly #proofs = new LruCache<string, Proof>(rememberedTokens);
   /** What was wrong with those that prove nothing. */
   readonly #faults = new LruCache<string, string>(rememberedFaults);
 
-  constructor(parts: TokenProofDeps) {
-    this.#parts = parts;
+  constructor(deps: TokenProofDeps) {
+    this.#deps = deps;
   }
 
   /** What the token was found to prove, if it still does. */
   identityOf(token: string): OutsideIdentity | undefined {
     const identity = this.#proofs.get(digestOf(token))?.identity;
-    if (identity === undefined || identity.expiresAt <= this.#parts.clock.now()) return undefined;
+    if (identity === undefined || identity.expiresAt <= this.#deps.clock.now()) return undefined;
     const { provider } = identity;
     // As it is now: who is bound changes, and what it is trusted by may have.
-    const now = this.#parts.providerOf(provider.issuer);
+    const now = this.#deps.providerOf(provider.issuer);
     if (now?.name !== provider.name || now.changedAt !== provider.changedAt) return undefined;
     return { ...identity, provider: now };
   }
@@ -79,7 +79,7 @@ export class TokenProofs {
   /** Nothing when there is nothing to wait for; else resolves once `identityOf` can tell. */
   prove(token: string): Promise<void> | undefined {
     const proof = this.#proofs.get(digestOf(token));
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     const isFresh = proof !== undefined && nowMs - proof.provedAtMs < provedForMs;
     if (isFresh && this.identityOf(token) !== undefined) return undefined;
     return this.#prove(token, nowMs);
@@ -103,14 +103,14 @@ export class TokenProofs {
   async #identityIn(token: string): Promise<OutsideIdentity | string> {
     const { iss } = decodeJwt(token);
     if (typeof iss !== "string") return "its iss claim is missing or not a string";
-    const provider = this.#parts.providerOf(iss);
+    const provider = this.#deps.providerOf(iss);
     if (provider?.kind !== "oidc") {
       return `no identity provider has the issuer ${JSON.stringify(iss.slice(0, issuerLength))}`;
     }
     const { payload, protectedHeader } = await this.#verify(token, provider);
     const { typ = "JWT" } = protectedHeader;
     // Such as a token for signing out: it is signed with the same keys, and proves nothing here.
-    if (!tokenTypes.test(typ)) return "it is a token for something else";
+    if (!tokenTypes.test(typ)) return "its typ header is not that of an identity or access token";
     const expiresAt = epochMs(((payload.exp ?? 0) + leewaySeconds) * 1_000);
     return { provider, claims: claimsIn(payload), expiresAt };
   }
@@ -131,7 +131,7 @@ export class TokenProofs {
     provider: IdentityProvider,
     wanted: "usual" | "missing",
   ): Promise<JWTVerifyResult> {
-    const keys = await this.#parts.keys.of(provider, wanted);
+    const keys = await this.#deps.keys.of(provider, wanted);
     if (keys === undefined) throw new errors.JWKSNoMatchingKey();
     return verifyWithAny(token, keys, {
       issuer: provider.issuer,
@@ -140,7 +140,7 @@ export class TokenProofs {
       clockTolerance: leewaySeconds,
       maxTokenAge: longestSeconds,
       requiredClaims: ["exp", "iat", "sub"],
-      currentDate: new Date(this.#parts.clock.now()),
+      currentDate: new Date(this.#deps.clock.now()),
     });
   }
 }
@@ -227,11 +227,11 @@ const askedAgainMs = 60_000;
 const providersMost = 1_000;
 
 export class ProviderKeys {
-  readonly #parts: ProviderKeysDeps;
+  readonly #deps: ProviderKeysDeps;
   readonly #kept = new LruCache<string, Kept>(providersMost);
 
-  constructor(parts: ProviderKeysDeps) {
-    this.#parts = parts;
+  constructor(deps: ProviderKeysDeps) {
+    this.#deps = deps;
   }
 
   /** Nothing when they cannot be had. `missing`: one that is wanted was not among the last. */
@@ -239,7 +239,7 @@ export class ProviderKeys {
     provider: IdentityProvider,
     wanted: "usual" | "missing" = "usual",
   ): Promise<JWTVerifyGetKey | undefined> {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     const kept = this.#kept.get(provider.name);
     const goodMs = wanted === "missing" ? askedAgainMs : keptMs;
     const isInline = provider.keysUrl === undefined;
@@ -256,7 +256,7 @@ export class ProviderKeys {
     { name, keys, keysUrl, authorities, changedAt }: IdentityProvider,
     before: Kept | undefined,
   ): Promise<JWTVerifyGetKey | undefined> {
-    const { fetchKeys, onError } = this.#parts;
+    const { fetchKeys, onError } = this.#deps;
     try {
       const ca = authorities === "" ? undefined : authorities;
       const text = keysUrl === undefined ? (keys ?? "") : await fetchKeys(keysUrl, ca);
@@ -289,7 +289,7 @@ export function fetchKeys(url: string, ca: string | undefined): Promise<string> 
     asked.on("response", (response) => {
       // What sends us elsewhere is no answer: nobody else speaks for the issuer.
       if (response.statusCode === 200) readText(response).then(resolve, reject);
-      else asked.destroy(new Error(`It answered ${response.statusCode ?? 0}`));
+      else asked.destroy(new Error(`The server returned HTTP ${response.statusCode ?? 0}`));
     });
     asked.end();
   });
@@ -300,7 +300,7 @@ async function readText(response: IncomingMessage): Promise<string> {
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > answerBytesMost) throw new Error("Its answer is too long");
+    if (length > answerBytesMost) throw new Error("The response is larger than 256 KiB");
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");

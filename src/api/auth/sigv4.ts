@@ -296,7 +296,7 @@ function incomplete(reason: string): RefusedError {
   return refuseCall("incomplete_signature", { reason });
 }
 
-// Header fields as they came over the wire. Node joins repeated fields, drops a second
+// Header fields exactly as received. Node joins repeated fields, drops a second
 // Authorization and lets the first of two Hosts win, so nothing here looks at `request.headers`.
 
 export interface RequestHeaders {
@@ -347,7 +347,7 @@ function isAcceptable(name: string, value: string): boolean {
 
 function checkFraming(values: ReadonlyMap<string, string>, repeated: ReadonlySet<string>): void {
   for (const name of repeated) {
-    if (never.repeated.test(name)) throw malformedHead("A header field is there more than once.");
+    if (never.repeated.test(name)) throw malformedHead("A header field is repeated.");
   }
   if (unwelcome.some((name) => values.has(name))) {
     throw malformedHead("Upgrade, Trailer and Content-Encoding are not accepted.");
@@ -355,7 +355,7 @@ function checkFraming(values: ReadonlyMap<string, string>, repeated: ReadonlySet
   const transferEncoding = values.get("transfer-encoding");
   if (transferEncoding === undefined) return;
   if (transferEncoding !== "chunked" || values.has("content-length")) {
-    throw malformedHead("The length of the body is not clear.");
+    throw malformedHead("The length of the body is ambiguous.");
   }
 }
 

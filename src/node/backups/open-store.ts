@@ -1,12 +1,14 @@
 // The store that a destination names, and a backup read from one and checked.
 import { createHash } from "node:crypto";
-import { ChunkReader, checkBackup } from "../../storage/backups/backup-reader.ts";
+import { createReadStream } from "node:fs";
+import { mkdir, open, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { ChunkReader } from "../../storage/backups/backup-reader.ts";
+import { checkBackup } from "../../storage/backups/backup-reader.ts";
 import { parseS3Url } from "../../storage/backups/s3-url.ts";
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
 import type { BackupStore } from "./backup-store.ts";
-import { directoryStore } from "./directory-store.ts";
-import { resolveS3Access, type S3Settings } from "./s3-access.ts";
-import { S3Store } from "./s3-store.ts";
+import { resolveS3Access, S3Store, type S3Settings } from "./s3-store.ts";
 
 /** Reads the credentials again each time, so they can be rotated. Throws `StoreError`. */
 export async function openStore(
@@ -41,4 +43,39 @@ export async function checkChunks(
   await using source = new ChunkReader(measured());
   const checked = await checkBackup(source, onRow);
   return { ...checked, sizeBytes, sha256: hash.digest("hex") };
+}
+
+// Backups in a directory. A file is written as NAME.partial, synced, and then renamed.
+
+const partialSuffix = ".partial";
+
+export function directoryStore(directory: string, signal?: AbortSignal): BackupStore {
+  const locationOf = (name: string): string => join(directory, name);
+  const remove = (name: string): Promise<void> => rm(locationOf(name), { force: true });
+  return {
+    locationOf,
+    write: async (name, pieces) => {
+      await mkdir(directory, { recursive: true, mode: 0o700 });
+      const partial = locationOf(name + partialSuffix);
+      try {
+        await using file = await open(partial, "wx", 0o600);
+        await writeFile(file, pieces, { signal });
+        await file.sync();
+        await rename(partial, locationOf(name));
+      } finally {
+        await rm(partial, { force: true });
+      }
+      await using folder = await open(directory, "r");
+      await folder.sync();
+    },
+    read: (name) => createReadStream(locationOf(name), { signal }),
+    list: () => readdir(directory),
+    remove,
+    removeUnfinished: async (isOwn) => {
+      const partials = (await readdir(directory)).filter((name) => name.endsWith(partialSuffix));
+      for (const name of partials) {
+        if (isOwn(name.slice(0, -partialSuffix.length))) await remove(name);
+      }
+    },
+  };
 }

@@ -1,10 +1,18 @@
 // Backups under a prefix of an S3 bucket. A large one is a multipart upload, a part at a time.
-import { utf8 } from "../../base/bytes.ts";
+import { hash } from "node:crypto";
+import { request as httpRequest, type IncomingMessage } from "node:http";
+import { request as httpsRequest } from "node:https";
+import { setTimeout as pause } from "node:timers/promises";
+import { readFile, stat } from "node:fs/promises";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { utf8, hex } from "../../base/bytes.ts";
 import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import type { S3Url } from "../../storage/backups/s3-url.ts";
 import { StoreError, type BackupStore } from "./backup-store.ts";
-import type { S3Access } from "./s3-access.ts";
-import { bodyOf, elements, errorIn, sendToS3, xmlOf, type S3Request } from "./s3-request.ts";
+import { scopeText, sha256Hex, sign, signingKey, stringToSign } from "../../api/auth/signature.ts";
+import type { BackupSettings } from "../config/sections.ts";
+import { decodeText, readFailure } from "../../base/text-file.ts";
 
 /** An upload has at most 10,000 parts, so they grow: 429 GiB in all. */
 function partBytes(partNumber: number): number {
@@ -111,4 +119,274 @@ export class S3Store implements BackupStore {
   async #xml(request: Omit<S3Request, "bucket">): Promise<string> {
     return xmlOf(await this.#send(request));
   }
+}
+
+// One signed request to an S3 bucket, retried while the failure may be temporary. Redirects are not
+// followed, so credentials go to the configured endpoint only.
+
+interface S3Request {
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
+  readonly bucket: string;
+  /** Absent: the request is about the bucket. */
+  readonly key?: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const maxAttempts = 3;
+const idleTimeoutMs = 60_000;
+const maxXmlBytes = 4 * 1024 * 1024;
+
+/** Resolves with a successful response, whose body the caller reads. Throws `StoreError`. */
+export async function sendToS3(access: S3Access, request: S3Request): Promise<IncomingMessage> {
+  const url = urlOf(access, request);
+  for (let attempt = 1; ; attempt += 1) {
+    const outcome = await tryOnce(access, request, url);
+    if (!("failure" in outcome)) return outcome;
+    request.signal?.throwIfAborted();
+    if (!outcome.isTemporary || attempt === maxAttempts) {
+      throw new StoreError(`${request.method} at ${url.origin} failed: ${outcome.failure}`);
+    }
+    await pause(200 * attempt ** 2, undefined, { signal: request.signal });
+  }
+}
+
+async function tryOnce(
+  access: S3Access,
+  request: S3Request,
+  url: URL,
+): Promise<IncomingMessage | { readonly failure: string; readonly isTemporary: boolean }> {
+  try {
+    const response = await exchange(access, request, url);
+    const status = response.statusCode ?? 0;
+    if (status >= 200 && status < 300) return response;
+    const failure =
+      `HTTP ${status} ${errorIn(await xmlOf(response)) ?? ""}`.trim() +
+      regionHint(access, response);
+    return { failure, isTemporary: status >= 500 || status === 429 };
+  } catch (error) {
+    const { message, code = "no response" } = error as NodeJS.ErrnoException;
+    return { failure: message === "" ? code : message, isTemporary: true };
+  }
+}
+
+function regionHint({ region }: S3Access, { headers }: IncomingMessage): string {
+  const actual = String(headers["x-amz-bucket-region"] ?? region);
+  return actual === region ? "" : ` (the bucket is in region ${actual})`;
+}
+
+function exchange(access: S3Access, request: S3Request, url: URL): Promise<IncomingMessage> {
+  const { method, body, signal } = request;
+  return new Promise((resolve, reject) => {
+    const headers = signedHeaders(access, request, url);
+    const options = { method, headers, signal, ca: access.ca, timeout: idleTimeoutMs };
+    const sent = (url.protocol === "https:" ? httpsRequest : httpRequest)(url, options, resolve);
+    sent.on("timeout", () => sent.destroy(new Error(`no data for ${idleTimeoutMs / 1_000} s`)));
+    sent.on("error", reject);
+    sent.end(body);
+  });
+}
+
+/** Path style, except at Amazon for bucket names that its wildcard certificate covers. */
+export function urlOf(
+  { endpoint, region }: Pick<S3Access, "endpoint" | "region">,
+  { bucket, key, query = {} }: Pick<S3Request, "bucket" | "key" | "query">,
+): URL {
+  const amazon = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+  const atAmazon = bucket.includes(".") ? `${amazon}/${bucket}` : `${bucket}.${amazon}`;
+  const base =
+    endpoint === undefined
+      ? `https://${atAmazon}`
+      : `${endpoint.origin}${endpoint.pathname.replace(/\/$/, "")}/${bucket}`;
+  const path = key === undefined ? "" : `/${key.split("/").map(encode).join("/")}`;
+  const pairs = Object.entries(query).sort(([one], [other]) => (one < other ? -1 : 1));
+  const search = pairs.map(([name, value]) => `${name}=${encode(value)}`).join("&");
+  return new URL(`${base}${path}${search === "" ? "" : "?"}${search}`);
+}
+
+/** RFC 3986, as Signature Version 4 requires: the URL is then its own canonical form. */
+function encode(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+function signedHeaders(access: S3Access, request: S3Request, url: URL): Record<string, string> {
+  const { accessKeyId, secretAccessKey, sessionToken, region } = access;
+  const time = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
+  const bodySha256 = sha256Hex(request.body ?? "");
+  // In the order of their names. Buckets with Object Lock require Content-MD5.
+  const headers = {
+    ...(request.body && { "content-md5": hash("md5", request.body, "base64") }),
+    host: url.host,
+    "x-amz-content-sha256": bodySha256,
+    "x-amz-date": time,
+    ...(sessionToken !== undefined && { "x-amz-security-token": sessionToken }),
+  };
+  const names = Object.keys(headers).join(";");
+  const lines = Object.entries(headers).map(([name, value]) => `${name}:${value}\n`);
+  const target = [request.method, url.pathname, url.search.slice(1)];
+  const canonical = [...target, lines.join(""), names, bodySha256].join("\n");
+  const scope = { time, region, service: "s3" };
+  const signature = sign(signingKey(utf8(secretAccessKey), scope), stringToSign(scope, canonical));
+  const credential = `Credential=${accessKeyId}/${scopeText(scope)}`;
+  return {
+    ...headers,
+    authorization: `AWS4-HMAC-SHA256 ${credential}, SignedHeaders=${names}, Signature=${hex(signature)}`,
+  };
+}
+
+/** The body of a response. Throws `StoreError` when it breaks off. */
+async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
+  try {
+    yield* response as AsyncIterable<Uint8Array>;
+  } catch (cause) {
+    throw new StoreError("the connection to S3 ended in the middle of a response", { cause });
+  }
+}
+
+export async function xmlOf(response: IncomingMessage): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of bodyOf(response)) {
+    length += chunk.length;
+    if (length > maxXmlBytes) throw new StoreError("a response of S3 is larger than 4 MiB");
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+const entities: Readonly<Record<string, string>> = {
+  amp: "&",
+  lt: "<",
+  gt: ">",
+  quot: '"',
+  apos: "'",
+};
+
+/** The text of every element of this name. S3's responses need no more of XML than this. */
+export function elements(xml: string, name: string): readonly string[] {
+  return Array.from(xml.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, "g")), ([, text = ""]) =>
+    text.replace(/&(\w+);|&#(\d+|x[\da-f]+);/gi, (whole, entity?: string, code?: string) =>
+      entity === undefined ? String.fromCharCode(Number(`0${code}`)) : (entities[entity] ?? whole),
+    ),
+  );
+}
+
+/** The code and message of an error document, and nothing else of it: it may echo the request. */
+function errorIn(xml: string): string | undefined {
+  if (!/<Error[ >]/.test(xml)) return undefined;
+  const text = [...elements(xml, "Code"), ...elements(xml, "Message")].join(": ");
+  return text.replace(/\p{Cc}+/gu, " ").slice(0, 300);
+}
+
+// Where S3 is and who calls it: the `backup` section first, then the variables and files of the AWS
+// CLI. There is no lookup over the network, so no instance metadata service is ever contacted.
+
+export type S3Settings = Pick<BackupSettings, "endpoint" | "region" | "credentialsFile" | "caFile">;
+
+export interface S3Access {
+  /** Absent: Amazon S3. */
+  readonly endpoint: URL | undefined;
+  readonly region: string;
+  readonly ca: string | undefined;
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken: string | undefined;
+}
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+type Credentials = Pick<S3Access, "accessKeyId" | "secretAccessKey" | "sessionToken">;
+type Variable = (...names: readonly string[]) => string | undefined;
+
+const maxFileBytes = 1024 * 1024;
+
+/** Throws `StoreError`. */
+export async function resolveS3Access(
+  settings: S3Settings,
+  environment: Environment,
+): Promise<S3Access> {
+  const usable = withoutOwnVariables(environment);
+  const variable: Variable = (...names) =>
+    names.map((name) => usable[name]?.trim() ?? "").find((value) => value !== "");
+  const caFile = settings.caFile ?? variable("AWS_CA_BUNDLE");
+  return {
+    endpoint: endpointOf(settings.endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")),
+    region: settings.region ?? variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1",
+    ca: caFile === undefined ? undefined : await readSmallFile(caFile, "the CA bundle"),
+    ...(await credentialsOf(settings.credentialsFile, variable)),
+  };
+}
+
+/** A shell that has loaded admin.env has `AWS_` variables that are for Holdfast, not for S3. */
+function withoutOwnVariables(environment: Environment): Environment {
+  const isOwnKey = environment["AWS_ACCESS_KEY_ID"]?.startsWith("HFKA") === true;
+  const isOwnCa = environment["AWS_CA_BUNDLE"] === environment["HOLDFAST_CA_FILE"];
+  return {
+    ...environment,
+    ...(isOwnKey && { AWS_ACCESS_KEY_ID: undefined }),
+    ...(isOwnCa && { AWS_CA_BUNDLE: undefined }),
+  };
+}
+
+function endpointOf(text: string | undefined): URL | undefined {
+  if (text === undefined) return undefined;
+  if (/^https?:\/\//i.test(text) && URL.canParse(text)) return new URL(text);
+  throw new StoreError("the S3 endpoint must be a URL that begins with https:// or http://");
+}
+
+async function credentialsOf(file: string | undefined, variable: Variable): Promise<Credentials> {
+  const ofVariables = credentialsIn(variable);
+  if (file === undefined && ofVariables !== undefined) return ofVariables;
+  const home = variable("HOME") ?? homedir();
+  const path = file ?? variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(home, ".aws/credentials");
+  const profile = variable("AWS_PROFILE") ?? "default";
+  const text = await readSmallFile(
+    path,
+    file === undefined
+      ? "S3 credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not both set for S3 (those of admin.env do not count), and there is no usable"
+      : "the S3 credentials file",
+  );
+  const keys = profileIn(text, profile);
+  const ofFile = credentialsIn((name) => keys.get(name));
+  if (ofFile !== undefined) return ofFile;
+  throw new StoreError(
+    `${path} has no aws_access_key_id and aws_secret_access_key under [${profile}]`,
+  );
+}
+
+/** A credentials file uses the names of the variables, in lower case. */
+function credentialsIn(lookUp: (name: string) => string | undefined): Credentials | undefined {
+  const [accessKeyId, secretAccessKey] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(
+    (name) => lookUp(name),
+  );
+  if (accessKeyId === undefined || secretAccessKey === undefined) return undefined;
+  return { accessKeyId, secretAccessKey, sessionToken: lookUp("AWS_SESSION_TOKEN") };
+}
+
+/** The keys of one section of an INI file, in upper case. */
+function profileIn(text: string, profile: string): ReadonlyMap<string, string> {
+  const keys = new Map<string, string>();
+  let section: string | undefined;
+  for (const line of text.split("\n").map((each) => each.trim())) {
+    section = /^\[([^\]]*)\]/.exec(line)?.[1]?.trim() ?? section;
+    const [, key, value] = /^(\w+)\s*=\s*(\S+)/.exec(line) ?? [];
+    if (section === profile && key && value) keys.set(key.toUpperCase(), value);
+  }
+  return keys;
+}
+
+/** Regular files only: they are read again for every backup, and a pipe would block. */
+async function readSmallFile(path: string, what: string): Promise<string> {
+  let reason = "not a regular file of at most 1 MiB";
+  try {
+    const stats = await stat(path);
+    if (stats.isFile() && stats.size <= maxFileBytes) return decodeText(await readFile(path));
+  } catch (error) {
+    reason = readFailure(error);
+  }
+  throw new StoreError(`cannot read ${what} ${path} (${reason})`);
 }

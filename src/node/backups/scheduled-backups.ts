@@ -16,14 +16,20 @@ import type { BackupService } from "../../services/cluster/create-backup.ts";
 import type { ServiceParts } from "../../services/parts.ts";
 import { LeaderRounds, lookMs, restMs } from "../../services/leader-rounds.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
-import { durationMs, type BackupSettings } from "../config/backup-section.ts";
-import { scheduleId, scheduleOf } from "./backup-status.ts";
+import { durationMs, type BackupSettings } from "../config/sections.ts";
 import { backupName, parseBackupName, StoreError, type BackupStore } from "./backup-store.ts";
 import { checkChunks, type CheckedBytes } from "./open-store.ts";
+import type { Clock } from "../../base/clock.ts";
+import { epochMs } from "../../base/ids.ts";
+import type { BackupStatus } from "../../generated/public-contract.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import type { Figure } from "../../observability/node-metrics.ts";
+import { isOnHold } from "../../services/recovery-hold.ts";
+import type { Configuration } from "../config/config.ts";
 
-export interface ScheduledBackupsDeps {
+interface ScheduledBackupsDeps {
   readonly settings: BackupSettings;
   readonly identity: NodeIdentity;
   readonly services: ServiceParts;
@@ -214,4 +220,77 @@ function dueInMs({ verified, failure }: BackupSchedule, everyMs: number, now: nu
 
 function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : "unknown error";
+}
+
+// Scheduled backups as every node reports them, in its status and its metrics: from the replicated
+// record that the leader writes, and from the node's own configuration.
+
+const scheduleId = "schedule";
+
+export interface BackupStatusDeps {
+  readonly configuration: Pick<Configuration, "clusterId" | "backup">;
+  readonly node: { readonly view: Pick<StateView, "record"> };
+  readonly clock: Pick<Clock, "now">;
+}
+
+/** This cluster's own progress: the backups of the cluster it was restored from do not count. */
+function scheduleOf(view: Pick<StateView, "record">, clusterId: string): BackupSchedule {
+  const stored = readRecord(view, recordTables.backupSchedule, scheduleId);
+  return stored?.clusterId === clusterId ? stored : { clusterId, sequence: 0 };
+}
+
+/** Nothing when this node has no `backup` section and the cluster has never attempted a backup. */
+export function backupStatusOf(deps: BackupStatusDeps): BackupStatus | undefined {
+  const { clusterId, backup } = deps.configuration;
+  const { verified, failure } = scheduleOf(deps.node.view, clusterId);
+  if ((backup ?? verified ?? failure) === undefined) return undefined;
+  return {
+    ...(backup && { destination: backup.to, intervalSeconds: durationMs(backup.every) / 1_000 }),
+    ...(verified && {
+      lastVerifiedAt: epochMs(verified.createdAt),
+      ageSeconds: Math.max(0, Math.floor((deps.clock.now() - verified.createdAt) / 1_000)),
+      location: verified.location,
+      sizeBytes: verified.sizeBytes,
+    }),
+    failing: (failure?.consecutive ?? 0) > 0,
+    ...(failure && { lastFailureAt: epochMs(failure.at), lastFailure: failure.message }),
+  };
+}
+
+export function backupFigures(deps: BackupStatusDeps): readonly Figure[] {
+  const gauge = (name: string, help: string, read: () => number | undefined): Figure => ({
+    name,
+    help,
+    kind: "gauge",
+    read: () => [read()].flatMap((value) => (value === undefined ? [] : [[{}, value] as const])),
+  });
+  const ofStatus = (pick: (status: BackupStatus) => number | undefined) => () => {
+    const status = backupStatusOf(deps);
+    return status && pick(status);
+  };
+  return [
+    gauge("holdfast_on_hold", "Whether a restored or forced cluster waits to be resumed.", () =>
+      Number(isOnHold(deps.node.view)),
+    ),
+    gauge(
+      "holdfast_backup_age_seconds",
+      "The age of the last verified scheduled backup; +Inf while there is none.",
+      ofStatus(({ ageSeconds }) => ageSeconds ?? Infinity),
+    ),
+    gauge(
+      "holdfast_backup_interval_seconds",
+      "The configured interval between backups.",
+      ofStatus(({ intervalSeconds }) => intervalSeconds),
+    ),
+    gauge(
+      "holdfast_backup_failing",
+      "Whether the last attempt at a scheduled backup failed.",
+      ofStatus(({ failing }) => Number(failing)),
+    ),
+    gauge(
+      "holdfast_backup_last_failure_at_seconds",
+      "When a scheduled backup last failed; 0 if none has.",
+      ofStatus(({ lastFailureAt = 0 }) => lastFailureAt / 1_000),
+    ),
+  ];
 }

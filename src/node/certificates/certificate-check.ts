@@ -5,6 +5,7 @@ import { createSecureContext } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
+import type { Log } from "../../observability/log.ts";
 
 /** PEM texts. The first certificate is the node's own; those that issued it may follow. */
 export interface CertificateTexts {
@@ -37,7 +38,7 @@ export function objectionToTexts(texts: CertificateTexts): string | undefined {
     const [own] = certificatesIn(texts.cert);
     if (own === undefined) return "there is no certificate in the file";
     if (texts.ca !== undefined && certificatesIn(texts.ca).length === 0) {
-      return "there is no authority in the file of authorities";
+      return "the CA bundle holds no certificate";
     }
     createSecureContext({ cert: texts.cert, key: texts.key, ca: texts.ca ?? [] });
     return missingUsage(
@@ -83,13 +84,13 @@ export function objectionToNew(
   const own = ownCertificate(texts);
   const { from, until } = validityOf(own);
   if (until <= now) return `it expired on ${new Date(until).toISOString()}`;
-  if (from > now) return `it is not good before ${new Date(from).toISOString()}`;
+  if (from > now) return `it is not valid before ${new Date(from).toISOString()}`;
   if (texts.ca === undefined) return undefined;
   // What follows is for nodes, who know each other by the one name and the authorities.
   if (own.subjectAltName !== subjectAltName) return "it names another node";
   return isIssuedBy(certificatesIn(texts.cert), certificatesIn(texts.ca))
     ? undefined
-    : "none of the authorities beside it has issued it";
+    : "it was not issued by a CA in the bundle";
 }
 
 /** Whether each certificate of the chain issued the one before, up to one that an authority did. */
@@ -108,4 +109,45 @@ function isIssuedBy(
 function sentenceOf(error: unknown): string {
   const text = error instanceof Error ? error.message : "";
   return text.split(":").at(-1)?.trim() ?? "it cannot be read";
+}
+
+// Says in the log that a certificate will expire: once a day from when a fifth of its life is left,
+// or thirty days. Whoever renews certificates by a program does so long before that.
+
+const dayMs = 86_400_000;
+const longestMs = 30 * dayMs;
+const shareOfLife = 5;
+
+interface ExpiryWarningDeps {
+  readonly use: string;
+  readonly log: Pick<Log, "warn" | "error">;
+}
+
+export function expiresSoon({ from, until }: Validity, now: EpochMs): boolean {
+  return until - now <= Math.min((until - from) / shareOfLife, longestMs);
+}
+
+export class ExpiryWarnings {
+  readonly #parts: ExpiryWarningDeps;
+  #toldAt: EpochMs | undefined;
+
+  constructor(parts: ExpiryWarningDeps) {
+    this.#parts = parts;
+  }
+
+  /** Called now and then with the certificate that is in use. */
+  look(validity: Validity, now: EpochMs): void {
+    const { until } = validity;
+    const leftMs = until - now;
+    if (!expiresSoon(validity, now)) {
+      this.#toldAt = undefined;
+      return;
+    }
+    if (this.#toldAt !== undefined && now - this.#toldAt < dayMs) return;
+    this.#toldAt = now;
+    const { use, log } = this.#parts;
+    const reason = `valid until ${new Date(until).toISOString()}`;
+    if (leftMs > 0) log.warn(`The ${use} certificate expires soon: replace its files`, { reason });
+    else log.error(`The ${use} certificate has expired: replace its files`, { reason });
+  }
 }

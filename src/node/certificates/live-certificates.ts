@@ -11,15 +11,19 @@ import {
   objectionToTexts,
   ownCertificate,
   validityOf,
+  ExpiryWarnings,
+  peerCertificateProblem,
   type Validity,
   type CertificateTexts,
 } from "./certificate-check.ts";
-import { ExpiryWarnings } from "./expiry-warnings.ts";
+import { nodeUri, type PeerCertificates } from "../../consensus/peers/peer-identity.ts";
+import type { Configuration } from "../config/config.ts";
+import type { ServerIdentity } from "../../transport/tls-connections.ts";
 
 /** What the certificate is for: `server` for callers, `peer` for nodes and other regions. */
 export type CertificateUse = "server" | "peer";
 
-export interface CertificateState {
+interface CertificateState {
   readonly use: CertificateUse;
   readonly expiresAt: EpochMs;
   /** How often new ones were taken. */
@@ -28,7 +32,7 @@ export interface CertificateState {
   readonly refused: number;
 }
 
-export interface LiveCertificateParts {
+interface LiveCertificateDeps {
   readonly use: CertificateUse;
   /** Their paths. */
   readonly files: CertificateTexts;
@@ -37,7 +41,7 @@ export interface LiveCertificateParts {
 }
 
 export class LiveCertificates {
-  readonly #parts: LiveCertificateParts;
+  readonly #deps: LiveCertificateDeps;
   readonly #warnings: ExpiryWarnings;
   readonly #listeners: (() => void)[] = [];
   #current: CertificateTexts;
@@ -48,10 +52,10 @@ export class LiveCertificates {
   #objection: string | undefined;
 
   /** Throws `ConfigurationError` when what is there at the start cannot be used at all. */
-  constructor(parts: LiveCertificateParts) {
-    const { use, files } = parts;
-    this.#parts = parts;
-    this.#warnings = new ExpiryWarnings(parts);
+  constructor(deps: LiveCertificateDeps) {
+    const { use, files } = deps;
+    this.#deps = deps;
+    this.#warnings = new ExpiryWarnings(deps);
     const found = readTexts(files);
     const objection = typeof found === "string" ? found : objectionToTexts(found);
     if (typeof found === "string" || objection !== undefined) {
@@ -68,7 +72,7 @@ export class LiveCertificates {
 
   get state(): CertificateState {
     const { until: expiresAt } = this.#validity;
-    const { use } = this.#parts;
+    const { use } = this.#deps;
     return { use, expiresAt, replaced: this.#replaced, refused: this.#refused };
   }
 
@@ -79,12 +83,12 @@ export class LiveCertificates {
 
   /** Looks at the files. */
   look(): void {
-    const { use, files, log, clock } = this.#parts;
+    const { use, files, log, clock } = this.#deps;
     const found = readTexts(files);
     const objection = typeof found === "string" ? found : this.#objectionTo(found);
     if (objection !== undefined && objection !== this.#objection) {
       this.#refused += 1;
-      log.error(`The new ${use} certificate cannot be used, and the last one stays in use`, {
+      log.error(`The new ${use} certificate cannot be used; the previous one stays in use`, {
         reason: objection,
       });
     }
@@ -95,7 +99,7 @@ export class LiveCertificates {
 
   #objectionTo(found: CertificateTexts): string | undefined {
     if (isSame(found, this.#current)) return undefined;
-    return objectionToNew(found, ownCertificate(this.#current), this.#parts.clock.now());
+    return objectionToNew(found, ownCertificate(this.#current), this.#deps.clock.now());
   }
 
   #take(found: CertificateTexts): void {
@@ -104,8 +108,8 @@ export class LiveCertificates {
     this.#validity = validityOf(ownCertificate(found));
     this.#replaced += 1;
     const { until } = this.#validity;
-    this.#parts.log.notice(`A new ${this.#parts.use} certificate is in use`, {
-      reason: `good until ${new Date(until).toISOString()}`,
+    this.#deps.log.notice(`A new ${this.#deps.use} certificate is in use`, {
+      reason: `valid until ${new Date(until).toISOString()}`,
     });
     for (const listener of this.#listeners) listener();
   }
@@ -126,4 +130,83 @@ export function readTexts({ cert, key, ca }: CertificateTexts): CertificateTexts
 
 function isSame(one: CertificateTexts, other: CertificateTexts): boolean {
   return one.cert === other.cert && one.key === other.key && one.ca === other.ca;
+}
+
+// All certificates of a node. Their files are looked at every few seconds and when somebody asks,
+// by their content: it does not matter how they are replaced, or on what file system.
+
+export interface NodeCertificates {
+  /** For both client listeners. */
+  readonly server: ServerIdentity;
+  /** For the other nodes of the region, and for other regions. */
+  readonly peer: PeerCertificates;
+  states(): readonly CertificateState[];
+  /** Looks at the files now. */
+  look(): void;
+  close(): void;
+}
+
+interface LookDeps {
+  readonly log: Log;
+  readonly clock: Pick<Clock, "now">;
+  readonly lookMs?: number;
+}
+
+const usualLookMs = 10_000;
+
+/** Throws `ConfigurationError` when one cannot be used. */
+export function nodeCertificates(
+  { tls }: Pick<Configuration, "tls">,
+  { log, clock, lookMs = usualLookMs }: LookDeps,
+): NodeCertificates {
+  const server = new LiveCertificates({ use: "server", files: tls.server, log, clock });
+  const peer = new LiveCertificates({ use: "peer", files: tls.peer, log, clock });
+  const all = [server, peer];
+  const look = (): void => {
+    for (const each of all) each.look();
+  };
+  const timer = setInterval(look, lookMs);
+  look();
+  return {
+    server: asInUse(server, tls.server.oldest),
+    peer: asInUse(peer),
+    states: () => all.map(({ state }) => state),
+    look,
+    close: () => {
+      clearInterval(timer);
+    },
+  };
+}
+
+/** Throws `ConfigurationError` for a peer certificate that the other nodes would reject. */
+export function requirePeerIdentity(configuration: Configuration, peer: PeerCertificates): void {
+  // A managed one is replaced as soon as the node is unsealed.
+  if (configuration.tls.peer.managed === true) return;
+  const problem = peerCertificateProblem(peer, nodeUri(configuration, configuration.nodeId));
+  if (problem === undefined) return;
+  throw new ConfigurationError(
+    `tls.peer: ${configuration.tls.peer.cert} cannot be used: ${problem}.`,
+  );
+}
+
+/** Never to be copied: what it tells changes. */
+function asInUse(
+  certificate: LiveCertificates,
+  oldest?: ServerIdentity["oldest"],
+): PeerCertificates & ServerIdentity {
+  return {
+    oldest,
+    get ca() {
+      return certificate.current.ca ?? "";
+    },
+    get cert() {
+      return certificate.current.cert;
+    },
+    get key() {
+      return certificate.current.key;
+    },
+    onReplaced: (listener) => {
+      certificate.onReplaced(listener);
+    },
+  };
 }

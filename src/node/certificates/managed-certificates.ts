@@ -19,9 +19,10 @@ import {
 import { nodeCaller } from "../../services/node-caller.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { Configuration } from "../config/config.ts";
-import type { Surroundings } from "../node-parts.ts";
 import { validityOf } from "./certificate-check.ts";
-import type { CertificateUse } from "./live-certificates.ts";
+import type { CertificateUse, NodeCertificates } from "./live-certificates.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Log } from "../../observability/log.ts";
 
 const defaultLifetimeSeconds = 90 * 86_400;
 /** While the node is sealed or its region has no CA yet. */
@@ -49,9 +50,13 @@ export function writeCertificate(path: string, { cert, key }: PemPair): void {
   writeDurableFile(path, `${cert}${key}`, "owner");
 }
 
-type Deps = Pick<Surroundings, "configuration" | "certificates" | "clock" | "log"> & {
+interface Deps {
+  readonly configuration: Configuration;
+  readonly certificates: NodeCertificates;
+  readonly clock: Clock;
+  readonly log: Log;
   readonly services: ServiceParts;
-};
+}
 
 export class ManagedCertificates {
   readonly #deps: Deps;

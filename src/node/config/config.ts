@@ -1,25 +1,31 @@
 // One node's configuration file and its administrator's: parsed into values that the rest can
 // trust, or refused in one sentence that names the file and the field.
-import { ConfigurationError } from "../../base/configuration-error.ts";
 import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { z } from "zod";
+import { ConfigurationError } from "../../base/configuration-error.ts";
 import { clusterId, nodeId } from "../../base/ids.ts";
 import { privateFileFault } from "../../base/private-file.ts";
 import { lineOfField, parseJson, parseYaml } from "../../base/structured-text.ts";
 import { maxFileBytes, readFailure, readTextFile, TextError } from "../../base/text-file.ts";
 import type { FirstStart } from "../../services/access/first-start.ts";
-import { fixLetterCase } from "./letter-case.ts";
+import {
+  fixLetterCase,
+  auditSection,
+  withSeenPaths,
+  backupSection,
+  withBackupPaths,
+  rotationSection,
+  limitsSection,
+  wholeNumber,
+  tlsSection,
+  unsealSection,
+  watchSection,
+  type UnsealSection,
+} from "./sections.ts";
 import { firstStartSchema } from "./first-start-schema.ts";
-import { auditSection, withSeenPaths } from "./audit-section.ts";
-import { backupSection, withBackupPaths } from "./backup-section.ts";
-import { rotationSection } from "./function-section.ts";
 import { defaultGrpcServer, grpcServers } from "../../transport/grpc/server.ts";
-import { limitsSection, wholeNumber } from "./limits-section.ts";
-import { tlsSection } from "./tls-section.ts";
 import { trustedProxiesSection } from "../../api/auth/client-address.ts";
-import { unsealSection, type UnsealSection } from "./unseal-section.ts";
-import { watchSection } from "./watch-section.ts";
 
 /** What one node is told at its start. Addresses are `host:port`, paths are absolute. */
 export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
@@ -113,7 +119,7 @@ export const configurationSchema = z.strictObject({
       "Peer addresses of other members, tried in turn with the stored ones. Needed when all members move at once.",
     ),
   members: z
-    .never({ error: "is not used any more: a region knows its members; leave it out" })
+    .never({ error: "is no longer used, because a region stores its membership; remove it" })
     .optional(),
   tls: tlsSection,
   unseal: unsealSection
@@ -313,7 +319,7 @@ function readOwnersText(path: string): string {
       );
     }
     if (fault === "owner") {
-      throw new ConfigurationError(`${path} belongs to another user than the one who runs this.`);
+      throw new ConfigurationError(`${path} belongs to another user: chown it to the node's user.`);
     }
     return readText(path, descriptor, maxFileBytes.bootstrap);
   } finally {

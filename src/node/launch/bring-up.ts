@@ -14,7 +14,11 @@ import { nodeCaller } from "../../services/node-caller.ts";
 import type { RunningNode } from "../assembly.ts";
 import type { Configuration } from "../config/config.ts";
 import { createFirstUser, writeAdminEnv } from "./first-user.ts";
-import { storeConfiguration, storedConfiguration, type NodeDirectory } from "./node-directory.ts";
+import {
+  storeConfiguration,
+  storedConfiguration,
+  type NodeDirectory,
+} from "../config/node-directory.ts";
 import type { ManagedOrder } from "./prepare.ts";
 
 export interface Launch {

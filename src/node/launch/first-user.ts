@@ -9,7 +9,7 @@ import { takeUp } from "../../services/access/first-start.ts";
 import { neverImplied } from "../../services/authorization/known-principals.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import type { Configuration } from "../config/config.ts";
-import type { NodeDirectory } from "./node-directory.ts";
+import type { NodeDirectory } from "../config/node-directory.ts";
 
 /** On disk before the region has them, so that a crash in between loses nothing. */
 export function createPendingCredentials({ pendingAdminEnv }: NodeDirectory): void {

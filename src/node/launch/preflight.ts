@@ -1,16 +1,16 @@
 // Checks that run before a node changes anything, so that a mistake costs nothing: no half-written
 // directory, and no join token used up.
-import { ConfigurationError } from "../../base/configuration-error.ts";
 import { once } from "node:events";
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { connect, createServer, isIP, type AddressInfo, type Server } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
+import { ConfigurationError } from "../../base/configuration-error.ts";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import { nodeSocketOf } from "../../contract/local/node-order.ts";
 import { peerServerName } from "../../consensus/peers/peer-identity.ts";
-import { type ConfigurationFile } from "../config/config.ts";
+import type { ConfigurationFile } from "../config/config.ts";
 import { TemporaryFailure } from "../exit.ts";
-import type { NodeDirectory } from "./node-directory.ts";
+import type { NodeDirectory } from "../config/node-directory.ts";
 
 /** Peers redial a refused connection every 100 ms. */
 const probeMs = 1_000;
@@ -116,4 +116,68 @@ async function bind(address: string, setting: string): Promise<Server> {
 
 function codeOf(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? "unknown error";
+}
+
+// What a node's process may not be told: options of Node.js, and variables, by which somebody could
+// look into its memory, read along on its connections, or have it trust anybody.
+
+interface ProcessSettings {
+  /** What Node.js was started with, before the program. */
+  readonly execArgv: readonly string[];
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Where the process can be looked into already, such as by a signal at its very beginning. */
+  readonly inspectorUrl?: string | undefined;
+}
+
+/** By how they begin; each also counts in NODE_OPTIONS, and with underscores. */
+const refusedOptions = [
+  // Opens a door to everything there is in memory.
+  "--inspect",
+  "--debug",
+  // Write memory, or the environment, to the disk.
+  "--heapsnapshot",
+  "--heap-prof",
+  "--report",
+  "--abort-on-uncaught-exception",
+  // Let two readers see two requests, or others read along.
+  "--insecure-http-parser",
+  "--tls-keylog",
+  "--trace-tls",
+  "--tls-min-v1.0",
+  "--tls-min-v1.1",
+];
+
+/** Throws `ConfigurationError`, which names what was set and never its value. */
+export function requireSafeSettings({ execArgv, env, inspectorUrl }: ProcessSettings): void {
+  if (inspectorUrl !== undefined) throw refusal("while its inspector is open");
+  const options = [...execArgv, ...(env["NODE_OPTIONS"] ?? "").split(/\s+/)];
+  for (const option of options) {
+    const plain = option.replace(/^["']+/, "").replaceAll("_", "-");
+    const refused = refusedOptions.find((each) => plain.startsWith(each));
+    if (refused !== undefined) throw refusal(`with the option ${refused}`);
+  }
+  if (env["NODE_TLS_REJECT_UNAUTHORIZED"] === "0") {
+    throw refusal("while NODE_TLS_REJECT_UNAUTHORIZED is 0");
+  }
+  for (const name of ["SSLKEYLOGFILE", "NODE_DEBUG", "NODE_DEBUG_NATIVE"]) {
+    if ((env[name] ?? "") !== "") throw refusal(`while ${name} is set`);
+  }
+}
+
+/**
+ * Who can be called by TLS is decided by whom Node.js trusts. Throws `ConfigurationError` when the
+ * environment adds to that and the configuration does not say that it may.
+ */
+export function requireKnownAuthorities(
+  { env }: Pick<ProcessSettings, "env">,
+  { extraAuthorities }: { readonly extraAuthorities: "refused" | "trusted" },
+): void {
+  if (extraAuthorities === "trusted" || (env["NODE_EXTRA_CA_CERTS"] ?? "") === "") return;
+  throw refusal('while NODE_EXTRA_CA_CERTS is set, unless tls.extraAuthorities is "trusted"');
+}
+
+function refusal(how: string): ConfigurationError {
+  return new ConfigurationError(
+    `A node does not run ${how}, because that could expose secrets in memory or in transit. Remove the setting.`,
+  );
 }

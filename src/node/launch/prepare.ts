@@ -1,9 +1,9 @@
 // Prepares a node's directory for `holdfast server dev`, `init`, `join` and `restore`. The same
 // command runs at every restart, and after a crash at any point, so each step first looks at what
 // the directory holds. Only a directory without data ever founds or joins a region.
-import { ConfigurationError } from "../../base/configuration-error.ts";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
+import { ConfigurationError } from "../../base/configuration-error.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import { clusterId, nodeId } from "../../base/ids.ts";
 import { numberedNodeId, parseJoinToken, type JoinToken } from "../../contract/join-token.ts";
@@ -29,7 +29,7 @@ import {
   storedConfiguration,
   withFlags,
   type NodeDirectory,
-} from "./node-directory.ts";
+} from "../config/node-directory.ts";
 import {
   replacementSteps,
   requireFreePorts,
@@ -37,7 +37,8 @@ import {
   requireStopped,
   requireWritable,
 } from "./preflight.ts";
-import { restoredFrom, restoreInto } from "./restore.ts";
+import type { CheckedBackup } from "../offline/backup-facts.ts";
+import { OfflineRefusal } from "../offline/report.ts";
 
 export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder;
 
@@ -297,4 +298,70 @@ async function ensureCertificates(
   if (!existsSync(ca)) writeDurableFile(ca, pair.cert, "everybody");
   writeCertificate(serverCertificate, await x509.issueCertificate(authority, profiles.server));
   writeCertificate(peerCertificate, await x509.issueCertificate(authority, profiles.peer));
+}
+
+// The first start of `holdfast server restore`: the backup becomes the data of a new cluster, and
+// supplies the region, the account and the kind of seal for its configuration.
+
+/** The backup that the directory was restored from, as it was named then. */
+function restoredFrom(directory: NodeDirectory): string | undefined {
+  return existsSync(directory.restoredFrom)
+    ? readFileSync(directory.restoredFrom, "utf8")
+    : undefined;
+}
+
+/** `stored` is the configuration of a node that lost its data: its settings are kept. */
+async function restoreInto(
+  order: RestoreOrder,
+  directory: NodeDirectory,
+  stored: ConfigurationFile | undefined,
+): Promise<ConfigurationFile> {
+  await requireNoRegionAt(addressesOf(order).listen.peer, directory);
+  const ownKey = existsSync(directory.unsealKey) ? directory.unsealKey : undefined;
+  const rootKeyFile = order.keyFile ?? order.unsealFile ?? ownKey;
+  const { restoreBackup } = await import("../offline/restore-backup.ts");
+  let file: ConfigurationFile | undefined;
+  try {
+    await restoreBackup(
+      {
+        kind: "restore_backup",
+        file: order.file,
+        dataDir: directory.store,
+        nodeId: "new",
+        rootKeyFile,
+        keyProgram: order.keyProgram,
+      },
+      ({ clusterId, region }, backup) => {
+        const identity = { clusterId, region, nodeId: numberedNodeId(region, 1) };
+        const account = backup.account ?? defaults.account;
+        const unseal = unsealOf(backup, { ...order, keyFile: rootKeyFile });
+        const keyFile =
+          order.keyFile ?? (unseal.unseal === undefined ? order.unsealFile : undefined);
+        const configuration = newConfiguration({ ...stored, ...identity, account, ...unseal });
+        file = withFlags(configuration, { ...order, keyFile });
+        // The data comes last and atomically: a crash before it restores again.
+        createPendingCredentials(directory);
+        writeDurableFile(directory.restoredFrom, order.file, "owner");
+        storeConfiguration(directory, file);
+        return identity;
+      },
+    );
+  } catch (cause) {
+    if (!(cause instanceof OfflineRefusal || (cause instanceof Error && "syscall" in cause))) {
+      throw cause;
+    }
+    throw new ConfigurationError(cause.message, { cause });
+  }
+  if (file === undefined) throw new Error("The restore wrote no configuration");
+  return file;
+}
+
+function unsealOf({ keyring }: CheckedBackup, order: RestoreOrder): Partial<ConfigurationFile> {
+  const kind = keyring?.source?.kind ?? "key_file";
+  if (kind === "passphrase" || kind === "shares") return { unseal: [{ kind: "by_hand" }] };
+  if ((kind === "command" ? order.keyProgram : order.keyFile) !== undefined) return {};
+  const flag = kind === "command" ? "--key-program" : "--key-file";
+  throw new ConfigurationError(
+    `The backup cannot be opened without its region's unseal key: run this again with ${flag}`,
+  );
 }

@@ -19,8 +19,7 @@ import { ShareCollection } from "../../services/unsealing/share-collection.ts";
 import { commandSource } from "../../services/unsealing/unseal-key-sources.ts";
 import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import { loadConfiguration } from "../config/config.ts";
-import type { CheckedBackup } from "./backup-facts.ts";
-import { isStandardInput } from "./backup-source.ts";
+import { isStandardInput, type CheckedBackup } from "./backup-facts.ts";
 import { OfflineRefusal } from "./report.ts";
 
 /** One way to the unseal key. */
@@ -85,8 +84,8 @@ function explained(cause: unknown, name: string): unknown {
   if (!(cause instanceof KeyringError)) return cause;
   return refusal(
     cause.failure === "wrong_unseal_key"
-      ? "it is not the root key that the backup's keys were sealed with"
-      : "it is the right one, but the sealed keys in the backup are damaged",
+      ? "it is not the root key that encrypted the backup's keys"
+      : "the key is correct, but the encrypted keys in the backup are damaged",
   );
 }
 
@@ -139,7 +138,7 @@ function waysByHand(
     for await (const passphrase of lines) return passphraseKey(passphrase, source);
     throw new OfflineRefusal(`The backup is sealed with ${needs.passphrase}`);
   };
-  return [{ name: file ?? "what was typed", fetch }];
+  return [{ name: file ?? "the input from the terminal", fetch }];
 }
 
 async function keyFromShares(
@@ -183,5 +182,5 @@ async function readKeyInput(file: string): Promise<Uint8Array> {
   );
   const content = await input.read(maxKeyInputBytes + 1);
   if (content.length <= maxKeyInputBytes) return content;
-  throw new OfflineRefusal(`${file} is longer than ${maxKeyInputBytes} bytes, so it is no key`);
+  throw new OfflineRefusal(`${file} is longer than ${maxKeyInputBytes} bytes, so it is not a key`);
 }

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { systemClock } from "../../base/clock.ts";
-import type { ForceNewClusterOrder } from "../../contract/local/offline-order.ts";
+import type { ForceNewClusterOrder, InspectDataOrder } from "../../contract/local/offline-order.ts";
 import { printErr } from "../../base/terminal.ts";
 import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
 import { forceNewCluster } from "../../storage/force-new-cluster.ts";
@@ -13,10 +13,13 @@ import {
   nodeDirectory,
   storeConfiguration,
   storedConfiguration,
-} from "../launch/node-directory.ts";
-import { factsOfData, holdsMore, storeIn } from "./data-report.ts";
+} from "../config/node-directory.ts";
 import { newClusterId, peerName } from "./new-identity.ts";
-import { OfflineRefusal, reportText, type Report } from "./report.ts";
+import { OfflineRefusal, reportText, time, type Report, type Fact } from "./report.ts";
+import { hex } from "../../base/bytes.ts";
+import type { LogPosition } from "../../raft/log-terms.ts";
+import { holdsData } from "../../storage/floor-file.ts";
+import { digestBytes } from "../../storage/codecs/state-digest.ts";
 
 /**
  * `warn` is given what may be lost, before anything is done. Throws `OfflineRefusal`,
@@ -41,10 +44,10 @@ export async function forceCluster(
     facts: [
       ["formerClusterId", "Old cluster", identity.clusterId],
       ["newClusterId", "New cluster", forced.identity.clusterId],
-      ["nodeId", "Its only node", forced.identity.nodeId],
+      ["nodeId", "Only node", forced.identity.nodeId],
       ["dataDir", "Data", dataDir],
-      ["lastIndex", "Holds up to entry", summary.lastPosition.index],
-      ["newIndex", "Goes on after entry", forced.position.index],
+      ["lastIndex", "Last log entry", summary.lastPosition.index],
+      ["newIndex", "Continues after entry", forced.position.index],
     ],
     text: nextSteps(updateConfiguration === undefined ? manualSteps(forced.identity) : []),
   };
@@ -68,8 +71,8 @@ function managedConfigurationOf(
 
 function manualSteps(identity: NodeIdentity): readonly string[] {
   return [
-    `The node's configuration says "clusterId": "${identity.clusterId}".`,
-    `Its peer certificate has this one name, and is signed by an authority made for this cluster:
+    `In the node's configuration, set "clusterId": "${identity.clusterId}".`,
+    `Issue its peer certificate from a new CA for this cluster, with only this name:
        ${peerName(identity)}`,
   ];
 }
@@ -77,7 +80,7 @@ function manualSteps(identity: NodeIdentity): readonly string[] {
 function nextSteps(first: readonly string[]): string {
   const steps = [
     ...first,
-    "Start it. It is the only voter, so it leads and answers at once.",
+    "Start it. It is the only voter, so it becomes the leader immediately.",
     `Never start a node of the old cluster again. Each machine may join the new one with an empty
      data directory: holdfast cluster add NODE-ID`,
     "It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume",
@@ -91,25 +94,23 @@ async function compareWithPeers(own: DataSummary, peers: readonly string[]): Pro
     const peer = await summarizeData(dataDir);
     if (peer.identity.clusterId !== own.identity.clusterId) {
       throw new OfflineRefusal(
-        `${dataDir} is no survivor of this cluster: it belongs to ${peer.identity.clusterId}`,
+        `${dataDir} is not from this cluster: it belongs to ${peer.identity.clusterId}`,
       );
     }
     if (!holdsMore(peer.lastPosition, own.lastPosition)) continue;
     const { index, term } = peer.lastPosition;
     throw new OfflineRefusal(
-      `${dataDir} holds more: its last entry is ${index} of term ${term}, and here it is ` +
-        `${own.lastPosition.index} of term ${own.lastPosition.term}. Take that one. ` +
+      `${dataDir} is more up to date: its last entry is ${index} of term ${term}, and here it is ` +
+        `${own.lastPosition.index} of term ${own.lastPosition.term}. Use that directory. ` +
         "Nothing was changed",
     );
   }
 }
 
 async function confirm({ typedClusterId }: ForceNewClusterOrder, clusterId: string): Promise<void> {
-  const typed = typedClusterId ?? (await ask("Type the cluster's id to go on: "));
+  const typed = typedClusterId ?? (await ask("Type the cluster's ID to continue: "));
   if (typed === clusterId) return;
-  throw new OfflineRefusal(
-    "That is not the id of the cluster that is to be given up. Nothing was changed",
-  );
+  throw new OfflineRefusal("That is not the ID of the cluster to be replaced. Nothing was changed");
 }
 
 function warningOf({ dataDir, peerDataDirs }: ForceNewClusterOrder, summary: DataSummary): Report {
@@ -118,8 +119,8 @@ function warningOf({ dataDir, peerDataDirs }: ForceNewClusterOrder, summary: Dat
   const compared =
     peerDataDirs.length === 0
       ? "No other survivor was\n    compared (--peer-data-dir, or `holdfast cluster inspect` on " +
-        "each machine): one that holds\n    more should be taken instead."
-      : `Of the ${peerDataDirs.length} other\n    survivors shown, none holds more.`;
+        "each machine): use the one that is\n    most up to date."
+      : `Of the ${peerDataDirs.length} other\n    survivors compared, none is more up to date.`;
   const certain =
     unsure === 0
       ? "Every entry here is known to be committed."
@@ -127,7 +128,7 @@ function warningOf({ dataDir, peerDataDirs }: ForceNewClusterOrder, summary: Dat
         "kept as if they were.";
   return {
     facts: factsOfData(dataDir, summary),
-    text: `This node becomes a cluster of its own, and cluster ${identity.clusterId} is given up.
+    text: `This node becomes a cluster of its own, and cluster ${identity.clusterId} is abandoned.
   - Entries after ${lastPosition.index} are lost, if other nodes acknowledged any. ${compared}
   - ${certain}
   - No node of the old cluster can ever be a member of the new one with its data.`,
@@ -149,4 +150,96 @@ async function ask(question: string): Promise<string> {
   } finally {
     input.close();
   }
+}
+
+// What the data of nodes that do not run holds, and which node's holds the most.
+
+/** The `--data-dir` of `holdfast server init` stands for the store inside it. */
+function storeIn(dataDir: string): string {
+  const { store } = nodeDirectory(dataDir);
+  return !holdsData(dataDir) && holdsData(store) ? store : dataDir;
+}
+
+export async function inspectData({ dataDirs }: InspectDataOrder): Promise<Report> {
+  const found: { dataDir: string; summary: DataSummary }[] = [];
+  for (const dataDir of dataDirs.map(storeIn)) {
+    found.push({ dataDir, summary: await summarizeData(dataDir) });
+  }
+  const [only, ...others] = found;
+  if (only !== undefined && others.length === 0) {
+    const { dataDir, summary } = only;
+    const text = lineageText(summary);
+    return {
+      facts: factsOfData(dataDir, summary),
+      lists: { lineage: lineageOf(summary) },
+      ...(text === "" ? {} : { text }),
+    };
+  }
+  const best = found.reduce((one, other) =>
+    holdsMore(other.summary.lastPosition, one.summary.lastPosition) ? other : one,
+  );
+  return {
+    facts: [["best", "Most up to date", best.dataDir]],
+    lists: {
+      nodes: found.map(({ dataDir, summary }) => ({
+        ...Object.fromEntries(
+          factsOfData(dataDir, summary).map(([name, , value]) => [name, value]),
+        ),
+        lineage: lineageOf(summary),
+      })),
+    },
+    text: found.map(({ dataDir, summary }) => lineOf(dataDir, summary)).join("\n"),
+  };
+}
+
+/** Of two logs of one cluster, the one with the newer last term holds more (thesis 3.6.1). */
+function holdsMore(one: LogPosition, other: LogPosition): boolean {
+  return one.term === other.term ? one.index > other.index : one.term > other.term;
+}
+
+function factsOfData(dataDir: string, summary: DataSummary): readonly Fact[] {
+  const { identity, lastPosition, applied } = summary;
+  return [
+    ["dataDir", "Data", dataDir],
+    ["clusterId", "Cluster", identity.clusterId],
+    ["region", "Region", identity.region],
+    ["nodeId", "Node", identity.nodeId],
+    ["voters", "Known voters", summary.voters.join(", ")],
+    ["term", "Newest term", summary.term],
+    ["lastIndex", "Last log entry", lastPosition.index],
+    ["lastTerm", "Its term", lastPosition.term],
+    ["commitIndex", "Known committed up to", summary.commitIndex],
+    ["appliedIndex", "Applied up to", applied.index],
+    ["secretCount", "Secrets", summary.secretCount],
+    ["stateDigest", "State digest", hex(digestBytes(summary.digest))],
+  ];
+}
+
+function lineageOf({ lineage }: DataSummary): readonly Readonly<Record<string, unknown>>[] {
+  return lineage.map(({ kind, clusterId, position, at, backupAt }) => ({
+    kind,
+    clusterId,
+    index: position.index,
+    term: position.term,
+    at: time(at),
+    ...(backupAt === undefined ? {} : { backupAt: time(backupAt) }),
+  }));
+}
+
+/** Which clusters the state was part of before, a line each. */
+function lineageText({ lineage }: DataSummary): string {
+  const lines = lineage.map(({ kind, clusterId, position, at, backupAt }) => {
+    const how = kind === "restored" ? "Restored from a backup" : "Forced from a survivor";
+    const when = backupAt === undefined ? "" : ` (backup of ${time(backupAt)})`;
+    return `${how} of cluster ${clusterId} at entry ${position.index}, on ${time(at)}${when}`;
+  });
+  return lines.join("\n");
+}
+
+function lineOf(dataDir: string, { identity, lastPosition, commitIndex }: DataSummary): string {
+  const { index, term } = lastPosition;
+  return (
+    `${identity.nodeId} of cluster ${identity.clusterId}: last entry ${index} of term ${term}, ` +
+    `known committed up to ${commitIndex} (${dataDir})`
+  );
 }

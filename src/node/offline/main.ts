@@ -6,17 +6,13 @@ import { InvariantViolation } from "../../base/assert.ts";
 import { offlineExitCodes, type OfflineOrder } from "../../contract/local/offline-order.ts";
 import { printErr, printOut, printValue } from "../../base/terminal.ts";
 import { exitCodeFor } from "../exit.ts";
-import { inspectData } from "./data-report.ts";
-import { followAudit } from "./follow-audit.ts";
-import { forceCluster } from "./force-new-cluster.ts";
+import { inspectData, forceCluster } from "./force-new-cluster.ts";
+import { followAudit, searchAudit, verifyAudit } from "./audit-tools.ts";
 import { lintPolicies } from "./lint-policies.ts";
 import { makeAdministrator } from "./make-administrator.ts";
 import { extractSecret, listBackup } from "./read-secrets.ts";
 import { OfflineRefusal, reportJson, reportText, type Report } from "./report.ts";
-import { restoreBackup } from "./restore-backup.ts";
-import { searchAudit } from "./search-audit.ts";
-import { verifyAudit } from "./verify-audit.ts";
-import { verifyBackup } from "./verify-backup.ts";
+import { restoreBackup, verifyBackup } from "./restore-backup.ts";
 import { DataAtRestError } from "../../storage/data-at-rest.ts";
 
 // eslint-disable-next-line complexity -- one case for each kind of order

@@ -16,7 +16,7 @@ export async function makeAdministrator({
   account,
 }: Omit<MakeAdministratorOrder, "kind">): Promise<Report> {
   if (!/^\d{12}$/.test(account)) {
-    throw new OfflineRefusal(`"${account}" cannot be an account: it has twelve digits`);
+    throw new OfflineRefusal(`"${account}" is not a valid account ID: use twelve digits`);
   }
   if (file === "-") {
     throw new OfflineRefusal("Name a file to write: standard output is where the token is shown");
@@ -34,7 +34,7 @@ export async function makeAdministrator({
       ["token", "HOLDFAST_TOKEN", token],
     ],
     text:
-      "Name the file in the config.json of every node. The token is shown this once, and is good\n" +
-      "for an hour: give somebody a lasting identity with it.",
+      "Name the file in the config.json of every node. The token is shown only once, and is valid\n" +
+      "for an hour: use it to create a permanent administrator.",
   };
 }

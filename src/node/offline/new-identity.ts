@@ -17,14 +17,14 @@ export function newClusterId(wanted: string | undefined, former: Former): Cluste
   if (wanted === undefined) return clusterId(systemEntropy.uuid());
   if (!isIdentifier(wanted)) {
     throw new OfflineRefusal(
-      `"${wanted}" cannot be a cluster's id: 1 to 64 lower-case letters, digits and inner hyphens`,
+      `"${wanted}" is not a valid cluster ID: use 1 to 64 lower-case letters, digits and inner hyphens`,
     );
   }
   const earlier = [former.clusterId, ...former.lineage.map((step) => step.clusterId)];
   if (!earlier.includes(clusterId(wanted))) return clusterId(wanted);
   throw new OfflineRefusal(
-    `The new cluster needs an id of its own: this data was part of ${wanted} before, and nodes of ` +
-      "it that come back could take the new cluster for theirs. Leave it out to have one made",
+    `The new cluster needs a new ID: this data was part of ${wanted}, and nodes of that cluster ` +
+      "could mistake the new one for theirs when they restart. Omit the ID to generate one",
   );
 }
 

@@ -32,9 +32,8 @@ import {
   decodeValue,
 } from "../../storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
-import { factsOf, readWholeBackup } from "./backup-facts.ts";
+import { factsOf, readWholeBackup, isStandardInput } from "./backup-facts.ts";
 import { openBackupKeys, proveUnsealKey } from "./backup-keys.ts";
-import { isStandardInput } from "./backup-source.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
 
 /** Names and dates are not encrypted, so this needs no key. One that is given is checked. */

@@ -1,8 +1,10 @@
 // A backup as the first node of a new cluster: into an empty directory, all of it or nothing.
-import { join, resolve } from "node:path";
+import { join, resolve, dirname } from "node:path";
+import { tmpdir } from "node:os";
+import { mkdirSync, mkdtempSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { systemClock } from "../../base/clock.ts";
 import { nodeId, type ClusterId, type NodeId } from "../../base/ids.ts";
-import type { RestoreBackupOrder } from "../../contract/local/offline-order.ts";
+import type { RestoreBackupOrder, VerifyBackupOrder } from "../../contract/local/offline-order.ts";
 import {
   chainInNewCluster,
   positionInNewCluster,
@@ -14,14 +16,16 @@ import {
   objectionToDirectory,
   proveData,
   writeData,
+  restoringPrefix,
 } from "../../storage/backups/restored-data.ts";
 import { loadConfiguration } from "../config/config.ts";
 import { factsOf, readWholeBackup, withRows, type CheckedBackup } from "./backup-facts.ts";
 import { proveUnsealKey } from "./backup-keys.ts";
-import { checkContents } from "./check-contents.ts";
 import { isIdentifier, newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
-import { scratchInside } from "./scratch-folder.ts";
+import type { OrderedName, StateView } from "../../machine/state-view.ts";
+import type { BackupCounts } from "../../storage/backups/backup-format.ts";
+import type { NodeStore } from "../../storage/node-store.ts";
 
 /** Whose the restored data is to be, as far as it is known before the backup is read. */
 interface Place {
@@ -58,9 +62,9 @@ export async function restoreBackup(
     facts: [
       ...factsOf(checked),
       ["newClusterId", "New cluster", identity.clusterId],
-      ["newNodeId", "Its only node", identity.nodeId],
+      ["newNodeId", "Only node", identity.nodeId],
       ["dataDir", "Data", place.dataDir],
-      ["newIndex", "Goes on after entry", position.index],
+      ["newIndex", "Continues after entry", position.index],
       ["rootKey", "Root key", rootKey],
     ],
     text: nextSteps(place, identity, checked),
@@ -75,13 +79,13 @@ function placeOf(order: RestoreBackupOrder): Place {
   }
   if (dataDir === undefined || node === undefined) {
     throw new OfflineRefusal(
-      "Cannot restore without knowing for which node: give --config FILE, or --data-dir DIR and " +
+      "Cannot restore without a target node: give --config FILE, or --data-dir DIR and " +
         "--node-id ID",
     );
   }
   if (!isIdentifier(node)) {
     throw new OfflineRefusal(
-      `"${node}" cannot be a node's id: 1 to 64 lower-case letters, digits and inner hyphens`,
+      `"${node}" is not a valid node ID: use 1 to 64 lower-case letters, digits and inner hyphens`,
     );
   }
   const region = undefined;
@@ -125,14 +129,140 @@ async function restoreInto(
 function nextSteps(place: Place, identity: NodeIdentity, { header }: CheckedBackup): string {
   const { clusterId, region, nodeId: node } = identity;
   return `Next:
-  1. The node's configuration says
+  1. In the node's configuration, set
        "clusterId": "${clusterId}", "region": "${region}", "nodeId": "${node}",
-       "dataDir": "${place.dataDir}", and as "rootKeyFile" or "unseal" what the old cluster had.
-  2. Its peer certificate has this one name, and is signed by an authority made for this cluster:
+       "dataDir": "${place.dataDir}", and the old cluster's "rootKeyFile" or "unseal".
+  2. Issue its peer certificate from a new CA for this cluster, with only this name:
        ${peerName(identity)}
-  3. Start it. It is the only voter, so it leads and answers at once.
-  4. Let the other nodes in, each with an empty data directory: holdfast cluster add NODE-ID
+  3. Start it. It is the only voter, so it becomes the leader immediately.
+  4. Add the other nodes, each with an empty data directory: holdfast cluster add NODE-ID
   5. It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume
 The region is as it was at ${time(header.createdAt)}. What was written after that is not in it:
 a password that was changed since is the old one here.`;
+}
+
+// Proves a backup by restoring it: into scratch data, opened with every check that the start of a
+// node makes, and compared with what the backup says of itself.
+
+/** Throws `OfflineRefusal`, `UnsealKeyFileError`, and what the disk refuses. */
+export async function verifyBackup(order: VerifyBackupOrder): Promise<Report> {
+  const { file, config, scratchFolder: parent = tmpdir() } = order;
+  using scratch = scratchFolder(parent, "holdfast-verify-");
+  const checked = await readWholeBackup(file, { config, copyTo: join(scratch.path, "backup") });
+  const rootKey = await proveUnsealKey(checked, order);
+  const { clusterId, region, nodeId, position, chain } = checked.header;
+  await withRows(checked, async ({ rows }) => {
+    const options = {
+      directory: join(scratch.path, "data"),
+      identity: { clusterId, region, nodeId },
+      position,
+      chain,
+      rows: rows(),
+      now: systemClock.now(),
+    };
+    const written = await writeData(options);
+    await proveData(options, written, (store) => checkContents(store, checked));
+  });
+  return {
+    facts: [
+      ...factsOf(checked),
+      ["sizeBytes", "Size in bytes", checked.sizeBytes],
+      ["sha256", "SHA-256", checked.sha256],
+      ["rootKey", "Root key", rootKey],
+    ],
+    text: "The backup is intact: it was restored into a temporary node, whose state is consistent.",
+  };
+}
+
+// Whether a state makes sense beyond its checksums: what belongs together is all there.
+
+const pageSize = 500;
+
+/** Reads every secret, looks for each of its values, and counts. Throws `OfflineRefusal`. */
+async function checkContents(
+  { state }: NodeStore,
+  { secretCount, valueCount }: Pick<BackupCounts, "secretCount" | "valueCount">,
+): Promise<void> {
+  let secrets = 0;
+  let values = 0;
+  let after: number | undefined;
+  for (;;) {
+    const page = await state.namesByOrder({ direction: "ascending", after, limit: pageSize });
+    for (const named of page) values += valuesOf(state, named);
+    secrets += page.length;
+    after = page.at(-1)?.order;
+    if (after === undefined) break;
+  }
+  const counted = state.counters().secretCount;
+  if (secrets !== secretCount || counted !== secretCount || values !== valueCount) {
+    throw broken(`it counts ${counted} secrets and ${valueCount} values, and has ${secrets}`);
+  }
+}
+
+/** How many values the secret has: one for each of its versions. */
+function valuesOf(state: StateView, { name, order }: OrderedName): number {
+  const secret = state.secret(name, "once");
+  if (secret?.order !== order) throw broken("its index of secrets names a secret that is missing");
+  const versions = [...secret.versions.keys()];
+  const isWhole = versions.every(
+    (version) => state.sealedValue(name, version, "once") !== undefined,
+  );
+  if (!isWhole) throw broken("a version of a secret has no value");
+  return versions.length;
+}
+
+function broken(what: string): OfflineRefusal {
+  return new OfflineRefusal(`Cannot use the backup: its state is inconsistent: ${what}`);
+}
+
+// A folder for data under construction: gone when it is not wanted any more, however that comes.
+
+interface ScratchFolder extends Disposable {
+  readonly path: string;
+}
+
+/** In `parent`, under a name that begins with `prefix`. */
+function scratchFolder(parent: string, prefix: string): ScratchFolder {
+  const path = mkdtempSync(join(resolve(parent), prefix));
+  const remove = (): void => {
+    rmSync(path, { recursive: true, force: true });
+  };
+  const removeAndEnd = (signal: NodeJS.Signals): void => {
+    remove();
+    process.off(signal, removeAndEnd);
+    process.kill(process.pid, signal);
+  };
+  process.on("SIGINT", removeAndEnd);
+  process.on("SIGTERM", removeAndEnd);
+  return {
+    path,
+    [Symbol.dispose]: () => {
+      process.off("SIGINT", removeAndEnd);
+      process.off("SIGTERM", removeAndEnd);
+      remove();
+    },
+  };
+}
+
+/**
+ * Inside a data directory, which may be a mount point: only there is a rename certain to work.
+ * Removes what a killed restore has left. Directories that it creates go again if they stay empty.
+ */
+function scratchInside(directory: string): ScratchFolder {
+  const absolute = resolve(directory);
+  const firstCreated = mkdirSync(absolute, { recursive: true, mode: 0o700 });
+  for (const name of readdirSync(absolute).filter((each) => each.startsWith(restoringPrefix))) {
+    rmSync(join(absolute, name), { recursive: true, force: true });
+  }
+  const scratch = scratchFolder(absolute, restoringPrefix);
+  return {
+    path: scratch.path,
+    [Symbol.dispose]: () => {
+      scratch[Symbol.dispose]();
+      if (firstCreated === undefined) return;
+      for (let at = absolute; at.startsWith(firstCreated); at = dirname(at)) {
+        if (readdirSync(at).length === 0) rmdirSync(at);
+      }
+    },
+  };
 }

@@ -163,11 +163,11 @@ function checkMessage(bytes: Uint8Array, fields: Fields, budget: Budget): void {
     const field = fields.get(Math.floor(tag.value / 8));
     const wireType = tag.value % 8;
     if (field !== undefined && !isWrittenAs(field, wireType)) {
-      throw malformed("The message has a field of another kind than its own.");
+      throw malformed("A field of the message has the wrong wire type.");
     }
     const start = wireType === 2 ? narrowVarint(bytes, tag.end) : tag;
     const end = endOfField(bytes, wireType, start);
-    if (end > bytes.length) throw malformed("The message is cut off.");
+    if (end > bytes.length) throw malformed("The message is truncated.");
     if (field !== undefined) checkField(bytes.subarray(start.end, end), field, budget);
     at = end;
   }
@@ -204,12 +204,12 @@ function isWrittenAs({ type, label }: FieldDescriptor, wireType: number): boolea
 function tagAt(bytes: Uint8Array, at: number): Varint {
   const { value } = varint(bytes, at);
   if (value >= 8 && value < 2 ** 32) return narrowVarint(bytes, at);
-  throw malformed("The message has a field with a number that none may have.");
+  throw malformed("The message has an invalid field number.");
 }
 
 function checkField(content: Uint8Array, field: FieldDescriptor, budget: Budget): void {
   if (field.type === "TYPE_STRING" && !isUtf8(content)) {
-    throw malformed("A text in the message is not UTF-8.");
+    throw malformed("A string in the message is not UTF-8.");
   }
   if (narrowTypes.has(field.type)) narrowVarint(content, 0);
   if (field.type !== "TYPE_MESSAGE") return;
@@ -236,7 +236,7 @@ function endOfField(bytes: Uint8Array, wireType: number, before: Varint): number
       return before.end + 4;
     default:
       // Groups: proto3 has none.
-      throw malformed("The message has a field of a kind that is not known.");
+      throw malformed("The message has a field of an unknown wire type.");
   }
 }
 
@@ -256,11 +256,11 @@ function varint(bytes: Uint8Array, start: number): Varint {
   let value = 0;
   for (let at = start; at < start + 10; at += 1) {
     const byte = bytes[at];
-    if (byte === undefined) throw malformed("The message is cut off.");
+    if (byte === undefined) throw malformed("The message is truncated.");
     value += (byte & 0x7f) * 2 ** (7 * (at - start));
     if (byte < 0x80) return { value, end: at + 1 };
   }
-  throw malformed("The message has a number that does not end.");
+  throw malformed("The message has an unterminated varint.");
 }
 
 // Replies of the service that is called most, encoded as they are. proto-loader copies each into a

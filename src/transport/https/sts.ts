@@ -63,7 +63,7 @@ function readQuery(body: Uint8Array): DecodedCall {
   const pairs = [...new URLSearchParams(text)];
   const parameters = new Map(pairs);
   // Whoever reads the first and whoever reads the last would see two requests.
-  if (parameters.size !== pairs.length) throw invalid("A parameter is there more than once.");
+  if (parameters.size !== pairs.length) throw invalid("A parameter is repeated.");
   if (pairs.length > maxParameters) throw invalid("There are too many parameters.");
   const action = parameters.get("Action");
   for (const name of ["Action", "Version"]) parameters.delete(name);

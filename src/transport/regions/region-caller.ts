@@ -70,8 +70,8 @@ export class RegionCaller implements RegionWire, Disposable {
       }
       reasons.push(answer);
     }
-    const reason = reasons.length === 0 ? "it has told no address" : reasons.join("; ");
-    throw new RegionUnreachable(`${region.region} does not answer: ${reason}`);
+    const reason = reasons.length === 0 ? "it has announced no address" : reasons.join("; ");
+    throw new RegionUnreachable(`${region.region} is unreachable: ${reason}`);
   }
 
   /** Whoever waits for an answer is told that there is none. */
@@ -94,7 +94,7 @@ export class RegionCaller implements RegionWire, Disposable {
     }
     if (answer.http === 200) return answer.body;
     const refusal = refusalIn(answer.body);
-    if (refusal === undefined) return `${address}: it answered ${answer.http}`;
+    if (refusal === undefined) return `${address}: it returned HTTP ${answer.http}`;
     if (!notThere.has(refusal.code)) throw new RefusedError(refusal);
     return `${address}: ${describeRefusal(refusal)}`;
   }
@@ -106,7 +106,7 @@ export class RegionCaller implements RegionWire, Disposable {
   ): Promise<Answer> {
     const { usualMs, comparisonMs } = this.#times;
     return new Promise((resolve, reject) => {
-      if (this.#isClosed) throw new Error("this node stops");
+      if (this.#isClosed) throw new Error("this node is stopping");
       const sent = httpsRequest(`https://${address}/${call}`, {
         method: "POST",
         agent: this.#agentFor(region),
@@ -127,7 +127,7 @@ export class RegionCaller implements RegionWire, Disposable {
         let length = 0;
         response.on("data", (chunk: Buffer) => {
           length += chunk.length;
-          if (length > answerBytesMost) sent.destroy(new Error("the answer is too long"));
+          if (length > answerBytesMost) sent.destroy(new Error("the response is too long"));
           else chunks.push(chunk);
         });
         response.on("error", reject);

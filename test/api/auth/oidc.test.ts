@@ -293,9 +293,9 @@ describe("TokenProofs", () => {
       const refused: readonly (readonly [typeof answer, RegExp])[] = [
         [
           (_request, response) => response.writeHead(302, { location: "/other" }).end(),
-          /answered 302/,
+          /returned HTTP 302/,
         ],
-        [(_request, response) => response.end("x".repeat(300_000)), /too long/],
+        [(_request, response) => response.end("x".repeat(300_000)), /larger than 256 KiB/],
         [(_request, response) => response.end("<html>"), /JSON/],
       ];
       for (const [bad, why] of refused) {
@@ -314,7 +314,7 @@ describe("TokenProofs", () => {
       answer = (_request, response) => response.writeHead(500).end();
       clock.advance(300_000);
       assert.equal(await provedBy(await signed()), "job");
-      assert.match(troubles.join(), /answered 500/);
+      assert.match(troubles.join(), /returned HTTP 500/);
     });
   });
 });

@@ -12,7 +12,7 @@ import {
   type Authority,
   type PemPair,
 } from "../../../cluster/local/certificates.ts";
-import { searchAudit } from "../../../src/node/offline/search-audit.ts";
+import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";
 import { PlainCalls, type Streamed } from "../../transport/grpc/plain-call.ts";

@@ -10,7 +10,7 @@ import { after, before, describe, it } from "mocha";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { HoldfastClient } from "../../../src/client/client.ts";
 import { mintAccessKey, mintToken } from "../../../src/crypto/credential-text.ts";
-import { searchAudit } from "../../../src/node/offline/search-audit.ts";
+import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
 import { startWholeNode, type WholeNode } from "../../conformance/one-node-region.ts";
 import { signedRequest } from "../../transport/https/signed-request.ts";
 

@@ -29,7 +29,7 @@ describe("readHeaders", () => {
   ]) {
     it(`refuses ${name} twice, even with the same value`, () => {
       assert.throws(() => readHeaders([name, "1", "a", "b", name.toUpperCase(), "1"]), {
-        message: "A header field is there more than once.",
+        message: "A header field is repeated.",
       });
     });
   }
@@ -64,7 +64,7 @@ describe("readHeaders", () => {
       ["Transfer-Encoding", "Chunked"],
       ["Transfer-Encoding", "chunked", "Content-Length", "1"],
     ]) {
-      assert.throws(() => readHeaders(fields), { message: "The length of the body is not clear." });
+      assert.throws(() => readHeaders(fields), { message: "The length of the body is ambiguous." });
     }
   });
 

@@ -1,8 +1,8 @@
-import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { nodeId } from "../../../src/base/ids.ts";
 import { votersOnly, type Configuration } from "../../../src/raft/configuration.ts";
-import { NodeEvents } from "../../../src/node/audit/node-events.ts";
+import { NodeEvents } from "../../../src/node/node-audit.ts";
 import { ToldTrail } from "../../support/told-trail.ts";
 
 const [n1, n2, n3] = [nodeId("n1"), nodeId("n2"), nodeId("n3")];

@@ -1,14 +1,14 @@
 // Somebody changes the trail of a whole node while it is stopped. The node goes on from what it
 // finds, and soon the region has committed a newer end of that.
-import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { readLink, type ChainHead } from "../../../src/audit/chain.ts";
 import { linkAfter } from "../../audit/link-after.ts";
 import { HoldfastClient } from "../../../src/client/client.ts";
-import { verifyAudit } from "../../../src/node/offline/verify-audit.ts";
+import { verifyAudit } from "../../../src/node/offline/audit-tools.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";
 

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
-import { searchAudit } from "../../../src/node/offline/search-audit.ts";
+import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
 import { verifyTrail } from "../../../src/audit/verify-trail.ts";
 import type { Face } from "../../conformance/aws-answer.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";

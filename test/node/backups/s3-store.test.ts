@@ -1,13 +1,18 @@
-import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, it } from "mocha";
-import { resolveS3Access } from "../../../src/node/backups/s3-access.ts";
-import { elements, sendToS3, urlOf, xmlOf } from "../../../src/node/backups/s3-request.ts";
-import { S3Store } from "../../../src/node/backups/s3-store.ts";
+import assert from "node:assert/strict";
+import {
+  resolveS3Access,
+  elements,
+  sendToS3,
+  urlOf,
+  xmlOf,
+  S3Store,
+} from "../../../src/node/backups/s3-store.ts";
 import { freePort } from "../../support/private-server.ts";
 import { bucket, startS3Server, type S3Server } from "../../support/s3-server.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";

@@ -1,13 +1,16 @@
-import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { clusterId } from "../../../src/base/ids.ts";
-import { backupFigures, backupStatusOf } from "../../../src/node/backups/backup-status.ts";
+import {
+  backupFigures,
+  backupStatusOf,
+  ScheduledBackups,
+} from "../../../src/node/backups/scheduled-backups.ts";
 import { backupName, type BackupStore } from "../../../src/node/backups/backup-store.ts";
-import { directoryStore } from "../../../src/node/backups/directory-store.ts";
-import { ScheduledBackups } from "../../../src/node/backups/scheduled-backups.ts";
+import { directoryStore } from "../../../src/node/backups/open-store.ts";
 import { BackupService } from "../../../src/services/cluster/create-backup.ts";
 import { holdPlace, holdRecord } from "../../../src/storage/new-cluster.ts";
 import { serviceNode, type ServiceNode } from "../../services/service-node.ts";

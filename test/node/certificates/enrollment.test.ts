@@ -12,7 +12,7 @@ import {
   type EnrollmentRequest,
 } from "../../../src/node/certificates/enrollment.ts";
 import { configurationSchema } from "../../../src/node/config/config.ts";
-import { newConfiguration } from "../../../src/node/launch/node-directory.ts";
+import { newConfiguration } from "../../../src/node/config/node-directory.ts";
 import {
   createRegionAuthority,
   openRegionAuthority,

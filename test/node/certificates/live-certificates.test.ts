@@ -68,7 +68,7 @@ describe("LiveCertificates", () => {
     assert.deepEqual(seen, [second.cert]);
     assert.equal(live.state.replaced, 1);
     assert.equal(live.state.refused, 0);
-    assert.match(log.told.join("\n"), /^A new peer certificate is in use: good until [\dT:.Z-]+$/);
+    assert.match(log.told.join("\n"), /^A new peer certificate is in use: valid until [\dT:.Z-]+$/);
   });
 
   it("keeps what works when the new files cannot be used, and says why once", async () => {
@@ -82,9 +82,9 @@ describe("LiveCertificates", () => {
       [{ ca, cert: "no certificate", key: first.key }, /there is no certificate in the file/],
       [{ ca, cert: second.cert, key: first.key }, /key values mismatch/],
       [{ ca, cert: first.cert, key: "no key" }, /\w+/],
-      [{ ca: "", ...second }, /there is no authority in the file of authorities/],
+      [{ ca: "", ...second }, /the CA bundle holds no certificate/],
       [{ ca, ...(await issue("n2")) }, /it names another node/],
-      [{ ca, ...foreign }, /none of the authorities beside it has issued it/],
+      [{ ca, ...foreign }, /it was not issued by a CA in the bundle/],
     ];
     for (const [texts, reason] of broken) {
       const live = opened();
@@ -98,7 +98,7 @@ describe("LiveCertificates", () => {
       assert.equal(live.state.refused, 1, String(reason));
       assert.equal(log.told.length, 1);
       assert.match(log.told.join(), reason);
-      assert.match(log.told.join(), /^The new peer certificate cannot be used, and the last one/);
+      assert.match(log.told.join(), /^The new peer certificate cannot be used; the previous one/);
       assert.doesNotMatch(log.told.join(), /PRIVATE/);
     }
   });
@@ -139,7 +139,7 @@ describe("LiveCertificates", () => {
       live.look();
       assert.equal(log.told.length, told, `after ${day} days`);
     }
-    assert.match(log.told[0] ?? "", /^The peer certificate expires soon: replace its files: good/);
+    assert.match(log.told[0] ?? "", /^The peer certificate expires soon: replace its files: valid/);
     assert.match(log.told[2] ?? "", /^The peer certificate has expired: replace its files/);
   });
 

@@ -28,7 +28,7 @@ import { openPeerPort, type PeerPort } from "../../../src/consensus/peers/peer-p
 import {
   nodeCertificates,
   type NodeCertificates,
-} from "../../../src/node/certificates/node-certificates.ts";
+} from "../../../src/node/certificates/live-certificates.ts";
 import { listenTls } from "../../../src/transport/grpc/listen.ts";
 import { listenHttps, type HttpsListener } from "../../../src/transport/https/listen.ts";
 import { defaultConnectionLimits } from "../../../src/transport/tls-connections.ts";

@@ -1,6 +1,6 @@
-import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { eventLoopDelay } from "../../../src/node/metrics/event-loop-delay.ts";
+import assert from "node:assert/strict";
+import { eventLoopDelay } from "../../../src/node/metrics.ts";
 import { until } from "../../system/test-region.ts";
 
 describe("the delay of the event loop", () => {

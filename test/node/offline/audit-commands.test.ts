@@ -8,9 +8,7 @@ import { after, before, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { openTrailFolder } from "../../../src/audit/trail-writer.ts";
 import type { AuditHeadFact } from "../../../src/contract/local/offline-order.ts";
-import { follow } from "../../../src/node/offline/follow-audit.ts";
-import { searchAudit } from "../../../src/node/offline/search-audit.ts";
-import { verifyAudit } from "../../../src/node/offline/verify-audit.ts";
+import { follow, searchAudit, verifyAudit } from "../../../src/node/offline/audit-tools.ts";
 import { anEvent, openTrail, signer } from "../../audit/example-trail.ts";
 import { holdfastProgram, runHoldfast } from "../../cli/run-holdfast.ts";
 import { callerOf, serviceNode, stranger, token } from "../../services/service-node.ts";
@@ -115,16 +113,16 @@ describe("audit verify", () => {
 
     assert.deepEqual(facts, [
       ["heads", "With the region", "as committed"],
-      ["publicKey", "Signed by", "not looked at: the region's key is not known"],
+      ["publicKey", "Signed by", "not checked: the region's key is not known"],
       ["n1", "n1", "3 records in 1 files"],
     ]);
     const heads = [head, { ...head, nodeId: "n2" }];
     const named = await verifyAudit({ ...order, paths: [folder.path], heads });
-    assert.deepEqual(named.facts[2], ["notNamed", "Not looked at", "n2"]);
+    assert.deepEqual(named.facts[2], ["notNamed", "Not checked", "n2"]);
     const further = { ...head, seq: 4 };
     await assert.rejects(
       verifyAudit({ ...order, paths: [folder.path], heads: [further] }),
-      /trail of n1 is not as it was written: the region committed 4 records, but the audit log ends after record 3/,
+      /trail of n1 failed verification: the region committed 4 records, but the audit log ends after record 3/,
     );
   });
 
@@ -163,7 +161,7 @@ describe("audit verify", () => {
       (await verifyAudit({ ...order, paths, heads: [head] })).facts.at(-1)?.[2];
 
     assert.equal(await said(paths.toReversed()), "5 records in 3 files");
-    assert.equal(await said(paths.slice(0, 1)), "2 records in 1 files, later files not looked at");
+    assert.equal(await said(paths.slice(0, 1)), "2 records in 1 files, later files not checked");
     assert.equal(await said(paths.slice(1)), "3 records in 2 files, none before record 3");
     await assert.rejects(said(paths.toSpliced(1, 1)), /record 5 does not follow record 2/);
     await assert.rejects(said(paths, { ...last, seq: 6 }), /the audit log ends after record 5/);
@@ -191,6 +189,6 @@ describe("audit verify", () => {
     for (const paths of [[empty.path], [folder.path, empty.path]]) {
       await assert.rejects(verifyAudit({ ...order, paths }), /audit-NODE-NUMBER/);
     }
-    await assert.rejects(verifyAudit({ ...order, paths: ["/absent"] }), /There is no \/absent/);
+    await assert.rejects(verifyAudit({ ...order, paths: ["/absent"] }), /\/absent does not exist/);
   });
 });

@@ -1,20 +1,21 @@
 // The commands on backups and on data at rest, over real databases and with real keys.
-import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
+import assert from "node:assert/strict";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { clusterId, epochMs, logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import { createKeyring, openKeyring } from "../../../src/crypto/open-keyring.ts";
 import { loadUnsealKeyFile, UnsealKeyFileError } from "../../../src/crypto/unseal-key-file.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import type { Command } from "../../../src/machine/command.ts";
-import { inspectData } from "../../../src/node/offline/data-report.ts";
-import { forceCluster as forceAloud } from "../../../src/node/offline/force-new-cluster.ts";
+import {
+  inspectData,
+  forceCluster as forceAloud,
+} from "../../../src/node/offline/force-new-cluster.ts";
 import type { ForceNewClusterOrder } from "../../../src/contract/local/offline-order.ts";
 import { OfflineRefusal, reportJson, reportText } from "../../../src/node/offline/report.ts";
-import { restoreBackup } from "../../../src/node/offline/restore-backup.ts";
-import { verifyBackup } from "../../../src/node/offline/verify-backup.ts";
+import { restoreBackup, verifyBackup } from "../../../src/node/offline/restore-backup.ts";
 import { BackupWriter } from "../../../src/storage/backups/backup-writer.ts";
 import { encodeEnvelope } from "../../../src/storage/codecs/command-codec.ts";
 import { NodeStore } from "../../../src/storage/node-store.ts";
@@ -134,10 +135,7 @@ describe("verifying a backup", function () {
 
     assert.deepEqual(facts.at(-1), ["rootKey", "Root key", "opens every key"]);
     const wrong = verifyBackup({ ...order, rootKeyFile: place.path("other.key") });
-    await assert.rejects(
-      wrong,
-      refusal(/it is not the root key that the backup's keys were sealed/),
-    );
+    await assert.rejects(wrong, refusal(/it is not the root key that encrypted the backup's keys/));
     const absent = verifyBackup({ ...order, rootKeyFile: place.path("absent.key") });
     await assert.rejects(absent, UnsealKeyFileError);
   });
@@ -171,7 +169,7 @@ describe("verifying a backup", function () {
 
     const verifying = verifyBackup({ kind: "verify_backup", file: place.backup });
 
-    await assert.rejects(verifying, refusal(/its state contradicts itself, it counts 99 secrets/));
+    await assert.rejects(verifying, refusal(/its state is inconsistent: it counts 99 secrets/));
   });
 });
 
@@ -247,10 +245,10 @@ describe("restoring a backup", function () {
     [
       "as the cluster it is a backup of",
       { clusterId: identity.clusterId },
-      /needs an id of its own: this data was part of c0ffee before/,
+      /needs a new ID: this data was part of c0ffee,/,
     ],
-    ["as a cluster that cannot be", { clusterId: "Not An Id" }, /cannot be a cluster's id/],
-    ["for a node that cannot be", { nodeId: "n_1" }, /cannot be a node's id/],
+    ["as a cluster that cannot be", { clusterId: "Not An Id" }, /is not a valid cluster ID/],
+    ["for a node that cannot be", { nodeId: "n_1" }, /is not a valid node ID/],
     ["for nobody", { nodeId: undefined }, /give --config FILE, or --data-dir DIR and --node-id/],
   ];
   for (const [what, order, sentence] of refused) {
@@ -284,11 +282,11 @@ describe("forcing a new cluster", function () {
     const wrong = forceCluster({ ...order, dataDir: behind, peerDataDirs: [best] });
     await assert.rejects(
       wrong,
-      refusal(/data holds more: its last entry is 10 .* here it is 9 of/),
+      refusal(/data is more up to date: its last entry is 10 .* here it is 9 of/),
     );
     const right = await forceCluster({ ...order, dataDir: best, peerDataDirs: [behind] });
 
-    assert.deepEqual(facts, [["best", "Holds the most", best]]);
+    assert.deepEqual(facts, [["best", "Most up to date", best]]);
     assert.match(text ?? "", /^n1 of cluster c0ffee: last entry 9 of term 1, known committed/);
     const told = JSON.parse(reportJson(right)) as Record<string, unknown>;
     assert.equal(told["formerClusterId"], identity.clusterId);
@@ -312,7 +310,7 @@ describe("forcing a new cluster", function () {
       typedClusterId: "c0ffe",
     });
 
-    await assert.rejects(forcing, refusal(/not the id of the cluster .* Nothing was changed/));
+    await assert.rejects(forcing, refusal(/not the ID of the cluster .* Nothing was changed/));
     assert.deepEqual(await inspectData({ kind: "inspect_data", dataDirs: [dataDir] }), inspected);
   });
 
@@ -329,7 +327,7 @@ describe("forcing a new cluster", function () {
       typedClusterId: identity.clusterId,
     });
 
-    await assert.rejects(forcing, refusal(/new is no survivor of this cluster/));
+    await assert.rejects(forcing, refusal(/new is not from this cluster/));
   });
 });
 
@@ -361,7 +359,7 @@ describe("the command line for what is at rest", function () {
       newClusterId,
     );
     assert.equal(forced.exitCode, 0, forced.stderr);
-    assert.match(forced.stderr, /is given up\./);
+    assert.match(forced.stderr, /is abandoned\./);
 
     const inspected = await holdfast(`cluster inspect --data-dir ${path("new")}`);
     assert.match(inspected.stdout, /Restored from a backup of cluster c0ffee at entry 9/);

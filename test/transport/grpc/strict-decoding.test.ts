@@ -27,7 +27,7 @@ describe("a field that is not written as what it is", () => {
   for (const [what, method, bytes] of refused) {
     it(`is refused: ${what}`, () => {
       assert.throws(() => decode(method, ...bytes), {
-        message: "The message has a field of another kind than its own.",
+        message: "A field of the message has the wrong wire type.",
       });
     });
   }
@@ -54,7 +54,7 @@ describe("a field with a number that none may have", () => {
   for (const [what, tag] of tags) {
     it(`is refused: ${what}`, () => {
       assert.throws(() => decode("GetSecretValue", ...tag, 2, 0xc3, 0x28), {
-        message: "The message has a field with a number that none may have.",
+        message: "The message has an invalid field number.",
       });
     });
   }

@@ -157,7 +157,7 @@ describe("the wire between regions", () => {
     });
     const [address = ""] = known.addresses;
     const twice = { ...known, addresses: [address, address] };
-    await assert.rejects(others.ask(twice, "compare", {}), /this node stops/);
+    await assert.rejects(others.ask(twice, "compare", {}), /this node is stopping/);
     await hungUp;
   });
 

@@ -1,19 +1,18 @@
 // The process of one node: its flags, its signals, its end. Running it is importing it.
-import { ConfigurationError } from "../base/configuration-error.ts";
 import { once } from "node:events";
 import { url as inspectorUrl } from "node:inspector";
 import { parseArgs } from "node:util";
-import { InvariantViolation } from "../base/assert.ts";
-import type { LaunchEvent, LaunchOrder } from "../contract/local/launch-order.ts";
-import { createLog, type Log } from "../observability/log.ts";
-import { startNode, type RunningNode } from "./assembly.ts";
-import { loadConfiguration, type Configuration } from "./config/config.ts";
-import { exitCodeFor } from "./exit.ts";
-import { bringUp } from "./launch/bring-up.ts";
-import { nodeDirectory } from "./launch/node-directory.ts";
-import { requireFreePorts } from "./launch/preflight.ts";
-import { prepareDirectory } from "./launch/prepare.ts";
-import { requireKnownAuthorities, requireSafeSettings } from "./process-settings.ts";
+import { ConfigurationError } from "../../base/configuration-error.ts";
+import { InvariantViolation } from "../../base/assert.ts";
+import type { LaunchEvent, LaunchOrder } from "../../contract/local/launch-order.ts";
+import { createLog, type Log } from "../../observability/log.ts";
+import { startNode, type RunningNode } from "../assembly.ts";
+import { loadConfiguration, type Configuration } from "../config/config.ts";
+import { exitCodeFor } from "../exit.ts";
+import { bringUp } from "./bring-up.ts";
+import { nodeDirectory } from "../config/node-directory.ts";
+import { requireFreePorts, requireKnownAuthorities, requireSafeSettings } from "./preflight.ts";
+import { prepareDirectory } from "./prepare.ts";
 
 const graceMs = 5_000;
 /** Whatever hangs, a stop takes less than ten seconds. Exiting at any moment loses nothing. */
@@ -70,9 +69,9 @@ async function run(configuration: Configuration, log: Log): Promise<RunningNode>
   const stop = (): void => {
     if (isStopping) return;
     isStopping = true;
-    log.notice("The node stops");
+    log.notice("The node is stopping");
     setTimeout(() => {
-      log.warn("The node exits without waiting for its remaining work");
+      log.warn("Shutdown timed out: the node is exiting with work in progress");
       process.exit(0);
     }, stopWithinMs);
     node.close(graceMs).then(() => process.exit(0), endWith);
@@ -80,7 +79,7 @@ async function run(configuration: Configuration, log: Log): Promise<RunningNode>
   process.on("SIGTERM", stop);
   process.on("SIGINT", stop);
   process.on("SIGHUP", () => {
-    log.notice("The node looks for new certificates");
+    log.notice("Reloading certificates");
     node.lookForCertificates();
   });
   return node;

@@ -16,7 +16,7 @@ import {
   parseAddress,
   readConfigurationFile,
   type ConfigurationFile,
-} from "../config/config.ts";
+} from "./config.ts";
 
 export type NodeDirectory = ReturnType<typeof nodeDirectory>;
 

@@ -1,0 +1,418 @@
+// The schemas of the configuration file's sections, and the settings derived from them.
+import { createHash } from "node:crypto";
+import { z } from "zod";
+import type { RateGroup } from "../../contract/errors/requests.ts";
+import { defaultRegionSecretLimit, defaultSecretLimits } from "../../secrets/limits.ts";
+import type { ServiceLimits } from "../../services/parts.ts";
+import { defaultRequestRates } from "../../services/rate-limits.ts";
+import { defaultThrottle } from "../../api/auth/login-throttle.ts";
+import { defaultConnectionLimits } from "../../transport/tls-connections.ts";
+import { parseS3Url } from "../../storage/backups/s3-url.ts";
+import { builtInFunctionNames } from "../../rotation/function-at.ts";
+import type { FunctionRules } from "../../services/function-address.ts";
+import { usualWatchLimits, type WatchLimits } from "../../services/watch/watch-secrets.ts";
+
+/** A whole number; its sentence names both ends. */
+export function wholeNumber({
+  from,
+  to,
+}: {
+  readonly from: number;
+  readonly to: number;
+}): z.ZodNumber {
+  const error = `must be a whole number from ${from} to ${to}`;
+  return z.number().int({ error }).min(from, { error }).max(to, { error });
+}
+
+function rate(group: RateGroup): z.ZodDefault<z.ZodNumber> {
+  return wholeNumber({ from: 1, to: 1_000_000 }).default(defaultRequestRates[group]);
+}
+
+/** Of one principal, on one node; a second's worth may come at once. */
+const requestsPerSecond = z.strictObject({
+  getSecretValue: rate("getSecretValue").describe("GetSecretValue."),
+  describeSecret: rate("describeSecret").describe("DescribeSecret."),
+  batchGetSecretValue: rate("batchGetSecretValue").describe(
+    "BatchGetSecretValue, counted per call.",
+  ),
+  listSecrets: rate("listSecrets").describe("ListSecrets."),
+  listSecretVersionIds: rate("listSecretVersionIds").describe("ListSecretVersionIds."),
+  getRandomPassword: rate("getRandomPassword").describe("GetRandomPassword."),
+  createSecret: rate("createSecret").describe("CreateSecret."),
+  deleteSecret: rate("deleteSecret").describe("DeleteSecret."),
+  restoreSecret: rate("restoreSecret").describe("RestoreSecret."),
+  changeSecret: rate("changeSecret").describe(
+    "PutSecretValue, UpdateSecret, UpdateSecretVersionStage and the replication operations.",
+  ),
+  rotateSecret: rate("rotateSecret").describe("RotateSecret and CancelRotateSecret."),
+  tagResource: rate("tagResource").describe("TagResource and UntagResource."),
+  resourcePolicy: rate("resourcePolicy").describe(
+    "PutResourcePolicy, GetResourcePolicy, DeleteResourcePolicy and ValidateResourcePolicy.",
+  ),
+  cluster: rate("cluster").describe(
+    "Operations on members, regions, keys, rotation, audit heads and backups.",
+  ),
+  access: rate("access").describe("Operations on principals, policies, credentials and sessions."),
+  watch: rate("watch").describe("New Watch streams."),
+  status: rate("status").describe("Status."),
+} satisfies Record<RateGroup, z.ZodType>);
+
+/** The leader's count when something is written; what is there already stays. */
+const quotas = z.strictObject({
+  secretsPerRegion: wholeNumber({ from: 1, to: 10_000_000 })
+    .default(defaultRegionSecretLimit)
+    .describe("Secrets in the region, including those scheduled for deletion."),
+  versionsPerSecret: wholeNumber({ from: 3, to: 1_000 })
+    .default(defaultSecretLimits.versions)
+    .describe("Versions of a secret. Unlabelled versions older than a day are removed first."),
+  labelsPerSecret: wholeNumber({ from: 3, to: 100 })
+    .default(defaultSecretLimits.labels)
+    .describe("Staging labels across all versions of a secret."),
+  tagsPerSecret: wholeNumber({ from: 1, to: 100 })
+    .default(defaultSecretLimits.tags)
+    .describe("Tags on a secret."),
+});
+
+/** Of one network, and with one access key. */
+const failedSignIns = z.strictObject({
+  perMinute: wholeNumber({ from: 1, to: 1_000_000 })
+    .default(defaultThrottle.perMinute)
+    .describe(
+      "Failures per minute, of one address or one access key, that are rejected without delay.",
+    ),
+  delayMs: wholeNumber({ from: 0, to: 5_000 })
+    .default(defaultThrottle.delayMs)
+    .describe("The delay for each further failure. Valid requests are never delayed."),
+  waiting: wholeNumber({ from: 8, to: 4_000 })
+    .default(defaultThrottle.waiting)
+    .describe(
+      "Maximum delayed responses at a time, an eighth of them for one address. Further failures are rejected immediately.",
+    ),
+});
+
+const connections = z.strictObject({
+  total: wholeNumber({ from: 1, to: 1_000_000 })
+    .default(defaultConnectionLimits.connections)
+    .describe("Open client connections on each of the gRPC and HTTPS ports."),
+  perAddress: wholeNumber({ from: 1, to: 1_000_000 })
+    .default(defaultConnectionLimits.connectionsPerAddress)
+    .describe(
+      "Of those, from one IPv4 address or IPv6 /64. Raise it when many clients share a NAT address. Trusted proxies are exempt.",
+    ),
+});
+
+export const limitsSection = z.strictObject({
+  requestsPerSecond: requestsPerSecond
+    .prefault({})
+    .describe(
+      "Requests per second, for one principal on one node. A second's worth may arrive in a burst.",
+    ),
+  connections: connections.prefault({}).describe("Limits on open connections."),
+  quotas: quotas
+    .prefault({})
+    .describe("Checked by the leader on each write. Lowering one removes nothing."),
+  failedSignIns: failedSignIns.prefault({}).describe("Throttling of failed authentication."),
+});
+
+/** Equal for nodes that decide alike, also of two releases of which one knows of more limits. */
+export function markOfLimits(given: z.infer<typeof limitsSection>): Uint8Array {
+  const figuresOf = ({
+    requestsPerSecond: rates,
+    quotas: counts,
+  }: typeof given): [string, number][] => Object.entries({ ...rates, ...counts });
+  const usual = new Map(figuresOf(limitsSection.parse({})));
+  const unusual = figuresOf(given).filter(([name, figure]) => usual.get(name) !== figure);
+  const text = JSON.stringify(unusual.toSorted(([one], [other]) => (one < other ? -1 : 1)));
+  return new Uint8Array(createHash("sha256").update(text).digest());
+}
+
+/** The quotas as the services know them. */
+export function serviceLimits(given: z.infer<typeof quotas>): ServiceLimits {
+  const { secretsPerRegion, versionsPerSecret, labelsPerSecret, tagsPerSecret } = given;
+  return {
+    secret: { versions: versionsPerSecret, labels: labelsPerSecret, tags: tagsPerSecret },
+    secretsPerRegion,
+  };
+}
+
+// The `audit` section of a node's configuration: where its trail is written, how much of it is
+// kept, and who else is told.
+
+const filePath = z.string().min(1, { error: "must not be empty" });
+
+export const auditSection = z.strictObject({
+  enabled: z.boolean().default(true).describe("Whether to write an audit log."),
+  directory: filePath
+    .optional()
+    .describe("Where to write it; `<dataDir>-audit` if unset. A separate disk is best."),
+  fileMiB: wholeNumber({ from: 1, to: 1_024 })
+    .default(64)
+    .describe("The size at which a new file is started."),
+  keptMiB: wholeNumber({ from: 4, to: 16_777_216 })
+    .default(10_240)
+    .describe(
+      "The total size above which the oldest files are deleted. The log records the deletion.",
+    ),
+  stdout: z.boolean().default(false).describe("Whether to copy records to standard output."),
+  https: z
+    .strictObject({
+      url: z
+        .url({ protocol: /^https$/, error: "must be a URL that begins with https://" })
+        .describe(
+          "Receives batches by POST as `application/x-ndjson`, retried until it returns 2xx.",
+        ),
+      caFile: filePath
+        .optional()
+        .describe("CA bundle file (PEM) for the collector; the system's CAs if unset."),
+      tokenFile: filePath.optional().describe("A file with the bearer token to send."),
+    })
+    .optional()
+    .describe("A collector that receives a copy of every record."),
+});
+
+type AuditSettings = z.infer<typeof auditSection>;
+
+/** Sees the paths from the folder of the configuration file. */
+export function withSeenPaths(
+  settings: AuditSettings,
+  seen: (path: string) => string,
+): AuditSettings {
+  const { directory, https } = settings;
+  const seenOrNot = (path: string | undefined): string | undefined =>
+    path === undefined ? undefined : seen(path);
+  return {
+    ...settings,
+    ...(directory === undefined ? {} : { directory: seen(directory) }),
+    ...(https === undefined
+      ? {}
+      : {
+          https: {
+            ...https,
+            caFile: seenOrNot(https.caFile),
+            tokenFile: seenOrNot(https.tokenFile),
+          },
+        }),
+  };
+}
+
+// The `backup` section of a node's configuration: where the region's scheduled backups go, how
+// often they are taken and how many are kept.
+
+const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+
+/** Milliseconds of a duration such as `90s`, `15m`, `6h` or `1d`; `NaN` for anything else. */
+export function durationMs(text: string): number {
+  const [, count, unit] = /^(\d{1,7})([smhd])$/.exec(text) ?? [];
+  return unit === undefined ? NaN : Number(count) * unitMs[unit as keyof typeof unitMs];
+}
+
+function isDestination(to: string): boolean {
+  return /^[a-z][a-z0-9+.-]*:\/\//i.test(to) ? parseS3Url(to) !== undefined : to !== "-";
+}
+
+export const backupSection = z.strictObject({
+  to: filePath
+    .refine(isDestination, { error: "must be a directory or s3://bucket/prefix" })
+    .describe("Where scheduled backups are stored: a directory, or `s3://bucket/prefix`."),
+  every: z
+    .string()
+    .refine((text) => durationMs(text) >= unitMs.s && durationMs(text) <= 31 * unitMs.d, {
+      error: 'must be a duration from 1s to 31d, such as "15m", "6h" or "1d"',
+    })
+    .default("6h")
+    .describe("The interval between backups: a number and `s`, `m`, `h` or `d`."),
+  keep: wholeNumber({ from: 1, to: 10_000 })
+    .default(28)
+    .describe("How many of this cluster's scheduled backups are kept."),
+  endpoint: z
+    .url({ protocol: /^https?$/, error: "must be a URL that begins with https:// or http://" })
+    .optional()
+    .describe(
+      "The URL of an S3-compatible service. Defaults to `AWS_ENDPOINT_URL_S3`, " +
+        "`AWS_ENDPOINT_URL`, then Amazon S3.",
+    ),
+  region: z
+    .string()
+    .regex(/^[A-Za-z0-9_-]{1,64}$/, { error: "must be a region name such as us-east-1" })
+    .optional()
+    .describe(
+      "The bucket's region. Defaults to `AWS_REGION`, `AWS_DEFAULT_REGION`, then `us-east-1`.",
+    ),
+  credentialsFile: filePath
+    .optional()
+    .describe(
+      "An AWS shared credentials file, read again for each backup. Defaults to " +
+        "`AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, then `AWS_SHARED_CREDENTIALS_FILE`, " +
+        "then `~/.aws/credentials`.",
+    ),
+  caFile: filePath
+    .optional()
+    .describe(
+      "The CA bundle (PEM) for `endpoint`. Defaults to `AWS_CA_BUNDLE`, then Node.js's own.",
+    ),
+});
+
+export type BackupSettings = z.infer<typeof backupSection>;
+
+/** Resolves the section's paths against the folder of the configuration file. */
+export function withBackupPaths(
+  settings: BackupSettings,
+  resolve: (path: string) => string,
+): BackupSettings {
+  const { to, credentialsFile, caFile } = settings;
+  return {
+    ...settings,
+    to: parseS3Url(to) === undefined ? resolve(to) : to,
+    ...(credentialsFile === undefined ? {} : { credentialsFile: resolve(credentialsFile) }),
+    ...(caFile === undefined ? {} : { caFile: resolve(caFile) }),
+  };
+}
+
+// The `rotation` section of a node's configuration: which rotation functions elsewhere may be
+// called. All nodes of a region should say the same: the leader is the one that counts.
+
+export const rotationSection = z.strictObject({
+  plainOnLoopback: z
+    .boolean()
+    .default(false)
+    .describe("Allow functions on the node's own machine, also without TLS. For development."),
+  functionHosts: z
+    .array(
+      z.string().regex(/^(?:\*\.)?[a-z0-9:](?:[a-z0-9.:-]*[a-z0-9])?$/, {
+        error: "must be a host name without a port, or a wildcard such as *.example.com",
+      }),
+    )
+    .optional()
+    .describe(
+      "Allowed hosts, exact or as `*.example.com`. If unset, any host that is not local or link-local.",
+    ),
+});
+
+export function functionRules(settings: z.infer<typeof rotationSection>): FunctionRules {
+  const { plainOnLoopback, functionHosts: hosts } = settings;
+  return { builtIn: builtInFunctionNames, plainOnLoopback, hosts };
+}
+
+const managed = z
+  .boolean()
+  .optional()
+  .describe(
+    "Whether the region's own CA issues and renews this certificate. `holdfast server init` and " +
+      "`join` set it; `cert` and `key` are then one file.",
+  );
+
+const oneFile = { error: "must name the same file as cert and key, because it is managed" };
+
+function isOneFileIfManaged(files: {
+  cert: string;
+  key: string;
+  managed?: boolean | undefined;
+}): boolean {
+  return files.managed !== true || files.cert === files.key;
+}
+
+export const tlsSection = z
+  .strictObject({
+    server: z
+      .strictObject({
+        cert: filePath.describe("Certificate chain file (PEM)."),
+        key: filePath.describe("Private key file (PEM)."),
+        oldest: z
+          .enum(["TLSv1.2", "TLSv1.3"])
+          .optional()
+          .describe("The minimum TLS version for clients; TLSv1.3 if unset."),
+        managed,
+      })
+      .refine(isOneFileIfManaged, oneFile)
+      .describe("The certificate presented to clients."),
+    peer: z
+      .strictObject({
+        ca: filePath.describe("CA bundle file (PEM) that verifies the region's nodes."),
+        cert: filePath.describe("This node's peer certificate file (PEM)."),
+        key: filePath.describe("Private key file (PEM)."),
+        managed,
+      })
+      .refine(isOneFileIfManaged, oneFile)
+      .describe("Mutual TLS between nodes."),
+    managedLifetimeSeconds: wholeNumber({ from: 4, to: 31_536_000 })
+      .optional()
+      .describe("The lifetime of managed certificates; 90 days if unset. Renewal is at half."),
+    extraAuthorities: z
+      .enum(["refused", "trusted"])
+      .default("refused")
+      .describe(
+        "Whether the node starts with `NODE_EXTRA_CA_CERTS` set, and trusts those CAs for outgoing calls.",
+      ),
+  })
+  .describe("Certificates. The files are reloaded when they change.");
+
+const kinds = { error: "must be one of key_file, command, by_hand" };
+
+const source = z.discriminatedUnion(
+  "kind",
+  [
+    z.strictObject({
+      kind: z.literal("key_file").describe("Read the key from a file."),
+      file: filePath.describe("A file of 32 bytes, readable only by the user of the node."),
+    }),
+    z.strictObject({
+      kind: z
+        .literal("command")
+        .describe("Call a key program, such as a client of a KMS or an HSM."),
+      program: z
+        .tuple([filePath], z.string())
+        .describe("The program and its arguments; `wrap` or `unwrap` is appended."),
+      timeoutMs: wholeNumber({ from: 100, to: 120_000 })
+        .default(15_000)
+        .describe("How long the program may take."),
+    }),
+    z.strictObject({
+      kind: z
+        .literal("by_hand")
+        .describe(
+          "Wait for `holdfast unseal` with a passphrase or Shamir shares after each start.",
+        ),
+    }),
+  ],
+  kinds,
+);
+
+/** Tried in their order. */
+export const unsealSection = z.array(source).min(1, { error: "must name at least one source" });
+
+export type UnsealSection = z.infer<typeof unsealSection>;
+
+const { streams, streamsPerPrincipal, queueBytes, heartbeatMs } = usualWatchLimits;
+
+export const watchSection = z.strictObject({
+  streams: wholeNumber({ from: 0, to: 100_000 })
+    .default(streams)
+    .describe("Maximum open streams on this node."),
+  streamsPerPrincipal: wholeNumber({ from: 0, to: 100_000 })
+    .default(streamsPerPrincipal)
+    .describe("Maximum open streams of one principal on this node."),
+  queueKiB: wholeNumber({ from: 16, to: 65_536 })
+    .default(queueBytes / 1024)
+    .describe("Maximum data buffered for a slow consumer."),
+  heartbeatMs: wholeNumber({ from: 100, to: 60_000 })
+    .default(heartbeatMs)
+    .describe("The interval between heartbeats."),
+});
+
+export function watchLimits({ queueKiB, ...same }: z.infer<typeof watchSection>): WatchLimits {
+  return { ...same, queueBytes: queueKiB * 1024 };
+}
+
+/** Rewrites a known word that is rejected for its letter case alone. Whether there was one. */
+export function fixLetterCase(content: unknown, issue: z.core.$ZodIssue): boolean {
+  if (issue.code !== "invalid_value" && issue.code !== "invalid_union") return false;
+  type Fields = Record<PropertyKey, unknown> | undefined;
+  const key = issue.path.at(-1) ?? "";
+  const parent = issue.path
+    .slice(0, -1)
+    .reduce((outer, step) => outer?.[step] as Fields, content as Fields);
+  const word = parent?.[key];
+  if (parent === undefined || typeof word !== "string" || word === word.toLowerCase()) return false;
+  parent[key] = word.toLowerCase();
+  return true;
+}

@@ -1,0 +1,254 @@
+// What a node tells of itself besides what it counts: read when somebody asks for the metrics.
+import { createHistogram } from "node:perf_hooks";
+import type { Clock } from "../base/clock.ts";
+import type { RaftNode } from "../consensus/runtime/raft-node.ts";
+import type { Figure, NodeMetrics, Sample } from "../observability/node-metrics.ts";
+import type { RotationCounts } from "../rotation/rotation-counts.ts";
+import type { KeyringHolder } from "../services/parts.ts";
+import type { NodeAudit } from "./node-audit.ts";
+import type { NodeCertificates } from "./certificates/live-certificates.ts";
+import type { LinkFigures, NodeRegions } from "./open-regions.ts";
+
+export interface FiguredNode {
+  readonly node: Pick<RaftNode, "status" | "regionClock">;
+  readonly keys: Pick<KeyringHolder, "status">;
+  readonly audit: Pick<NodeAudit, "health">;
+  readonly certificates: Pick<NodeCertificates, "states">;
+  readonly rotations: { readonly counts: RotationCounts | undefined };
+  readonly regions: Pick<NodeRegions, "figures">;
+  readonly clock: Pick<Clock, "now">;
+}
+
+export function addNodeFigures(
+  metrics: Pick<NodeMetrics, "add" | "observeLoopLag">,
+  parts: FiguredNode,
+): void {
+  const figures = [
+    ...raftFigures(parts),
+    ...standingFigures(parts),
+    ...certificateFigures(parts),
+    ...rotationFigures(parts),
+    ...regionFigures(parts),
+    eventLoopDelay(metrics.observeLoopLag),
+  ];
+  for (const figure of figures) metrics.add(figure);
+}
+
+const roles = ["leader", "follower", "candidate"] as const;
+
+function raftFigures({ node }: FiguredNode): readonly Figure[] {
+  const roleNow = (): string => node.status().role.replace("pre_", "");
+  return [
+    gauge("holdfast_raft_role", "1 for the node's current Raft role.", {
+      labels: ["role"],
+      read: () => roles.map((role) => [{ role }, Number(role === roleNow())]),
+    }),
+    gauge("holdfast_raft_has_leader", "Whether the node knows of a leader.", () =>
+      Number(node.status().leader !== undefined),
+    ),
+    gauge("holdfast_raft_term", "The current Raft term.", () => node.status().term),
+    gauge(
+      "holdfast_raft_commit_index",
+      "The index of the last log entry known to be committed.",
+      () => node.status().commitIndex,
+    ),
+    gauge(
+      "holdfast_raft_applied_index",
+      "The index of the last applied log entry.",
+      () => node.status().applied,
+    ),
+    gauge("holdfast_clock_skew_seconds", "A member's clock minus the majority's time.", {
+      labels: ["member"],
+      read: () => [...node.regionClock.skews()].map(([member, ms]) => [{ member }, ms / 1_000]),
+    }),
+  ];
+}
+
+function standingFigures({ node, keys, audit }: FiguredNode): readonly Figure[] {
+  return [
+    gauge("holdfast_sealed", "Whether the node is sealed and rejects API requests.", () =>
+      Number(keys.status().kind === "locked"),
+    ),
+    gauge("holdfast_disk_low", "Whether the node's disk is nearly full.", () =>
+      Number(node.status().space === "low"),
+    ),
+    gauge(
+      "holdfast_audit_writable",
+      "Whether the audit trail is writable; 1 if auditing is off.",
+      () => Number(audit.health()?.isWritable ?? true),
+    ),
+    counter(
+      "holdfast_audit_missed_total",
+      "Audit records that could not be written to the trail.",
+      () => only(audit.health()?.missed ?? 0),
+    ),
+    counter(
+      "holdfast_audit_dropped_total",
+      "Audit records that the stdout or HTTPS sink dropped.",
+      () => only(audit.health()?.dropped ?? 0),
+    ),
+  ];
+}
+
+function certificateFigures({ certificates }: FiguredNode): readonly Figure[] {
+  const labels = ["certificate"];
+  return [
+    gauge("holdfast_certificate_expires_at_seconds", "When the certificate in use expires.", {
+      labels,
+      read: () =>
+        certificates.states().map((each) => [{ certificate: each.use }, each.expiresAt / 1_000]),
+    }),
+    {
+      ...counter("holdfast_certificate_replaced_total", "Certificate reloads that succeeded.", () =>
+        certificates.states().map((each) => [{ certificate: each.use }, each.replaced]),
+      ),
+      labels,
+    },
+    {
+      ...counter(
+        "holdfast_certificate_refused_total",
+        "Certificate reloads that were rejected.",
+        () => certificates.states().map((each) => [{ certificate: each.use }, each.refused]),
+      ),
+      labels,
+    },
+  ];
+}
+
+function rotationFigures({ rotations }: FiguredNode): readonly Figure[] {
+  const read = (pick: (counts: RotationCounts) => number) => (): readonly Sample[] =>
+    rotations.counts === undefined ? [] : only(pick(rotations.counts));
+  return [
+    gauge("holdfast_rotations_due", "Rotations that are due or in progress.", {
+      read: read(({ due }) => due),
+    }),
+    gauge("holdfast_rotations_failed", "Secrets whose newest rotation failed.", {
+      read: read(({ failed }) => failed),
+    }),
+    gauge("holdfast_rotations_overdue", "Rotations that are past their scheduled date.", {
+      read: read(({ overdue }) => overdue),
+    }),
+    gauge(
+      "holdfast_rotations_oldest_overdue_seconds",
+      "How long the oldest overdue rotation has been overdue.",
+      {
+        read: read(({ oldestMs }) => oldestMs / 1_000),
+      },
+    ),
+  ];
+}
+
+function regionFigures({ regions, clock }: FiguredNode): readonly Figure[] {
+  // All are read for the same answer, and the index is walked once.
+  let underWay: Promise<readonly LinkFigures[]> | undefined;
+  const linked = (): Promise<readonly LinkFigures[]> =>
+    (underWay ??= regions.figures().finally(() => {
+      underWay = undefined;
+    }));
+  const read = (pick: (link: LinkFigures) => number | undefined) => async () =>
+    (await linked()).flatMap((link): readonly Sample[] => {
+      const value = pick(link);
+      return value === undefined ? [] : [[{ region: link.region }, value]];
+    });
+  const labels = ["region"];
+  return [
+    gauge("holdfast_region_owed_secrets", "Secrets pending replication to another region.", {
+      labels,
+      read: read(({ owed }) => owed),
+    }),
+    gauge("holdfast_region_failed_secrets", "Secrets whose replica in another region has failed.", {
+      labels,
+      read: read(({ failed }) => failed),
+    }),
+    gauge("holdfast_region_lag_seconds", "The replication lag to another region.", {
+      labels,
+      read: read(({ behindSince = clock.now() }) => (clock.now() - behindSince) / 1_000),
+    }),
+    gauge(
+      "holdfast_region_silent_seconds",
+      "The time since the last contact with another region.",
+      {
+        labels,
+        read: read(({ heardAt }) =>
+          heardAt === undefined ? undefined : (clock.now() - heardAt) / 1_000,
+        ),
+      },
+    ),
+    gauge(
+      "holdfast_region_ready",
+      "Whether another region is ready for failover, with no findings.",
+      {
+        labels,
+        read: read(({ findings }) => findings && Number(findings.length === 0)),
+      },
+    ),
+    gauge(
+      "holdfast_region_readiness_findings",
+      "Readiness findings that would affect a failover to a region.",
+      {
+        labels: ["region", "kind"],
+        read: async () =>
+          (await linked()).flatMap(({ region, findings = [] }) =>
+            findings.map(({ kind, count }): Sample => [{ region, kind }, count]),
+          ),
+      },
+    ),
+  ];
+}
+
+function only(value: number): readonly Sample[] {
+  return [[{}, value]];
+}
+
+function gauge(
+  name: string,
+  help: string,
+  how: (() => number) | Pick<Figure, "labels" | "read">,
+): Figure {
+  const read = typeof how === "function" ? { read: () => only(how()) } : how;
+  return { name, help, kind: "gauge", ...read };
+}
+
+function counter(name: string, help: string, read: Figure["read"]): Figure {
+  return { name, help, kind: "counter", read };
+}
+
+// How late the node's event loop is: every request waits for as long. Reading it resets nothing,
+// so any number of scrapers see the same.
+
+const resolutionMs = 10;
+const quantiles = [0.5, 0.99, 0.999, 1] as const;
+
+/** Samples from now until the process ends. `onSample` is given each delay in milliseconds. */
+export function eventLoopDelay(onSample: (ms: number) => void, windowMs = 60_000): Figure {
+  // Both get every sample, and they are emptied in turn: the older covers one to two windows.
+  let [older, newer] = [createHistogram(), createHistogram()];
+  let sampledAt = performance.now();
+  let swappedAt = sampledAt;
+  setInterval(() => {
+    const now = performance.now();
+    const lateMs = Math.max(now - sampledAt - resolutionMs, 0);
+    sampledAt = now;
+    if (now - swappedAt >= windowMs) {
+      swappedAt = now;
+      older.reset();
+      [older, newer] = [newer, older];
+    }
+    // In microseconds; a histogram takes positive integers only.
+    const value = Math.max(Math.round(lateMs * 1_000), 1);
+    older.record(value);
+    newer.record(value);
+    onSample(lateMs);
+  }, resolutionMs).unref();
+  return {
+    name: "holdfast_event_loop_delay_seconds",
+    help: "Event loop lag by quantile, over the last one to two minutes.",
+    kind: "gauge",
+    labels: ["quantile"],
+    read: () =>
+      quantiles.map((quantile): Sample => [
+        { quantile: String(quantile) },
+        older.percentile(quantile * 100) / 1e6,
+      ]),
+  };
+}

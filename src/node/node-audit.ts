@@ -1,0 +1,274 @@
+// The audit trail of a running node: its files, its other sinks, the audit gate, and the events
+// that the node records about itself.
+import { ConfigurationError } from "../base/configuration-error.ts";
+import type { AuditSink } from "../audit/audit-sinks.ts";
+import { AuditTrail, type TrailHealth } from "../audit/audit-trail.ts";
+import type { ChainHead } from "../audit/chain.ts";
+import { CollectorSink } from "../audit/audit-sinks.ts";
+import { httpsPost } from "../audit/audit-sinks.ts";
+import { serviceEvent, type ServiceEventParts } from "../audit/audit-event.ts";
+import { streamSink } from "../audit/audit-sinks.ts";
+import { openTrailFolder } from "../audit/trail-writer.ts";
+import type { TrailSigner } from "../audit/trail-signature.ts";
+import { later, type Clock } from "../base/clock.ts";
+import type { Entropy } from "../base/entropy.ts";
+import { maxFileBytes, readTextFile } from "../base/text-file.ts";
+import { certificatesIn } from "../crypto/certificate-text.ts";
+import type { StateView } from "../machine/state-view.ts";
+import type { Log } from "../observability/log.ts";
+import type { NodeTrail, KeyringHolder } from "../services/parts.ts";
+import type { NodeCertificates } from "./certificates/live-certificates.ts";
+import type { Configuration } from "./config/config.ts";
+import { AuditGate } from "../api/audit-gate.ts";
+import type { NodeId } from "../base/ids.ts";
+import { members, type Configuration as Membership } from "../raft/configuration.ts";
+
+export interface NodeAudit extends NodeTrail {
+  readonly gate: AuditGate;
+  /** Called when something has moved on: tells what the node did by itself. Cheap. */
+  poll(node: AuditedNode, keys: Pick<KeyringHolder, "status">): void;
+  /** Told of what the node's operator asked for, and whether it was done. */
+  readonly tellOrder: (order: string, outcome: "done" | "refused") => void;
+  /** The last record that is on the disk; nothing when there is no trail. */
+  readonly head: () => ChainHead | undefined;
+  /** Nothing when there is no trail. */
+  readonly health: () => TrailHealth | undefined;
+  /** Writes down what the region had committed of the trail. Refuses `audit_unavailable`. */
+  readonly recall: (committed: ChainHead) => Promise<void>;
+  /** Signs all that is on the disk, if there is a trail. */
+  readonly sign: (signer: TrailSigner, appliedIndex: number) => Promise<void>;
+  /** Writes what waits. Nothing is recorded any more. */
+  close(): Promise<void>;
+}
+
+interface AuditedNode {
+  status(): { readonly role: string; readonly term: number };
+  readonly view: Pick<StateView, "keyring" | "configuration">;
+}
+
+interface NodeAuditDeps {
+  readonly configuration: Configuration;
+  readonly certificates: Pick<NodeCertificates, "server" | "peer">;
+  readonly log: Log;
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+}
+
+/** Throws `ConfigurationError` when the trail cannot be written where it is to be. */
+export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
+  const { configuration, clock, entropy } = deps;
+  const { region, account, nodeId } = configuration;
+  const home = { region, account, nodeId, clock, uuid: () => entropy.uuid() };
+  const trail = configuration.audit.enabled ? await openTrail(deps, home) : undefined;
+  const tell: NodeTrail["tell"] = (...event) => {
+    trail?.record(serviceEvent(home, ...event));
+  };
+  const events = new NodeEvents(tell);
+  tell("StartNode");
+  tellOfCertificates(deps, tell);
+  const gate = new AuditGate({ region, account, clock, entropy, trail: trail ?? nowhere });
+  return {
+    gate,
+    poll: (node, keys) => {
+      const { role, term } = node.status();
+      events.poll({ role, term, isOpen: keys.status().kind === "open", view: node.view });
+    },
+    tell,
+    tellFirst: async (name, each) => {
+      if (trail === undefined) return;
+      await Promise.all(each.map((told) => trail.recordFirst(serviceEvent(home, name, told))));
+    },
+    recorded: gate.recorded.bind(gate),
+    tellOrder: (order, outcome) => {
+      tell("OperateNode", { order, outcome });
+    },
+    head: () => trail?.head,
+    health: () => trail?.health,
+    recall: async (committed) => trail?.recall(committed),
+    sign: async (signer, appliedIndex) => trail?.sign(signer, appliedIndex),
+    close: async () => {
+      tell("StopNode");
+      await trail?.close();
+    },
+  };
+}
+
+function tellOfCertificates({ certificates }: NodeAuditDeps, tell: NodeTrail["tell"]): void {
+  const fingerprints = (pem: string) => certificatesIn(pem).map((each) => each.fingerprint256);
+  for (const use of ["server", "peer"] as const) {
+    certificates[use].onReplaced?.(() => {
+      const [certificate] = fingerprints(certificates[use].cert);
+      const authorities = use === "peer" ? fingerprints(certificates.peer.ca) : [];
+      tell("ReplaceCertificate", { use, certificate, authorities });
+    });
+  }
+}
+
+/** For a node that is told to keep no trail. */
+const nowhere = {
+  isWritable: true,
+  record: () => undefined,
+  recordFirst: () => Promise.resolve(),
+  miss: () => undefined,
+};
+
+async function openTrail(
+  deps: NodeAuditDeps,
+  home: ServiceEventParts & Pick<NodeAuditDeps, "clock">,
+): Promise<AuditTrail> {
+  const { configuration, log } = deps;
+  const { audit, dataDir } = configuration;
+  const directory = audit.directory ?? `${dataDir}-audit`;
+  const mebibyte = 1_048_576;
+  try {
+    return await AuditTrail.open({
+      ...home,
+      folder: await openTrailFolder(directory),
+      fileBytes: audit.fileMiB * mebibyte,
+      keptBytes: audit.keptMiB * mebibyte,
+      sinks: sinksOf(deps),
+      later,
+      onFileChanged: (error) => {
+        log.error("The open audit file changed: the trail continues in a new file", { error });
+      },
+      onDisk: (disk, error) => {
+        if (disk === "whole") log.notice("The audit trail is writable again");
+        else {
+          log.error(
+            "The audit trail cannot be written: reads of values and all writes fail until its disk recovers",
+            { error },
+          );
+        }
+      },
+    });
+  } catch (error) {
+    if (!(error instanceof Error && "code" in error)) throw error;
+    throw new ConfigurationError(
+      `Cannot write the audit trail to ${directory} (${String(error.code)}): set audit.directory ` +
+        "to a writable directory",
+      { cause: error },
+    );
+  }
+}
+
+function sinksOf({ configuration, log, clock, entropy }: NodeAuditDeps): readonly AuditSink[] {
+  const { stdout, https } = configuration.audit;
+  const warnings = { log, clock };
+  const sinks = stdout ? [warnOfDrops(streamSink(process.stdout), "stdout", warnings)] : [];
+  if (https === undefined) return sinks;
+  const post = httpsPost({
+    url: https.url,
+    ca: textOf("audit.https.caFile", https.caFile),
+    token: textOf("audit.https.tokenFile", https.tokenFile)?.trim(),
+  });
+  const draw = (): number => entropy.below(1_000) / 1_000;
+  const collector = new CollectorSink({ post, later, draw });
+  return [...sinks, warnOfDrops(collector, "https", warnings)];
+}
+
+function textOf(field: string, path: string | undefined): string | undefined {
+  if (path === undefined) return undefined;
+  try {
+    return readTextFile(path, maxFileBytes.certificates);
+  } catch (error) {
+    throw new ConfigurationError(`${field} names ${path}, which cannot be read`, { cause: error });
+  }
+}
+
+// What a node does by itself, and who is in its region, as its audit trail tells it: seen from how
+// the node stands, each time that something has moved on.
+
+interface NodeStanding {
+  readonly role: string;
+  readonly term: number;
+  /** Whether this node can open the region's keys. */
+  readonly isOpen: boolean;
+  readonly view: Pick<StateView, "keyring" | "configuration">;
+}
+
+export class NodeEvents {
+  readonly #tell: NodeTrail["tell"];
+  #before: Omit<NodeStanding, "view"> | undefined;
+  #members: Membership | undefined;
+  #hadKeys: boolean | undefined;
+
+  constructor(tell: NodeTrail["tell"]) {
+    this.#tell = tell;
+  }
+
+  /** Cheap when there is nothing to tell. */
+  poll({ view, ...now }: NodeStanding): void {
+    const before = this.#before;
+    this.#before = now;
+    const { role, term, isOpen } = now;
+    const isLeader = role === "leader";
+    const isNewLeader = isLeader && (before?.role !== role || before.term !== term);
+    if (isNewLeader) this.#tell("BecomeLeader", { term });
+    // Keys are made by a leader, once in the life of a region.
+    if (this.#hasNewKeys(view) && isLeader) this.#tell("CreateKeyring");
+    if (isOpen && before?.isOpen !== true) this.#tell("UnsealNode");
+    this.#pollMembers(view.configuration());
+  }
+
+  #hasNewKeys(view: NodeStanding["view"]): boolean {
+    if (this.#hadKeys === true) return false;
+    const isFirstLook = this.#hadKeys === undefined;
+    this.#hadKeys = view.keyring() !== undefined;
+    return this.#hadKeys && !isFirstLook;
+  }
+
+  /** Every node tells of them: whoever lets a node in cannot hide it from the other trails. */
+  #pollMembers(now: Membership): void {
+    const before = this.#members;
+    if (before === now) return;
+    this.#members = now;
+    if (before === undefined) return;
+    const known = members(before);
+    const present = members(now);
+    for (const nodeId of present) {
+      if (!known.has(nodeId)) this.#tell("AddNode", { nodeId, standing: standingIn(now, nodeId) });
+      else if (before.learners.has(nodeId) && !now.learners.has(nodeId)) {
+        this.#tell("PromoteNode", { nodeId });
+      }
+    }
+    for (const nodeId of known) if (!present.has(nodeId)) this.#tell("RemoveNode", { nodeId });
+  }
+}
+
+function standingIn({ learners }: Membership, node: NodeId): "learner" | "voter" {
+  return learners.has(node) ? "learner" : "voter";
+}
+
+const restMs = 60_000;
+
+export function warnOfDrops(
+  sink: AuditSink,
+  name: string,
+  { log, clock }: { readonly log: Pick<Log, "warn">; readonly clock: Pick<Clock, "monotonicMs"> },
+): AuditSink {
+  let told = 0;
+  let toldAtMs = -Infinity;
+  const look = (): void => {
+    const now = clock.monotonicMs();
+    if (sink.dropped === told || now - toldAtMs < restMs) return;
+    told = sink.dropped;
+    toldAtMs = now;
+    log.warn("An audit sink dropped records; they are still in the audit files", {
+      reason: `${name}: ${told} since the start`,
+    });
+  };
+  return {
+    offer: (lines, count) => {
+      sink.offer(lines, count);
+      look();
+    },
+    get dropped() {
+      return sink.dropped;
+    },
+    close: async () => {
+      await sink.close();
+      toldAtMs = -Infinity;
+      look();
+    },
+  };
+}

@@ -1,0 +1,356 @@
+// The offline audit commands: search, follow and verify a trail's files.
+import { readdirSync, existsSync, statSync } from "node:fs";
+import { open, readFile } from "node:fs/promises";
+import { join, basename, dirname, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import type { AuditEvent } from "../../audit/audit-event.ts";
+import { recordLines } from "../../audit/chain.ts";
+import type {
+  SearchAuditOrder,
+  FollowAuditOrder,
+  VerifyAuditOrder,
+} from "../../contract/local/offline-order.ts";
+import { closestWord } from "../../base/closest-word.ts";
+import { printErr, printOut } from "../../base/terminal.ts";
+import { OfflineRefusal, type Report, type Fact } from "./report.ts";
+import { filesOfNode, parseTrailFileName, trailFileName } from "../../audit/trail-files.ts";
+import type { IsSigned } from "../../audit/trail-signature.ts";
+import {
+  verifyTrail,
+  type VerifiedTrail,
+  type TrailText,
+  type VerifyOptions,
+} from "../../audit/verify-trail.ts";
+import { isSignedBy } from "../../crypto/curve-keys.ts";
+
+type FoundEvent = Readonly<Record<string, unknown>> & AuditEvent;
+
+/** The newest that match, of all nodes together, in the order of their time. */
+export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
+  const isWanted = conditionOf(order);
+  const files = findTrails(order.paths).flatMap((trail) => trail.files);
+  let found: readonly FoundEvent[] = [];
+  let count = 0;
+  const actions = new Set<string>();
+  for (const file of files) {
+    const events = [...eventsIn(await file.read())];
+    for (const { eventName } of events) actions.add(eventName);
+    const matching = events.filter(isWanted);
+    count += matching.length;
+    found = newest([...found, ...matching], order.limit);
+  }
+  if (order.action !== undefined) warnIfAbsent(order.action, actions);
+  const left = count - found.length;
+  return {
+    facts: [
+      ["found", "Found", count],
+      ...(left === 0 ? [] : [["older", "Older records not shown", left] as const]),
+    ],
+    lists: { records: found },
+    ...(found.length === 0 ? {} : { text: found.map(lineOf).join("\n") }),
+  };
+}
+
+/** Policies write an action with its service, and in any letter case. */
+function plainAction(action: string): string {
+  return action.slice(action.indexOf(":") + 1).toLowerCase();
+}
+
+function warnIfAbsent(action: string, present: ReadonlySet<string>): void {
+  const wanted = plainAction(action);
+  const closest = closestWord(wanted, present);
+  if (closest === undefined || closest.toLowerCase() === wanted) return;
+  printErr(`Warning: no record has the action ${action}. Did you mean ${closest}?\n`);
+}
+
+/** What is no record is for `audit verify` to tell. */
+function* eventsIn(file: Uint8Array): Generator<FoundEvent> {
+  for (const { text } of recordLines(file)) {
+    try {
+      yield JSON.parse(text) as FoundEvent;
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+    }
+  }
+}
+
+function newest(events: readonly FoundEvent[], limit: number): readonly FoundEvent[] {
+  const inOrder = [...events].sort((one, other) => compare(one.eventTime, other.eventTime));
+  return inOrder.slice(Math.max(0, inOrder.length - limit));
+}
+
+function compare(one: string, other: string): number {
+  if (one === other) return 0;
+  return one < other ? -1 : 1;
+}
+
+function conditionOf(order: SearchAuditOrder): (event: AuditEvent) => boolean {
+  const { principal = "", secret, action, since = "", until = "~" } = order;
+  return (event) => {
+    const { eventTime, eventName, userIdentity } = event;
+    const { arn = "", accessKeyId = "" } = userIdentity;
+    return (
+      eventTime >= since &&
+      eventTime < until &&
+      (action === undefined || eventName.toLowerCase() === plainAction(action)) &&
+      (arn.includes(principal) || accessKeyId.includes(principal)) &&
+      (secret === undefined || secretsOf(event).some((name) => name.includes(secret)))
+    );
+  };
+}
+
+function secretsOf(event: AuditEvent): readonly string[] {
+  const { requestParameters, additionalEventData, resources = [] } = event;
+  const { secretId, name, secretIdList } = requestParameters ?? {};
+  const asked = [secretId, name, secretIdList, additionalEventData?.["SecretId"]].flat();
+  return [...asked.filter((id) => typeof id === "string"), ...resources.map(({ ARN }) => ARN)];
+}
+
+/** A record for people. */
+function lineOf(event: AuditEvent): string {
+  const { eventTime, eventName, sourceIPAddress, errorCode = "" } = event;
+  const { arn, type } = event.userIdentity;
+  const who = arn ?? type;
+  const { decisionId = "" } = event.additionalEventData ?? {};
+  const why = `${errorCode} ${String(decisionId)}`.trimEnd();
+  return [eventTime, eventName, who, secretsOf(event)[0] ?? "-", sourceIPAddress, why]
+    .map(printable)
+    .join("  ")
+    .trimEnd();
+}
+
+/** What callers wrote goes to a terminal. */
+function printable(text: string): string {
+  return text.replace(/[^\x20-\x7e]/g, "?");
+}
+
+const lookMs = 250;
+/** Read at a time: a trail may have grown by much while nobody looked. */
+const readBytes = 1_048_576;
+const newline = 0x0a;
+
+/** Resolves when nobody looks any more. */
+export async function followAudit(
+  { paths, limit }: FollowAuditOrder,
+  form: "json" | "text",
+): Promise<undefined> {
+  let isEnded = false;
+  const end = (): void => {
+    isEnded = true;
+  };
+  process.once("SIGINT", end);
+  // Such as `| head`, which has seen enough.
+  process.stdout.on("error", end);
+  // Nor is anybody there to see it when the command line was killed.
+  const parent = process.ppid;
+  await follow({ paths, limit, isEnded: () => isEnded || process.ppid !== parent }, (event) => {
+    void printOut(`${form === "json" ? JSON.stringify(event) : lineOf(event)}\n`);
+  });
+}
+
+interface Following extends Pick<FollowAuditOrder, "paths" | "limit"> {
+  readonly isEnded: () => boolean;
+}
+
+/** Throws `OfflineRefusal` where there is no trail. */
+export async function follow(
+  { paths, limit, isEnded }: Following,
+  show: (event: FoundEvent) => void,
+): Promise<void> {
+  const trails = findTrails(paths).map((found) => new GrowingTrail(found.folder, found.nodeId));
+  let before: readonly FoundEvent[] = [];
+  for (const trail of trails) {
+    for await (const event of trail.added()) before = newest([...before, event], limit);
+  }
+  before.forEach(show);
+  while (!isEnded()) {
+    for (const trail of trails) for await (const event of trail.added()) show(event);
+    await pause(lookMs);
+  }
+}
+
+/** The trail of one node, and how far it was read. */
+class GrowingTrail {
+  readonly #folder: string;
+  readonly #nodeId: string;
+  /** Of the file that is read; 0 before the first. */
+  #number = 0;
+  #offset = 0;
+
+  /** Begins with the last two files: what is older is for a search. */
+  constructor(folder: string, nodeId: string) {
+    this.#folder = folder;
+    this.#nodeId = nodeId;
+    this.#number = this.#numbers().at(-3) ?? 0;
+    this.#offset = Infinity;
+  }
+
+  /** What was written since the last time. */
+  async *added(): AsyncGenerator<FoundEvent> {
+    for (;;) {
+      // Seen before the last look into the file that is before it: nothing comes after that.
+      const next = this.#next();
+      if (this.#offset < Infinity) yield* this.#rest();
+      if (next === undefined) return;
+      this.#number = next;
+      this.#offset = 0;
+    }
+  }
+
+  /** The number of the file after the one that is read. */
+  #next(): number | undefined {
+    return this.#numbers().find((number) => number > this.#number);
+  }
+
+  #numbers(): readonly number[] {
+    const names = filesOfNode(this.#nodeId, readdirSync(this.#folder));
+    return names.map((name) => parseTrailFileName(name)?.number ?? 0);
+  }
+
+  async *#rest(): AsyncGenerator<FoundEvent> {
+    const name = trailFileName({ nodeId: this.#nodeId, number: this.#number });
+    const file = await open(join(this.#folder, name));
+    try {
+      const bytes = new Uint8Array(readBytes);
+      for (;;) {
+        const { bytesRead } = await file.read(bytes, 0, readBytes, this.#offset);
+        const whole = bytes.subarray(0, bytes.lastIndexOf(newline, bytesRead - 1) + 1);
+        if (bytesRead === 0 || whole.length === 0) return;
+        this.#offset += whole.length;
+        yield* eventsIn(whole);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+}
+
+// Proves audit trails: every record follows the one before it, and what the region has committed of
+// them is there.
+
+/** Throws `OfflineRefusal` with the first thing that is wrong in each trail. */
+export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
+  const { paths, heads, notAsked = "it was not contacted", publicKey } = order;
+  const isSigned = publicKey === undefined ? undefined : signedBy(publicKey);
+  const verified: (readonly [FoundTrail, VerifiedTrail])[] = [];
+  for (const trail of findTrails(paths)) {
+    const own = heads?.filter(({ nodeId }) => nodeId === trail.nodeId);
+    verified.push([trail, await verifyTrail({ ...trail, isSigned, ...(own && { heads: own }) })]);
+  }
+  const problems = verified.flatMap(([{ nodeId }, { problem }]) => {
+    if (problem === undefined) return [];
+    const { file, line, sentence } = problem;
+    const place = file === undefined ? "" : `${file}, line ${line ?? 0}: `;
+    return [`The trail of ${nodeId} failed verification: ${place}${sentence}`];
+  });
+  if (problems.length > 0) throw new OfflineRefusal(problems.join("\n"));
+  const compared = heads === undefined ? `not compared: ${notAsked}` : "as committed";
+  return {
+    facts: [
+      ["heads", "With the region", compared],
+      ["publicKey", "Signed by", publicKey ?? "not checked: the region's key is not known"],
+      ...elsewhere(verified, heads),
+      ...verified.flatMap(factsOf),
+    ],
+    lists: { trails: verified.map(listed) },
+    text: "The trail is complete and unmodified.",
+  };
+}
+
+function factsOf([{ nodeId, files, extent }, { records, first, signedSeq }]: readonly [
+  FoundTrail,
+  VerifiedTrail,
+]): readonly Fact[] {
+  const signed = signedSeq === 0 ? "" : `, signed up to record ${signedSeq}`;
+  const begun = first === undefined || first.seq === 1 ? "" : `, none before record ${first.seq}`;
+  const later = extent === "older" ? ", later files not checked" : "";
+  const counted = `${records} records in ${files.length} files`;
+  return [[nodeId, nodeId, `${counted}${begun}${signed}${later}`]];
+}
+
+/** Whose trails the region knows, and nobody has named here. */
+function elsewhere(
+  verified: readonly (readonly [FoundTrail, VerifiedTrail])[],
+  heads: VerifyAuditOrder["heads"] = [],
+): readonly Fact[] {
+  const looked = new Set(verified.map(([{ nodeId }]) => nodeId));
+  const others = new Set(heads.map(({ nodeId }) => nodeId).filter((nodeId) => !looked.has(nodeId)));
+  return others.size === 0 ? [] : [["notNamed", "Not checked", [...others].sort().join(", ")]];
+}
+
+/** Throws `OfflineRefusal` for what is no key. */
+function signedBy(publicKey: string): IsSigned {
+  if (!/^[0-9a-f]{64}$/.test(publicKey)) {
+    throw new OfflineRefusal(`"${publicKey}" is not a public key: expected 64 hexadecimal digits`);
+  }
+  const key = Uint8Array.from(Buffer.from(publicKey, "hex"));
+  return (message, signature) => isSignedBy(key, message, signature);
+}
+
+function listed([{ nodeId, files }, trail]: readonly [FoundTrail, VerifiedTrail]): Readonly<
+  Record<string, unknown>
+> {
+  const { records, first, last, signedSeq } = trail;
+  return {
+    nodeId,
+    files: files.length,
+    records,
+    chainId: last?.chainId,
+    firstSeq: first?.seq,
+    lastSeq: last?.seq,
+    lastHash: last?.hash,
+    signedSeq,
+  };
+}
+
+interface FoundTrail {
+  readonly nodeId: string;
+  readonly folder: string;
+  /** The oldest first. */
+  readonly files: readonly TrailText[];
+  /** `part`: single files were named. `older`: and the newest there is not among them. */
+  readonly extent: VerifyOptions["extent"];
+}
+
+/**
+ * One trail for each node that has files there. Throws `OfflineRefusal` for a path without any: a
+ * trail that is gone as a whole is gone.
+ */
+function findTrails(paths: readonly string[]): readonly FoundTrail[] {
+  const named = paths.map(namedBy);
+  const folders = new Set(named.map(({ folder }) => folder));
+  return [...folders].flatMap((folder) => {
+    const here = named.filter((each) => each.folder === folder);
+    const names = [...new Set(here.flatMap((each) => each.names))];
+    return trailsIn({ folder, names, isFolder: here.some(({ isFolder }) => isFolder) });
+  });
+}
+
+interface NamedFiles {
+  readonly folder: string;
+  readonly names: readonly string[];
+  readonly isFolder: boolean;
+}
+
+function namedBy(path: string): NamedFiles {
+  if (!existsSync(path)) throw new OfflineRefusal(`${path} does not exist`);
+  const isFolder = statSync(path).isDirectory();
+  const names = isFolder ? readdirSync(path) : [basename(path)];
+  if (names.every((name) => parseTrailFileName(name) === undefined)) {
+    throw new OfflineRefusal(
+      `There is no audit trail in ${path}: its files are called audit-NODE-NUMBER.jsonl`,
+    );
+  }
+  return { folder: resolve(isFolder ? path : dirname(path)), names, isFolder };
+}
+
+function trailsIn({ folder, names, isFolder }: NamedFiles): readonly FoundTrail[] {
+  const nodes = new Set(names.flatMap((name) => parseTrailFileName(name)?.nodeId ?? []));
+  return [...nodes].sort().map((nodeId) => {
+    const own = filesOfNode(nodeId, names);
+    const files = own.map((name) => ({ name, read: () => readFile(join(folder, name)) }));
+    if (isFolder) return { nodeId, folder, files, extent: "whole" };
+    const newest = filesOfNode(nodeId, readdirSync(folder)).at(-1);
+    return { nodeId, folder, files, extent: own.at(-1) === newest ? "part" : "older" };
+  });
+}

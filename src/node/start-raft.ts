@@ -1,0 +1,225 @@
+// Starts the node's Raft member, and logs its events. With an empty data directory it bootstraps or
+// joins a region, as configured. A node configured for neither has lost its data, and must not
+// restart as if it never had any.
+import { randomInt } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
+import { ConfigurationError } from "../base/configuration-error.ts";
+import type { Clock } from "../base/clock.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
+import { joinRegion, type KnownPeers } from "../consensus/membership/join-region.ts";
+import { NodeRemovedError } from "../consensus/membership/region-membership.ts";
+import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
+import type { Log } from "../observability/log.ts";
+import { votersOnly, type Configuration as Members } from "../raft/configuration.ts";
+import { holdsData } from "../storage/floor-file.ts";
+import type { Configuration } from "./config/config.ts";
+import { systemEntropy } from "../base/entropy.ts";
+import { compactionLimits } from "../consensus/runtime/compaction.ts";
+import { RaftNode } from "../consensus/runtime/raft-node.ts";
+import { ownFeatureLevel } from "../machine/feature-level.ts";
+import { diskSizeAt, type SpaceSettings } from "../storage/disk-space.ts";
+import { markOfLimits } from "./config/sections.ts";
+import type { NodeContext } from "./assembly.ts";
+import { LruCache } from "../base/lru-cache.ts";
+import type { RecoveryWindowsDeps } from "../services/upkeep/recovery-windows.ts";
+
+interface Beginning {
+  /** Who counts when the data is new. */
+  readonly founders: Members;
+  /** Where others are, as far as the data does not know better. */
+  readonly peers: KnownPeers;
+}
+
+export interface StartDeps {
+  readonly configuration: Configuration;
+  readonly certificates: PeerCertificates;
+  readonly log: Log;
+  readonly clock: Clock;
+}
+
+/**
+ * Resolves when the node may open its data: at once, or when its region has let it in.
+ *
+ * Throws `ConfigurationError` when it is told neither to found nor to join, or when its ticket is
+ * refused for certain; `NodeRemovedError` when its id is used up.
+ */
+export async function foundOrJoin(deps: StartDeps): Promise<Beginning> {
+  const { configuration, log, clock } = deps;
+  const { start, dataDir, nodeId, lastSeen } = configuration;
+  // Data that was begun and not finished is made anew from this.
+  const founders = votersOnly(start?.kind === "found" ? [nodeId] : []);
+  if (holdsData(dataDir)) {
+    return { founders, peers: lastSeen.map(({ id, peer }) => ({ id, address: peer })) };
+  }
+  if (start === undefined) {
+    throw new ConfigurationError(
+      `The data directory ${dataDir} is empty, and the configuration does not say how to start. ` +
+        'A node that lost its data must join under a new ID: run "holdfast cluster add". To bootstrap ' +
+        'a new region, set "start": {"kind": "found", "until": "..."}',
+    );
+  }
+  if (start.kind === "found") {
+    requireTimely(configuration, start.until, clock.now());
+    log.notice("Bootstrapping a new region");
+    return { founders, peers: [] };
+  }
+  log.notice("Joining the region");
+  return { founders, peers: await join(deps, start) };
+}
+
+/** A region that is there already must not be founded once more, by a node that lost its data. */
+function requireTimely({ dataDir }: Configuration, until: string | undefined, now: number): void {
+  if (until !== undefined && now < Date.parse(until)) return;
+  const problem = until === undefined ? "has no deadline" : `expired at ${until}`;
+  throw new ConfigurationError(
+    `The data directory ${dataDir} is empty, and the setting to bootstrap a region ${problem}. A ` +
+      'node that lost its data must join under a new ID: run "holdfast cluster add". If the region ' +
+      'does not exist yet, set "until" in "start" to a time in the future',
+  );
+}
+
+async function join(
+  { configuration, certificates, log, clock }: StartDeps,
+  { token, through }: Extract<Configuration["start"], { readonly kind: "join" }>,
+): Promise<KnownPeers> {
+  const { clusterId, region, nodeId, listen, advertise } = configuration;
+  try {
+    return await joinRegion({
+      identity: { clusterId, region, nodeId },
+      certificates,
+      token,
+      through,
+      addresses: advertise ?? listen,
+      monotonicMs: () => clock.monotonicMs(),
+      deadlineMs: Infinity,
+      pause: (ms) => pause(ms),
+      draw: () => randomInt(1_000) / 1_000,
+      onTrouble: (address, reason) => {
+        log.warn("Failed to join the region; retrying", { address, reason });
+      },
+    });
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error;
+    if (error.refusal.code === "node_removed") throw new NodeRemovedError(nodeId);
+    throw new ConfigurationError(
+      `${nodeId} cannot join ${region}: ${error.message} Get a new join token with "holdfast cluster add"`,
+      { cause: error },
+    );
+  }
+}
+
+type RaftCallbacks = Pick<
+  Parameters<typeof RaftNode.start>[0],
+  "onFatal" | "onProgress" | "isLocked" | "onForwarded"
+>;
+
+export async function startRaft(
+  { configuration, log, clock, metrics, certificates: { peer: certificates } }: NodeContext,
+  callbacks: RaftCallbacks,
+): Promise<RaftNode> {
+  const { clusterId, region, nodeId, listen, advertise } = configuration;
+  const { founders, peers } = await foundOrJoin({ configuration, certificates, log, clock });
+  return RaftNode.start({
+    ...callbacks,
+    ...raftNotices(log),
+    storage: {
+      directory: configuration.dataDir,
+      identity: { clusterId, region, nodeId },
+      founders,
+      now: clock.now(),
+    },
+    peers,
+    listenAddress: listen.peer,
+    addresses: advertise ?? listen,
+    promotion: configuration.promotion,
+    featureLevel: Math.min(configuration.maxFeatureLevel ?? Infinity, ownFeatureLevel),
+    certificates,
+    timing: configuration.raft,
+    compaction: compactionLimits,
+    commonSettings: markOfLimits(configuration.limits),
+    space: { settings: spaceSettings(configuration.disk), sizeAt: diskSizeAt },
+    clock,
+    entropy: systemEntropy,
+    onSynced: metrics.observeSync,
+    onPeerTooLong: () => {
+      metrics.countLimit("peer_message_bytes");
+    },
+  });
+}
+
+function spaceSettings({ reserveMiB, lowSpaceMiB }: Configuration["disk"]): SpaceSettings {
+  return { reserveBytes: reserveMiB * 1_048_576, lowBytes: lowSpaceMiB * 1_048_576 };
+}
+
+type Notices = Pick<
+  Parameters<typeof RaftNode.start>[0],
+  | "onClockBehind"
+  | "onClockSkew"
+  | "onOtherSettings"
+  | "onPeerRefused"
+  | "onInternalError"
+  | "onSpace"
+  | "onHandshakeFailure"
+>;
+
+/** Peers reconnect ten times a second, so each cause is logged once a minute. */
+const repeatAfterMs = 60_000;
+
+function raftNotices(log: Log): Notices {
+  const loggedAt = new LruCache<string, number>(256);
+  return {
+    onHandshakeFailure: (reason) => {
+      const now = performance.now();
+      if (now - (loggedAt.get(reason) ?? -Infinity) < repeatAfterMs) return;
+      loggedAt.set(reason, now);
+      log.warn("A TLS handshake with a peer failed: check tls.peer on both nodes", { reason });
+    },
+    onClockBehind: (ms) => {
+      log.warn(
+        "This node's clock is behind the region's time, which slows until the clock catches up",
+        {
+          reason: `a clock was fast, or this one is slow, by ${Math.round(ms / 1_000)} s`,
+        },
+      );
+    },
+    onClockSkew: (member, skewMs) => {
+      if (skewMs === undefined) {
+        log.notice("A member's clock agrees with the region's again", {
+          reason: `node "${member}"`,
+        });
+        return;
+      }
+      const skew = `${Math.round(Math.abs(skewMs) / 1_000)} s ${skewMs > 0 ? "ahead of" : "behind"}`;
+      log.warn("Clock skew detected; the region follows the time that a majority has reached", {
+        reason: `node "${member}" is ${skew} that time; check time synchronization on all members`,
+      });
+    },
+    onOtherSettings: (node) => {
+      log.warn("The nodes of this region have different limits; the leader's limits apply", {
+        reason: `node "${node}" is configured differently; set the same "limits" on every node`,
+      });
+    },
+    onPeerRefused: (reason) => {
+      log.warn("Rejected a peer connection", { reason });
+    },
+    onInternalError: (error) => {
+      log.error("A request from a peer failed", { error });
+    },
+    onSpace: (space) => {
+      if (space === "low") {
+        log.warn("This node is low on disk space and accepts no new data: free or add space");
+      } else log.notice("This node has disk space again");
+    },
+  };
+}
+
+export function recoveryWindowsOf({ regionClock }: RaftNode, log: Log): RecoveryWindowsDeps {
+  return {
+    isTimeConfirmed: () => regionClock.isConfirmed(),
+    onTimeGap: (ms) => {
+      log.warn("Time passed that no second clock confirms; purges wait that much longer", {
+        reason: `${Math.round(ms / 1_000)} s of downtime, or a step of the clock`,
+      });
+    },
+  };
+}
