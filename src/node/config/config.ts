@@ -9,20 +9,7 @@ import { privateFileFault } from "../../base/private-file.ts";
 import { lineOfField, parseJson, parseYaml } from "../../base/structured-text.ts";
 import { maxFileBytes, readFailure, readTextFile, TextError } from "../../base/text-file.ts";
 import type { FirstStart } from "../../services/access/first-start.ts";
-import {
-  fixLetterCase,
-  auditSection,
-  withSeenPaths,
-  backupSection,
-  withBackupPaths,
-  rotationSection,
-  limitsSection,
-  wholeNumber,
-  tlsSection,
-  unsealSection,
-  watchSection,
-  type UnsealSection,
-} from "./sections.ts";
+import * as sections from "./sections.ts";
 import { firstStartSchema } from "./first-start-schema.ts";
 import { defaultGrpcServer, grpcServers } from "../../transport/grpc/server.ts";
 import { trustedProxiesSection } from "../../api/auth/client-address.ts";
@@ -30,7 +17,7 @@ import { trustedProxiesSection } from "../../api/auth/client-address.ts";
 /** What one node is told at its start. Addresses are `host:port`, paths are absolute. */
 export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
   /** Where the node gets the key that opens the region's keys, in the order they are tried. */
-  readonly unseal: UnsealSection;
+  readonly unseal: sections.UnsealSection;
 };
 
 /** What the file may say, before anything is filled in. */
@@ -121,8 +108,8 @@ export const configurationSchema = z.strictObject({
   members: z
     .never({ error: "is no longer used, because a region stores its membership; remove it" })
     .optional(),
-  tls: tlsSection,
-  unseal: unsealSection
+  tls: sections.tlsSection,
+  unseal: sections.unsealSection
     .optional()
     .describe("Sources of the unseal key, tried in order. Set either this or `rootKeyFile`."),
   rootKeyFile: filePath
@@ -148,26 +135,31 @@ export const configurationSchema = z.strictObject({
   trustedProxies: trustedProxiesSection,
   raft: z
     .strictObject({
-      tickMs: wholeNumber({ from: 5, to: 10_000 })
+      tickMs: sections
+        .wholeNumber({ from: 5, to: 10_000 })
         .default(75)
         .describe("The length of a Raft tick."),
-      electionTicks: wholeNumber({ from: 3, to: 1_000 })
+      electionTicks: sections
+        .wholeNumber({ from: 3, to: 1_000 })
         .default(10)
         .describe("The election timeout, in ticks."),
     })
     .prefault({})
     .describe("Raft timing."),
-  maxFeatureLevel: wholeNumber({ from: 12, to: 1_000 })
+  maxFeatureLevel: sections
+    .wholeNumber({ from: 12, to: 1_000 })
     .optional()
     .describe(
       "Holds the region at this feature level during an upgrade, so that a rollback stays possible.",
     ),
   promotion: z
     .strictObject({
-      lagEntries: wholeNumber({ from: 1, to: 1_000_000 })
+      lagEntries: sections
+        .wholeNumber({ from: 1, to: 1_000_000 })
         .default(1_000)
         .describe("How many log entries the learner may be behind."),
-      stableMs: wholeNumber({ from: 0, to: 3_600_000 })
+      stableMs: sections
+        .wholeNumber({ from: 0, to: 3_600_000 })
         .default(10_000)
         .describe("How long it must stay within that lag."),
     })
@@ -175,24 +167,26 @@ export const configurationSchema = z.strictObject({
     .describe("When the leader promotes a learner to voter."),
   disk: z
     .strictObject({
-      reserveMiB: wholeNumber({ from: 0, to: 1_048_576 })
+      reserveMiB: sections
+        .wholeNumber({ from: 0, to: 1_048_576 })
         .default(64)
         .describe("Space set aside, and released when the disk fills up."),
-      lowSpaceMiB: wholeNumber({ from: 0, to: 1_048_576 })
+      lowSpaceMiB: sections
+        .wholeNumber({ from: 0, to: 1_048_576 })
         .default(256)
         .describe("With less free space than this, writes that add data are rejected."),
     })
     .prefault({})
     .describe("Protection against a full disk. Both sizes are reduced on a small disk."),
-  limits: limitsSection
+  limits: sections.limitsSection
     .prefault({})
     .describe("Rate limits and quotas. Use the same values on every node of a region."),
-  watch: watchSection.prefault({}).describe("Limits on Watch streams."),
-  audit: auditSection.prefault({}).describe("The audit log."),
-  backup: backupSection
+  watch: sections.watchSection.prefault({}).describe("Limits on Watch streams."),
+  audit: sections.auditSection.prefault({}).describe("The audit log."),
+  backup: sections.backupSection
     .optional()
     .describe("Scheduled backups. Give every node the same section; the leader takes them."),
-  rotation: rotationSection
+  rotation: sections.rotationSection
     .prefault({})
     .describe("Where external rotation functions may run. Use the same values on every node."),
   logLevel: z
@@ -347,7 +341,7 @@ function parsedFile<Schema extends z.ZodType>(
 ): z.infer<Schema> {
   const parsed = schema.safeParse(content, { error: describeIssue });
   if (parsed.success) return parsed.data;
-  const fixed = parsed.error.issues.filter((each) => fixLetterCase(content, each));
+  const fixed = parsed.error.issues.filter((each) => sections.fixLetterCase(content, each));
   if (fixed.length > 0) return parsedFile(path, content, schema, text);
   // A misspelled key also makes the right one missing, and is the better hint.
   const { issues } = parsed.error;
@@ -410,8 +404,8 @@ function withAbsolutePaths(configuration: ParsedFile, folder: string): Configura
   return {
     ...configuration,
     dataDir: seen(configuration.dataDir),
-    audit: withSeenPaths(configuration.audit, seen),
-    ...(configuration.backup && { backup: withBackupPaths(configuration.backup, seen) }),
+    audit: sections.withSeenPaths(configuration.audit, seen),
+    ...(configuration.backup && { backup: sections.withBackupPaths(configuration.backup, seen) }),
     ...(rootKeyFile === undefined ? {} : { rootKeyFile: seen(rootKeyFile) }),
     ...(operatorSocket === undefined ? {} : { operatorSocket: seen(operatorSocket) }),
     unseal: unsealSources(configuration).map((source) =>
@@ -427,7 +421,7 @@ function withAbsolutePaths(configuration: ParsedFile, folder: string): Configura
   };
 }
 
-function unsealSources({ unseal, rootKeyFile }: ParsedFile): UnsealSection {
+function unsealSources({ unseal, rootKeyFile }: ParsedFile): sections.UnsealSection {
   if (unseal !== undefined) return unseal;
   return rootKeyFile === undefined ? [] : [{ kind: "key_file", file: rootKeyFile }];
 }
