@@ -163,11 +163,11 @@ export function cancelled(rotation: SecretRotation, now: EpochMs): SecretRotatio
 }
 
 /** A manually written current value counts as a rotation, and ends the one in progress. */
-export function overtaken(rotation: SecretRotation, now: EpochMs): SecretRotation {
+function overtaken(rotation: SecretRotation, now: EpochMs): SecretRotation {
   return scheduled(abandoned(rotation, now), { changedAt: now, now });
 }
 
-export function abandoned(rotation: SecretRotation, now: EpochMs): SecretRotation {
+function abandoned(rotation: SecretRotation, now: EpochMs): SecretRotation {
   const { revision, run } = rotation;
   return { ...rotation, revision: revision + 1, run: given(run, "abandoned", now) };
 }

@@ -275,4 +275,4 @@ function write<Key, Row>(rows: Map<Key, Row>, key: Key, row: Row | undefined): v
 
 // What a region counts before its first command.
 
-export const initialCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };
+const initialCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };

@@ -310,7 +310,7 @@ export interface OverwriteDeps {
 }
 
 /** `requester`: the encoded principal; absent from a release that does not send it. */
-export function mayReplace(
+function mayReplace(
   deps: OverwriteDeps,
   secret: SecretRecord,
   requester: string | undefined,
