@@ -8,9 +8,6 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 
 type Import = readonly [from: string, to: string];
 
-/** Folders that still have cycles. */
-const exceptions = ["cli", "consensus", "rotation", "storage"];
-
 function importsIn(root: string): Import[] {
   return readdirSync(root, { recursive: true, encoding: "utf8" })
     .filter((file) => /\.tsx?$/.test(file) && !file.includes("node_modules"))
@@ -51,10 +48,7 @@ describe("imports between sub-folders", () => {
     const imports = importsIn(join(packageFolder(), "src"));
 
     assert.ok(imports.length > 1000);
-    assert.deepEqual(
-      cyclesIn(imports).filter((line) => !exceptions.includes(line.split("/")[0] ?? "")),
-      [],
-    );
+    assert.deepEqual(cyclesIn(imports), []);
   });
 
   it("are reported when a cycle passes through three folders, loose files included", () => {
