@@ -133,7 +133,7 @@ export interface Account {
 }
 
 /** The same string with the inside of all quotes blanked, so that a search finds only keywords. */
-export function masked(statement: string): string {
+function masked(statement: string): string {
   return statement.replaceAll(
     /`(?:[^`]|``)*`|'(?:[^'\\]|\\.|'')*'/gs,
     (quoted) => `'${"_".repeat(quoted.length - 2)}'`,

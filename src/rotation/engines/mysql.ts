@@ -181,7 +181,7 @@ async function requireWritable(client: MysqlClient, { host, port }: Login): Prom
 }
 
 /** Nothing here is undone when it stops halfway, so the password comes last. */
-export async function setTwin(client: MysqlClient, change: TwinChange): Promise<void> {
+async function setTwin(client: MysqlClient, change: TwinChange): Promise<void> {
   const { username, twin, rights } = change;
   const twins = await accountsOf(client, twin);
   if (twins.length === 0) {

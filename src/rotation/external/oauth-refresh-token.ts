@@ -160,7 +160,7 @@ const requestLimitMs = 20_000;
 const maxReplyBytes = 256 * 1024;
 
 /** Throws `misconfigured`. */
-export function oauthClientFrom(text: string): OAuthClient {
+function oauthClientFrom(text: string): OAuthClient {
   const members = membersIfAny(text);
   if (members === undefined) {
     throw misconfigured(
@@ -184,7 +184,7 @@ export function oauthClientFrom(text: string): OAuthClient {
 }
 
 /** Checks the endpoint against the node's rules, and returns the request without sending it. */
-export async function refreshRequest(
+async function refreshRequest(
   client: OAuthClient,
   rules: HostRules,
 ): Promise<(signal: AbortSignal) => Promise<TokenResponse>> {

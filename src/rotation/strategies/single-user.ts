@@ -202,7 +202,7 @@ const othersMost = 3;
  * between the target and the secret; and then the newest others: what rotations may have set before
  * they were given up, and what worked before people wrote new values by hand.
  */
-export async function* formerLogins(
+async function* formerLogins(
   call: RotationCall,
   rules: LoginRules,
   wanted: Login,
