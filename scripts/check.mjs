@@ -1,7 +1,7 @@
 // The test commands. Mocha schedules the test files; this file orders the stages and adds up
 // their counts.
 import { spawn, spawnSync } from "node:child_process";
-import { existsSync, readFileSync, rmSync, watch } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, watch } from "node:fs";
 import { availableParallelism } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
 
@@ -71,7 +71,12 @@ function buildFor(mochaArgs) {
   const folders = suites.fast.map((pattern) => `dist/test/${pattern.split("*")[0]}`);
   const isUnit = (file) => folders.some((folder) => file.startsWith(folder));
   const areUnits = mochaArgs.filter((arg) => arg.endsWith(".js")).every(isUnit);
-  if (!areUnits || !existsSync("dist/bundled")) return setUp();
+  const changedAt = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+  const generatedAt = changedAt("src/generated/public-contract.ts");
+  const hasNewProto = readdirSync("proto", { recursive: true }).some(
+    (name) => changedAt(`proto/${name}`) > generatedAt,
+  );
+  if (!areUnits || hasNewProto || !existsSync("dist/bundled")) return setUp();
   return install() || runNode(["scripts/compile.mjs"]);
 }
 

@@ -28,18 +28,27 @@ for (const output of folders.flatMap((folder) => filesBelow(join("dist", folder)
   if (!sources.has(output.replace(/\.map$/, ""))) rmSync(output);
 }
 
-// The change time, unlike the modification time, also moves when a file is renamed or restored.
-const changedAt = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
-const toolsChangedAt = Math.max(...[import.meta.filename, "package-lock.json"].map(changedAt));
-const stale = [...sources].filter(
-  ([output, source]) => changedAt(output) <= Math.max(changedAt(source), toolsChangedAt),
+// The change time, unlike the modification time, also moves when a file is renamed or copied.
+const changedAt = (path) => statSync(path).ctimeMs;
+const tools = [import.meta.filename, "package-lock.json"].map(changedAt).join();
+const stampsFile = "dist/.compiled.json";
+const compiled = existsSync(stampsFile) ? JSON.parse(readFileSync(stampsFile, "utf8")) : {};
+const stamps = {};
+await Promise.all(
+  [...sources].map(async ([output, source]) => {
+    const stamp = `${tools},${changedAt(source)}`;
+    try {
+      if (compiled[source] !== stamp || !existsSync(output)) await compile(output, source);
+      stamps[source] = stamp;
+    } catch (error) {
+      console.error(error.message);
+      process.exitCode = 1;
+    }
+  }),
 );
-await Promise.all(stale.map(compile)).catch((error) => {
-  console.error(error.message);
-  process.exitCode = 1;
-});
+writeFileSync(stampsFile, JSON.stringify(stamps));
 
-async function compile([output, source]) {
+async function compile(output, source) {
   mkdirSync(dirname(output), { recursive: true });
   const text = readFileSync(source, "utf8");
   if (!source.endsWith(".ts")) {

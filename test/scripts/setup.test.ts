@@ -94,6 +94,32 @@ describe("the build", function () {
     assert.equal(build(), "generate bundle ");
   });
 
+  it("replaces output that is newer than its source but was made from another", () => {
+    write("src/one.ts", "export const one = 2;");
+    write("dist/src/one.js", "export const one = 1;");
+    build();
+
+    assert.equal(spawnSync(join(project, "node_modules/.bin/holdfast")).stdout.toString(), "2\n");
+  });
+
+  it("compiles `using` so that a loop survives an error that it has caught", () => {
+    write(
+      "test/loop.ts",
+      `for (const round of [1, 2]) {
+        try {
+          using resource = { [Symbol.dispose]() {} };
+          if (round === 1) throw new Error();
+        } catch {
+          console.log("round", round, "failed");
+        }
+      }`,
+    );
+    build();
+
+    const { stdout } = spawnSync(process.execPath, [join(project, "dist/test/loop.js")]);
+    assert.equal(stdout.toString(), "round 1 failed\n");
+  });
+
   it("removes the output of a source that is gone", () => {
     rmSync(join(project, "src/two.ts"));
     build();
