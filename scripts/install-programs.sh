@@ -24,6 +24,9 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/bin/curl ] || missing+=(curl)
 # A reverse proxy in front of both client ports.
 [ -x /usr/sbin/nginx ] || missing+=(nginx-light)
+# The shells that the command line completes in.
+[ -x /usr/bin/zsh ] || missing+=(zsh)
+[ -x /usr/bin/fish ] || missing+=(fish)
 if [ "${#missing[@]}" -gt 0 ]; then
   echo "Installing ${missing[*]}"
   apt-get update -qq

@@ -26,6 +26,11 @@ export class HiddenPrompt implements Disposable {
 
   /** What is typed is not shown. Empty when nothing comes. */
   async ask(question: string): Promise<string> {
+    return (await this.askVerbatim(question)).trim();
+  }
+
+  /** The same, with the white space around it. */
+  async askVerbatim(question: string): Promise<string> {
     process.stderr.write(question);
     this.#isQuiet = true;
     const typed = await this.#line();
@@ -36,7 +41,7 @@ export class HiddenPrompt implements Disposable {
 
   async confirm(question: string): Promise<boolean> {
     process.stderr.write(question);
-    return (await this.#line()) === "yes";
+    return (await this.#line()).trim() === "yes";
   }
 
   [Symbol.dispose](): void {
@@ -45,6 +50,6 @@ export class HiddenPrompt implements Disposable {
 
   async #line(): Promise<string> {
     const next = await this.#lines.next();
-    return next.done === true ? "" : next.value.trim();
+    return next.done === true ? "" : next.value;
   }
 }

@@ -1,6 +1,7 @@
 // JSON and YAML that people write. An error has a line and a column, and never quotes the text,
 // which may hold a credential; the parsers' own messages do.
-import { isMap, isNode, isScalar, isSeq, parseDocument, visit, type Document } from "yaml";
+import { Document, isMap, isNode, isScalar, isSeq, parseDocument, visit } from "yaml";
+import { oneLine } from "./terminal.ts";
 import { positionIn, TextError } from "./text-file.ts";
 
 /** How many nodes the aliases of one anchor may expand to, as the `yaml` package counts them. */
@@ -70,6 +71,21 @@ export function parseYaml(text: string): unknown {
     if (error instanceof TextError) throw error;
     throw new TextError(`its aliases expand to over ${maxAliasCount} nodes, or merge no mapping`);
   }
+}
+
+/** YAML that parsers of 1.1 and 1.2 both read as `value`, also after `printable`. */
+export function yamlText(value: unknown): string {
+  const document = new Document(value, { compat: "yaml-1.1", aliasDuplicateObjects: false });
+  visit(document, {
+    Scalar: (_key, scalar) => {
+      const { value: text } = scalar;
+      // Only double quotes have escapes. "=" and "<<" are types of their own in YAML 1.1.
+      if (typeof text === "string" && (oneLine(text) !== text || /^(=|<<)$/.test(text))) {
+        scalar.type = "QUOTE_DOUBLE";
+      }
+    },
+  });
+  return document.toString({ lineWidth: 0, doubleQuotedAsJSON: true });
 }
 
 /** Each key of a mapping occurs once, and each alias follows its anchor. */

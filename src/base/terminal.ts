@@ -40,6 +40,48 @@ export function printErr(text: string): void {
   write(process.stderr, printable(text)).catch(() => undefined);
 }
 
+/** Writes text in which every part from a user is already escaped, so it may have colours. */
+export function printEscaped(
+  stream: "stdout" | "stderr",
+  text: string,
+): Promise<"written" | "closed"> {
+  const written = write(process[stream], text);
+  return stream === "stdout" ? written : written.catch(() => "closed");
+}
+
+/** Whether the stream is a terminal that understands escape sequences. */
+export function isInteractive(stream: NodeJS.WriteStream): boolean {
+  return stream.isTTY && !["", "dumb"].includes(process.env["TERM"] ?? "");
+}
+
+/** Follows no-color.org. */
+export function hasColour(stream: "stdout" | "stderr"): boolean {
+  return isInteractive(process[stream]) && (process.env["NO_COLOR"] ?? "") === "";
+}
+
+const styleCodes = { bold: 1, red: 31, yellow: 33, cyan: 36 } as const;
+
+/** `text` in a style, if the stream has colour. For `printEscaped`. */
+export function styled(
+  stream: "stdout" | "stderr",
+  style: keyof typeof styleCodes,
+  text: string,
+): string {
+  return hasColour(stream) ? `\u001b[${styleCodes[style]}m${text}\u001b[0m` : text;
+}
+
+let hasStatusLine = false;
+
+/** Replaces the terminal's last line. An empty string or any other output erases it. */
+export function setStatusLine(text: string): void {
+  if (text === "" && !hasStatusLine) return;
+  hasStatusLine = false;
+  // A line that wraps could not be erased.
+  const line = oneLine(text).slice(0, (process.stderr.columns || 80) - 1);
+  void printEscaped("stderr", `\r\u001b[K${line}`);
+  hasStatusLine = text !== "";
+}
+
 /** A failed write is also emitted as an event, which would end the process with a stack trace. */
 function ignore(): void {
   return undefined;
@@ -49,6 +91,7 @@ function write(
   stream: NodeJS.WriteStream,
   content: Uint8Array | string,
 ): Promise<"written" | "closed"> {
+  setStatusLine("");
   if (!stream.listeners("error").includes(ignore)) stream.on("error", ignore);
   return new Promise((resolve, reject) => {
     stream.write(content, (error?: NodeJS.ErrnoException | null) => {

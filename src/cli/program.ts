@@ -2,13 +2,16 @@
 // Commands are declared in commands/, and a file there loads only when the arguments name it.
 import { Command, CommanderError, Option } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
-import { printErr, printOut } from "../base/terminal.ts";
+import { hasColour, printEscaped, styled } from "../base/terminal.ts";
 import type { CliCommand } from "./core/command.ts";
-import { exitCodes, reportFailure, usageMessage } from "./core/errors.ts";
+import { exitCodes, reportFailure, reportUsage } from "./core/errors.ts";
+import { formats } from "./core/output.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
 
 const secret: Loader = () => import("./commands/secret.ts");
+const completion = () => import("./commands/completion.ts");
+const login: Loader = () => import("./commands/login.ts");
 const seal: Loader = () => import("./commands/seal.ts");
 
 /** By help heading: each top-level command's summary, and the file that declares it. */
@@ -17,6 +20,12 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     secret: ["create, read, update and delete secrets", secret],
     rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
     "random-password": ["generate a random password", secret],
+  },
+  "Set up the command line:": {
+    login: ["store an endpoint and a token in a profile", login],
+    logout: ["remove the stored token", login],
+    profile: ["list, choose and delete profiles", login],
+    completion: ["print the completion script for bash, zsh or fish", completion],
   },
   "Control access and encryption:": {
     access: ["manage principals, policies and credentials", () => import("./commands/access.ts")],
@@ -51,18 +60,23 @@ Environment:
   HOLDFAST_ENDPOINT   host:port of one or more nodes, separated by commas
   HOLDFAST_TOKEN      an access token (hft_...) or a session token (hfs_...)
   HOLDFAST_CA_FILE    the CA certificates to trust, in PEM
+  HOLDFAST_PROFILE    the profile for settings that no variable or option gives
 
 Exit codes: 0 success, 1 rejected or incomplete, 2 usage error, 3 no node reachable`;
 
 /** Runs one command line and returns the exit code. */
 export async function runProgram(args: readonly string[]): Promise<number> {
+  if (args[0] === "__complete") {
+    await (await completion()).complete(buildProgram);
+    return exitCodes.success;
+  }
   const program = await buildProgram((name) => args.includes(name));
   let current = program;
   program.hook("preAction", (_program, command) => {
     current = command;
   });
   try {
-    await program.parseAsync(args, { from: "user" });
+    await program.parseAsync(withValuesAttached(program, args), { from: "user" });
     return exitCodes.success;
   } catch (error) {
     if (!(error instanceof CommanderError)) return reportFailure(error, current);
@@ -71,16 +85,33 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   }
 }
 
+/**
+ * Commander looks for global options first, so it would read `--exclude-characters -oO0` as `-o`.
+ * It leaves `--exclude-characters=-oO0` to the subcommand.
+ */
+function withValuesAttached(program: Command, args: readonly string[]): string[] {
+  const attached: string[] = [];
+  let command = program;
+  for (const [at, word] of args.entries()) {
+    const flag = attached.at(-1);
+    const isValue = command.options.some(({ long, required }) => required && long === flag);
+    if (word === "--") return [...attached, ...args.slice(at)];
+    if (isValue && word.startsWith("-o")) attached.splice(-1, 1, `${flag ?? ""}=${word}`);
+    else attached.push(word);
+    if (!isValue) command = command.commands.find((each) => each.name() === word) ?? command;
+  }
+  return attached;
+}
+
 /** A top-level command that is not needed has only its name and summary. */
 export async function buildProgram(isNeeded: (name: string) => boolean): Promise<Command> {
   const program = new Command("holdfast")
     .description("Holdfast, a self-hosted secrets manager with the API of AWS Secrets Manager")
     .version(packageVersion(), undefined, "show the version")
     .addOption(
-      new Option("--output <format>", "the output format")
-        .choices(["table", "json"])
-        .default("table"),
+      new Option("-o, --output <format>", "the output format").choices(formats).default("table"),
     )
+    .option("--profile <profile>", "the profile to use; overrides HOLDFAST_PROFILE")
     .option("--endpoint <host:port>", "the nodes to connect to; overrides HOLDFAST_ENDPOINT")
     .option("--token-file <file>", "read the token from a file; overrides HOLDFAST_TOKEN")
     .option("--ca-file <file>", "the CA certificates; overrides HOLDFAST_CA_FILE")
@@ -108,11 +139,19 @@ function addSubcommands(parent: Command, path: string, declared: readonly CliCom
 /** Commander does not pass its settings on to commands that were added with `addCommand`. */
 function configure(command: Command): void {
   command.commands.forEach(configure);
+  command.configureHelp({
+    styleTitle: (text) => styled("stdout", "bold", text),
+    styleSubcommandTerm: (text) => styled("stdout", "cyan", text),
+    styleOptionTerm: (text) => styled("stdout", "cyan", text),
+  });
+  // Only help is written this way, and it has no text from users.
   command.exitOverride().configureOutput({
-    writeOut: (text) => void printOut(text),
-    writeErr: printErr,
-    outputError: (text, write) => {
-      write(usageMessage(text, command));
+    writeOut: (text) => void printEscaped("stdout", text),
+    writeErr: (text) => void printEscaped("stderr", text),
+    getOutHasColors: () => hasColour("stdout"),
+    getErrHasColors: () => hasColour("stderr"),
+    outputError: (text) => {
+      reportUsage(text, command);
     },
   });
 }

@@ -49,15 +49,19 @@ export class CommandBench implements AsyncDisposable {
     return new CommandBench(region, folder, requests);
   }
 
-  /** Runs one command line; FOLDER in a word is where the files are. */
-  holdfast(line: string | readonly string[], options: RunOptions = {}): Promise<Run> {
-    const words = typeof line === "string" ? line.split(" ") : line;
-    const environment = {
+  /** The variables that connect a command to it. */
+  get environment(): Record<"HOLDFAST_ENDPOINT" | "HOLDFAST_TOKEN" | "HOLDFAST_CA_FILE", string> {
+    return {
       HOLDFAST_ENDPOINT: this.region.endpoint,
       HOLDFAST_TOKEN: token,
       HOLDFAST_CA_FILE: join(this.#folder, "ca.pem"),
-      ...options.environment,
     };
+  }
+
+  /** Runs one command line; FOLDER in a word is where the files are. */
+  holdfast(line: string | readonly string[], options: RunOptions = {}): Promise<Run> {
+    const words = typeof line === "string" ? line.split(" ") : line;
+    const environment = { ...this.environment, ...options.environment };
     this.requests.length = 0;
     return runHoldfast(
       words.map((word) => word.replace("FOLDER", this.#folder)),

@@ -5,8 +5,11 @@ import { join } from "node:path";
 
 export const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
 
-const inTerminal =
+export const inTerminal =
   "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
+
+/** Without the profiles of the user who runs the tests. */
+export const baseEnvironment = { PATH: process.env["PATH"], XDG_CONFIG_HOME: "/nonexistent" };
 
 export interface RunOptions {
   readonly stdin?: string | undefined;
@@ -29,7 +32,7 @@ export async function runHoldfast(
   const prefix = onTerminal === true ? ["python3", "-c", inTerminal] : [];
   const [program = "", ...words] = [...prefix, process.execPath, holdfastProgram, ...args];
   const child = spawn(program, words, {
-    env: { PATH: process.env["PATH"], ...environment },
+    env: { ...baseEnvironment, ...environment },
     stdio: "pipe",
   });
   const stdout: Buffer[] = [];

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { after, before, describe, it } from "mocha";
-import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { fourFreePorts } from "../cli/dev-node.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
 import { isShown, stepsIn } from "../system/readme-walk.ts";
 import { findAwsClis } from "../system/secret-clients.ts";
@@ -23,6 +23,7 @@ const pages = {
   "README.md": 3,
   "docs/getting-started.md": 6,
   "docs/secrets.md": 12,
+  "docs/command-line.md": 9,
   "docs/access-control.md": 15,
   "docs/encryption.md": 7,
 };
@@ -116,12 +117,4 @@ describe("the manual's examples", function () {
 
 function page(path: string): string {
   return readFileSync(join(packageFolder(), path), "utf8");
-}
-
-/** The first of four consecutive ports. */
-async function fourFreePorts(): Promise<number> {
-  for (;;) {
-    const [first = 0, , , last] = await findFreePorts(4);
-    if (last === first + 3) return first;
-  }
 }

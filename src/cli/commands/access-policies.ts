@@ -149,7 +149,8 @@ export const policyCommands = [
         if (failure !== undefined) failures.push(failure);
       }
       const total = `${expectations.length - failures.length} of ${expectations.length} are as expected.`;
-      return { text: [...failures, total].join("\n"), isFailure: failures.length > 0 };
+      const json = { Total: expectations.length, Failures: failures };
+      return { json, text: [...failures, total].join("\n"), isFailure: failures.length > 0 };
     }),
 ];
 

@@ -6,7 +6,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { command, secretArgument } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import { confirmPlan, planOptions, type PlanOptions } from "../core/input.ts";
-import { isoDate, render, reply, type Output } from "../core/output.ts";
+import { isoDate, print, reply, type Output } from "../core/output.ts";
 import { isStandardOutput, saveBackup } from "../local/backup-download.ts";
 import { askOffline, runOffline } from "../local/subprocess.ts";
 import { planRestore, valueOf, type RestoreChoices } from "./backup-restore-plan.ts";
@@ -46,7 +46,7 @@ export const commands = [
         await saveBackup(client.createBackup(), { file, existing }),
       );
       if (!isStandardOutput(file)) return output;
-      printErr(render(output, self));
+      await print(output, self, "stderr");
       return { raw: "" };
     }),
 
@@ -94,10 +94,10 @@ export const commands = [
     .option("--version-id <id>", "the version; the current one by default")
     .option("--stage <label>", "the version's staging label, such as AWSPREVIOUS")
     .option("--value-only", "print only the value, byte for byte")
-    .run(async (file: string, secretId: string, options: ExtractOptions) => {
+    .run(async (file: string, secretId: string, options: ExtractOptions, self: Command) => {
       const version = { versionId: options.versionId, stage: options.stage };
       const order = { file, secretId, version, ...unsealChoiceOf(options) };
-      return extracted(await askOffline({ kind: "extract_secret", ...order }), options);
+      return extracted(await askOffline(self, { kind: "extract_secret", ...order }), options);
     }),
 
   command(
@@ -136,10 +136,10 @@ async function restoreSecret(
   client: HoldfastClient,
   file: string,
   secretId: string,
-  options: RestoreOptions,
+  ...[options, self]: [RestoreOptions, Command]
 ): Promise<Output> {
   const order = { file, secretId, version: "labelled", ...unsealChoiceOf(options) } as const;
-  const secret = await askOffline({ kind: "extract_secret", ...order });
+  const secret = await askOffline(self, { kind: "extract_secret", ...order });
   const { steps, notes } = await planRestore(client, secret, options);
   const { name, arn, backup } = secret;
   const descriptions = steps.map(({ description }) => description);

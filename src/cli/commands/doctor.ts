@@ -21,6 +21,7 @@ import { command } from "../core/command.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/errors.ts";
 import { print } from "../core/output.ts";
+import { namedProfile } from "../core/profiles.ts";
 import { askNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
 import { checkRegion, surveyRegion } from "./doctor-region.ts";
 
@@ -105,7 +106,8 @@ async function checkRunningNode(config: string): Promise<Finding[]> {
 /** The shell's settings if it has any, and otherwise those that `holdfast server` wrote. */
 function accessBeside(config: string, self: Command): ClientOptions {
   const envFile = join(dirname(config), "admin.env");
-  return "HOLDFAST_TOKEN" in process.env || !existsSync(envFile)
+  const isChosen = "HOLDFAST_TOKEN" in process.env || namedProfile(self) !== undefined;
+  return isChosen || !existsSync(envFile)
     ? clientOptionsOf(self)
     : clientOptionsOf(self, variablesIn(readSetting("--data-dir", envFile)));
 }

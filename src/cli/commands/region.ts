@@ -13,7 +13,7 @@ import {
   planOptions,
   type PlanOptions,
 } from "../core/input.ts";
-import { formatOf, reply } from "../core/output.ts";
+import { isStructured, reply } from "../core/output.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { protectionCommands } from "./region-protection.ts";
 
@@ -126,7 +126,7 @@ export const commands = [
           return { json: { Plan: plan }, text: plan.join("\n") };
         }
         // Scripts written for 0.1.0 do not expect a prompt.
-        if (process.stdin.isTTY && process.stdout.isTTY && formatOf(self) === "table") {
+        if (process.stdin.isTTY && process.stdout.isTTY && !isStructured(self)) {
           await confirmPlan((await followPlan(client, region)).join("\n"), options);
         }
         const message = await client.followIdentities({ region, force: options.force });

@@ -9,7 +9,7 @@ import { command, wholeNumber, type CliCommand } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { confirm, readText, yesOption } from "../core/input.ts";
-import { formatOf, print, printLine, reply, type Output } from "../core/output.ts";
+import { isStructured, print, printLine, reply, type Output } from "../core/output.ts";
 import {
   askNode,
   findNode,
@@ -145,7 +145,7 @@ async function changeSeal(
 ): Promise<Output> {
   const next = await nextSeal(options);
   const { sealId, shares } = await askNode(node, { kind: "prepare_seal", proofs, next });
-  const isJsonLine = shares.length > 0 && formatOf(self) === "json";
+  const isJsonLine = shares.length > 0 && isStructured(self);
   if (isJsonLine) await printLine({ json: { SealId: sealId, Shares: shares } }, self);
   else await print({ text: shares.join("\n") }, self);
   const what =

@@ -20,7 +20,7 @@ import {
   type KeyValue,
 } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
-import { isoDate, printLine, reply } from "../core/output.ts";
+import { isoDate, printLine, reply, showProgress } from "../core/output.ts";
 
 interface ListOptions {
   readonly filter?: readonly Filter[];
@@ -43,7 +43,13 @@ const filterOption = new Option(
 ).argParser(collectFilter);
 
 export const searchCommands = [
-  command("secret list", "list secrets, without their values", "--filter name=prod/ --sort-by name")
+  command(
+    "secret list",
+    "list secrets, without their values",
+    "prod/",
+    "--filter tag-key=team --sort-by name",
+  )
+    .argument("[prefix]", "only names that start with this")
     .addOption(filterOption)
     .option("--include-deleted", "include secrets that are scheduled for deletion")
     .addOption(new Option("--sort-by <field>", "created-date by default").choices(sortFields))
@@ -52,9 +58,10 @@ export const searchCommands = [
     .option("--page-size <count>", "secrets per request, 1 to 100; 100 by default", wholeNumber)
     .option("--one-page", "print one page and its NextToken")
     .option("--next-token <token>", "continue from a NextToken, with the same filters and order")
-    .call(async (client, options: ListOptions) => {
+    .call(async (client, prefix: string | undefined, options: ListOptions) => {
       checkPaging(options);
-      return reply("ListSecretsResponse", await listed(client, options), {
+      const secrets = await listed(client, withPrefix(options, prefix));
+      return reply("ListSecretsResponse", secrets, {
         columns: ["SecretList", "Name", "Description", "LastChangedDate", "DeletedDate", "Tags"],
       });
     }),
@@ -112,6 +119,17 @@ function collectFilter(text: string, before: readonly Filter[] | undefined): rea
   );
 }
 
+function withPrefix(options: ListOptions, prefix = ""): ListOptions {
+  if (prefix === "") return options;
+  // A filter would read a leading "!" as a negation, and list everything else.
+  if (!/^(?!!)[\w/+=.@!-]{1,512}$/.test(prefix)) {
+    throw new UsageError(
+      'Invalid prefix: expected the start of a name, such as prod/, without wildcards or a leading "!"',
+    );
+  }
+  return { ...options, filter: [...(options.filter ?? []), { key: "name", values: [prefix] }] };
+}
+
 function checkPaging({ limit, pageSize, onePage }: ListOptions): void {
   if (pageSize !== undefined && (pageSize < 1 || pageSize > largestPage)) {
     throw new UsageError(`Invalid page size ${pageSize}: expected 1 to ${largestPage}`);
@@ -140,10 +158,12 @@ async function allSecrets(
 ): Promise<readonly SecretListEntry[]> {
   const secrets: SecretListEntry[] = [];
   let { nextToken } = request;
+  using progress = showProgress("Listing secrets");
   do {
     const maxResults = Math.max(Math.min(limit - secrets.length, pageSize), 1);
     const page = await client.listSecrets({ ...request, maxResults, nextToken });
     secrets.push(...page.secretList);
+    progress.update(secrets.length);
     nextToken = page.nextToken;
   } while (nextToken !== undefined && secrets.length < limit);
   return secrets.slice(0, limit);
@@ -183,12 +203,14 @@ async function readAll(
 ): Promise<BatchGetSecretValueResponse> {
   const secretValues: SecretValueEntry[] = [];
   const errors: BatchError[] = [];
+  using progress = showProgress("Reading secrets");
   for (const request of requests) {
     let nextToken: string | undefined;
     do {
       const page = await client.batchGetSecretValue({ ...request, nextToken });
       secretValues.push(...page.secretValues);
       errors.push(...page.errors);
+      progress.update(secretValues.length + errors.length);
       nextToken = page.nextToken;
     } while (nextToken !== undefined);
   }

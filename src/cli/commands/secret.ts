@@ -1,8 +1,10 @@
 // `holdfast secret`: values, versions and deletion. Also `holdfast random-password`.
-import { Option } from "commander";
+import { Option, type Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
+import { closestWord } from "../../base/closest-word.ts";
+import { compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
 import { printErr } from "../../base/terminal.ts";
-import type { ReplicaRegion } from "../../generated/public-contract.ts";
+import type { GetSecretValueResponse, ReplicaRegion } from "../../generated/public-contract.ts";
 import {
   collect,
   collectTag,
@@ -12,9 +14,9 @@ import {
   type KeyValue,
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
-import { UsageError } from "../core/errors.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
-import { reply } from "../core/output.ts";
+import { isStructured, reply, type Output } from "../core/output.ts";
 import { searchCommands } from "./secret-search.ts";
 import { collectReplica, settingsCommands, tokenOption } from "./secret-settings.ts";
 
@@ -74,20 +76,24 @@ export const commands = [
     "secret get",
     "read a secret's value",
     "prod/db --value-only",
+    "prod/db --field password",
     "prod/db --stage AWSPREVIOUS",
   )
     .argument(...secretArgument)
     .option("--version-id <id>", "the version; the current one by default")
     .option("--stage <label>", "the version's staging label, such as AWSPREVIOUS")
     .option("--value-only", "print only the value, byte for byte")
+    .option("--field <key>", "print only this key of a JSON value")
     .call(
       async (
         client,
         secretId: string,
-        options: { versionId?: string; stage?: string; valueOnly?: true },
+        options: { versionId?: string; stage?: string; valueOnly?: true; field?: string },
+        self: Command,
       ) => {
         const { versionId, stage: versionStage, valueOnly } = options;
         const found = await client.getSecretValue({ secretId, versionId, versionStage });
+        if (options.field !== undefined) return fieldOf(found, options.field, self);
         if (valueOnly === undefined) return reply("GetSecretValueResponse", found);
         return { raw: found.secretBinary ?? found.secretString ?? "" };
       },
@@ -222,6 +228,32 @@ export const commands = [
       return reply("GetRandomPasswordResponse", message, message.randomPassword ?? "");
     }),
 ];
+
+/** One key of a JSON value. Only a terminal gets a final newline and escapes. */
+function fieldOf(
+  { name, secretString }: GetSecretValueResponse,
+  key: string,
+  self: Command,
+): Output {
+  const fields = jsonFields(secretString ?? "");
+  if (fields === undefined) {
+    const message = `The value of ${name ?? "the secret"} is not a JSON object`;
+    throw new CommandFailure("not_json_object", message, "Use --value-only to print all of it.");
+  }
+  const json = fields.get(key);
+  if (json === undefined) {
+    const closest = closestWord(key, fields.keys());
+    const hint = closest === undefined ? "Keys are top-level only." : `Did you mean "${closest}"?`;
+    throw new CommandFailure(
+      "field_not_found",
+      `${name ?? "The secret"} has no key "${key}"`,
+      hint,
+    );
+  }
+  // JSON is YAML too.
+  if (isStructured(self)) return { text: compactJson(json) };
+  return process.stdout.isTTY ? { text: plainValue(json) } : { raw: plainValue(json) };
+}
 
 /** The value that the options name, if any. Throws `UsageError`. */
 async function readValue({

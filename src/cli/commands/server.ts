@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { Option } from "commander";
+import { Option, type Command } from "commander";
 import { shellQuoted, shellWord } from "../../base/env-file.ts";
 import type {
   LaunchEvent,
@@ -15,6 +15,7 @@ import { printErr, printOut } from "../../base/terminal.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
+import { isStructured, printLine } from "../core/output.ts";
 import { askNode, requireNode } from "../local/operator-socket.ts";
 import { runServer } from "../local/subprocess.ts";
 import { nextSeal, proofsFor, type NextOptions } from "./seal.ts";
@@ -44,8 +45,8 @@ export const commands = [
     // Without its variable, which the admin.env of any region sets.
     .option("--region <name>", "the region's name; us-east-1 by default")
     .addOptions([advertiseFlag(), ...nodeFlags()])
-    .run((flags: Flags) =>
-      launch({ ...flags, kind: "dev", isUnsealedManually: isManual(flags) }, flags),
+    .run((flags: Flags, self: Command) =>
+      launch({ ...flags, kind: "dev", isUnsealedManually: isManual(flags) }, flags, self),
     ),
 
   command(
@@ -66,11 +67,11 @@ export const commands = [
         wholeNumber,
       ),
     ])
-    .run(async (flags: Flags) => {
+    .run(async (flags: Flags, self: Command) => {
       if (flags.threshold !== undefined && flags.shares === undefined) {
         throw new UsageError("--threshold needs --shares");
       }
-      await launch({ ...flags, kind: "init", isUnsealedManually: isManual(flags) }, flags);
+      await launch({ ...flags, kind: "init", isUnsealedManually: isManual(flags) }, flags, self);
     }),
 
   command(
@@ -80,8 +81,12 @@ export const commands = [
   )
     .argument("[token]", "the join token, or HOLDFAST_JOIN_TOKEN; only the first start needs it")
     .addOptions([...requiredFlags, ...nodeFlags()])
-    .run((token: string | undefined, flags: Flags) =>
-      launch({ ...flags, kind: "join", token: token ?? process.env["HOLDFAST_JOIN_TOKEN"] }, flags),
+    .run((token: string | undefined, flags: Flags, self: Command) =>
+      launch(
+        { ...flags, kind: "join", token: token ?? process.env["HOLDFAST_JOIN_TOKEN"] },
+        flags,
+        self,
+      ),
     ),
 
   command(
@@ -97,7 +102,9 @@ export const commands = [
         "the backup's key file, or a file with its passphrase or shares",
       ).conflicts(["keyFile", "keyProgram", "passphraseFile"]),
     )
-    .run((file: string, flags: Flags) => launch({ ...flags, kind: "restore", file }, flags)),
+    .run((file: string, flags: Flags, self: Command) =>
+      launch({ ...flags, kind: "restore", file }, flags, self),
+    ),
 
   command(
     "server run",
@@ -116,7 +123,7 @@ function isManual({ shares, passphrase, passphraseFile }: SealFlags): boolean {
   return (shares ?? passphrase ?? passphraseFile) !== undefined;
 }
 
-async function launch(order: ManagedOrder, flags: SealFlags): Promise<void> {
+async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Promise<void> {
   const { dataDir } = order;
   if ((order.tlsCert === undefined) !== (order.tlsKey === undefined)) {
     throw new UsageError("--tls-cert and --tls-key must be used together");
@@ -130,7 +137,7 @@ async function launch(order: ManagedOrder, flags: SealFlags): Promise<void> {
   await runServer(order, async (event: LaunchEvent) => {
     switch (event.kind) {
       case "needs_seal":
-        await createSeal(dataDir, seal ?? (await nextSeal(flags)));
+        await createSeal(dataDir, seal ?? (await nextSeal(flags)), self);
         seal = undefined;
         return;
       case "sealed":
@@ -142,20 +149,25 @@ async function launch(order: ManagedOrder, flags: SealFlags): Promise<void> {
         printErr(`${event.message}\n`);
         return;
       case "ready":
-        await printOut(readyText(event, order, process.stdout.isTTY ? "terminal" : "log"));
+        await (isStructured(self)
+          ? printLine({ json: readyJson(event) }, self)
+          : printOut(readyText(event, order, process.stdout.isTTY ? "terminal" : "log")));
     }
   });
 }
 
 /** The shares are out before the seal is committed, so a crash in between loses nothing. */
-async function createSeal(dataDir: string, next: NextSeal): Promise<void> {
+async function createSeal(dataDir: string, next: NextSeal, self: Command): Promise<void> {
   const node = requireNode({ dataDir });
   const { sealId, shares } = await askNode(node, { kind: "prepare_seal", proofs: [], next });
   if (next.kind === "shares") {
     // Anything but a terminal is probably a log, which must not hold them.
     const file = process.stdout.isTTY ? undefined : join(dataDir, "unseal-shares");
     if (file !== undefined) writeDurableFile(file, `${shares.join("\n")}\n`, "owner");
-    await printOut(sharesText(shares, next.threshold, file));
+    const json = file === undefined ? { Shares: shares } : { SharesFile: file };
+    await (isStructured(self)
+      ? printLine({ json }, self)
+      : printOut(sharesText(shares, next.threshold, file)));
   }
   await askNode(node, { kind: "confirm_seal", sealId });
 }
@@ -169,6 +181,10 @@ async function unsealFrom(file: string | undefined, dataDir: string): Promise<bo
     if (!seal.isOpen) ({ seal } = await askNode(node, { kind: "unlock", proof }));
   }
   return seal.isOpen;
+}
+
+function readyJson({ nodeId, region, grpc, https }: ReadyEvent): Record<string, unknown> {
+  return { Ready: true, NodeId: nodeId, Region: region, GrpcAddress: grpc, HttpsAddress: https };
 }
 
 function readyText(ready: ReadyEvent, order: ManagedOrder, output: "terminal" | "log"): string {

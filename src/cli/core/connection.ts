@@ -2,29 +2,105 @@
 import type { Command } from "commander";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
-import { optionsFromEnvironment, readSetting } from "../../client/environment.ts";
+import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
+import { isSettingsError } from "./errors.ts";
+import { printWarning, showProgress } from "./output.ts";
+import { namedProfile, readProfiles, requireProfile, type Profile } from "./profiles.ts";
+
+/** Connection settings by the names of their variables. */
+export type Settings = Readonly<Record<string, string | undefined>>;
 
 export async function connect(options: ClientOptions): Promise<HoldfastClient> {
   const client = await import("../../client/client.ts");
   return new client.HoldfastClient(options);
 }
 
-/** The settings in `environment`, overridden by the global options. */
+/** Each setting from its global option, else from `environment`, else from the profile. */
 export function clientOptionsOf(
   command: Command,
   environment: NodeJS.ProcessEnv = process.env,
 ): ClientOptions {
+  const given = givenSettings(command, environment);
+  const named = namedProfile(command, environment);
+  const endpoint = given["HOLDFAST_ENDPOINT"];
+  // Complete settings never depend on a file that the caller did not name.
+  if (named === undefined && isComplete(given)) return optionsFromEnvironment(given);
+  const profiles = readProfiles();
+  const name = named ?? profiles.current;
+  if (name === undefined) return explained(given, 'or run "holdfast login"');
+  const profile = requireProfile(profiles, name);
+  if (endpoint === undefined || hasEndpoints(profile, endpoint)) {
+    return withProfile(given, name, profile);
+  }
+  if (named === undefined) {
+    throw new SettingsError(
+      `HOLDFAST_TOKEN is not set, and the profile "${name}" is for ${profile.endpoint}: add --profile ${name} to send its token to ${endpoint}`,
+    );
+  }
+  if (command.optsWithGlobals()["endpoint"] === undefined) {
+    printWarning(`HOLDFAST_ENDPOINT (${endpoint}) overrides the profile "${name}".`, command);
+  }
+  return withProfile(given, name, profile);
+}
+
+function isComplete(settings: Settings): boolean {
+  return "HOLDFAST_ENDPOINT" in settings && "HOLDFAST_TOKEN" in settings;
+}
+
+function withProfile(given: Settings, name: string, profile: Profile): ClientOptions {
+  // An explicit endpoint means that region only.
+  const own = "HOLDFAST_ENDPOINT" in given ? { ...profile, otherRegions: undefined } : profile;
+  const settings = { ...settingsOf(own), ...given };
+  if (settings["HOLDFAST_TOKEN"] !== undefined) {
+    return explained(settings, `check the profile "${name}" too`);
+  }
+  throw new SettingsError(
+    `The profile "${name}" is logged out: run "holdfast login --profile ${name}"`,
+  );
+}
+
+function explained(settings: Settings, advice: string): ClientOptions {
+  try {
+    return optionsFromEnvironment(settings);
+  } catch (error) {
+    throw isSettingsError(error) ? new SettingsError(`${error.message}; ${advice}`) : error;
+  }
+}
+
+function hasEndpoints(profile: Profile, endpoints: string): boolean {
+  const listOf = (text: string): string[] => text.split(",").map((each) => each.trim());
+  return listOf(endpoints).every((each) => listOf(profile.endpoint).includes(each));
+}
+
+/** The settings of the global options and `environment`. An empty one counts as absent. */
+export function givenSettings(command: Command, environment = process.env): Settings {
   const { endpoint, tokenFile, caFile } =
     command.optsWithGlobals<Partial<Record<string, string>>>();
-  return optionsFromEnvironment({
+  const token =
+    tokenFile === undefined
+      ? undefined
+      : readSetting("--token-file", tokenFile, maxFileBytes.token);
+  // An option that is empty by mistake must not fall back to another region or identity.
+  if (endpoint === "") throw new SettingsError("--endpoint is empty: expected host:port");
+  if (token?.length === 0) throw new SettingsError("The file of --token-file is empty");
+  const settings = {
     ...environment,
     // An explicit endpoint means that region only.
     ...(endpoint !== undefined && { HOLDFAST_ENDPOINT: endpoint, HOLDFAST_OTHER_REGIONS: "" }),
-    ...(tokenFile !== undefined && {
-      HOLDFAST_TOKEN: readSetting("--token-file", tokenFile, maxFileBytes.token),
-    }),
+    ...(token !== undefined && { HOLDFAST_TOKEN: token }),
     ...(caFile !== undefined && { HOLDFAST_CA_FILE: caFile }),
-  });
+  };
+  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== ""));
+}
+
+export function settingsOf(profile: Profile): Settings {
+  return {
+    HOLDFAST_ENDPOINT: profile.endpoint,
+    HOLDFAST_TOKEN: profile.token,
+    HOLDFAST_CA_FILE: profile.caFile,
+    HOLDFAST_REGION: profile.region,
+    HOLDFAST_OTHER_REGIONS: profile.otherRegions,
+  };
 }
 
 type Page<Items extends string> = Readonly<
@@ -39,9 +115,11 @@ export async function allPages<Items extends string, Response extends Page<Items
   next: TokenField = "nextToken",
 ): Promise<Response> {
   const all: unknown[] = [];
+  using progress = showProgress("Listing");
   for (let token: string | undefined; ;) {
     const page = await fetchPage(token);
     all.push(...page[items]);
+    progress.update(all.length);
     token = page[next];
     if (token === undefined) return { ...page, [items]: all };
   }

@@ -1,6 +1,13 @@
-// How a command fails: one line that says what failed and what to do, and an exit code.
+// How a command fails: one line, of text or JSON, that says what failed and what to do, and an
+// exit code.
 import type { Command } from "commander";
-import { oneLine, printErr, withoutCredentials } from "../../base/terminal.ts";
+import {
+  oneLine,
+  printErr,
+  printEscaped,
+  styled,
+  withoutCredentials,
+} from "../../base/terminal.ts";
 import type { CallErrorCode, HoldfastError } from "../../client/call-errors.ts";
 
 export const exitCodes = { success: 0, failure: 1, usage: 2, unreachable: 3 } as const;
@@ -13,8 +20,23 @@ export class UsageError extends Error {
 /** A failure on this machine. */
 export abstract class CommandError extends Error {
   readonly exitCode: number = exitCodes.failure;
+  /** The `Code` of the error in JSON. */
+  readonly code: string = "command_failed";
   /** What to do next, as a sentence. */
   abstract readonly hint: string;
+}
+
+/** A command's own check failed: a `CommandError` without a class of its own. */
+export class CommandFailure extends CommandError {
+  override readonly name = "CommandFailure";
+  override readonly code: string;
+  readonly hint: string;
+
+  constructor(code: string, message: string, hint: string) {
+    super(message);
+    this.code = code;
+    this.hint = hint;
+  }
 }
 
 /** Ends the command with an exit code, after it has printed everything there is to say. */
@@ -63,26 +85,58 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   quorum_at_risk: `${members} which members are active, or use --force to remove it anyway.`,
   transfer_failed: `${members} the leader and the active members.`,
   missing_authentication: "Provide an access token in HOLDFAST_TOKEN or --token-file.",
-  unrecognized_client: "Provide a valid access token in HOLDFAST_TOKEN or --token-file.",
+  unrecognized_client:
+    'Provide a valid access token in HOLDFAST_TOKEN or --token-file, or run "holdfast login".',
   unreachable: "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE.",
 };
+
+/** As `--output json` prints it. */
+interface Failure {
+  readonly Code: string;
+  readonly Message: string;
+  readonly Hint: string;
+  readonly ExitCode: number;
+  /** The name of the AWS exception. */
+  readonly Type?: string;
+  readonly RequestId?: string | undefined;
+  readonly DecisionId?: string | undefined;
+}
 
 /** Prints the error and returns the exit code. A bug is rethrown, so that its stack is shown. */
 export function reportFailure(error: unknown, command: Command): number {
   if (error instanceof SilentExit) return error.exitCode;
+  const failure = failureOf(error, command);
+  const message = withoutCredentials(failure.Message.replaceAll("\n", " ")).replace(/\.?$/, ".");
+  if (command.optsWithGlobals()["output"] === "json") {
+    printErr(`${JSON.stringify({ Error: { ...failure, Message: message } })}\n`);
+  } else {
+    const request = failure.RequestId === undefined ? "" : `, request ${failure.RequestId}`;
+    const type = failure.Type === undefined ? "" : ` (${failure.Type}${request})`;
+    const what = styled("stderr", "red", oneLine(message));
+    void printEscaped("stderr", `${what} ${oneLine(`${failure.Hint}${type}`)}\n`);
+  }
+  return failure.ExitCode;
+}
+
+function failureOf(error: unknown, command: Command): Failure {
   if (error instanceof CommandError) {
-    printErr(`${errorLine(error.message, error.hint)}\n`);
-    return error.exitCode;
+    const Code = error.exitCode === exitCodes.unreachable ? "unreachable" : error.code;
+    return { Code, Message: error.message, Hint: error.hint, ExitCode: error.exitCode };
   }
   if (isCallError(error)) {
-    const request = error.requestId === undefined ? "" : `, request ${error.requestId}`;
-    const type = oneLine(`(${error.awsType}${request})`);
-    printErr(`${errorLine(error.message, hintFor(error, command))} ${type}\n`);
-    return error.code === "unreachable" ? exitCodes.unreachable : exitCodes.failure;
+    return {
+      Code: error.code,
+      Message: error.message,
+      Hint: hintFor(error, command),
+      ExitCode: error.code === "unreachable" ? exitCodes.unreachable : exitCodes.failure,
+      Type: error.awsType,
+      RequestId: error.requestId,
+      DecisionId: error.decisionId,
+    };
   }
   if (!(error instanceof UsageError || isSettingsError(error))) throw error;
-  printErr(`${errorLine(error.message, helpHint(command))}\n`);
-  return exitCodes.usage;
+  const { message } = error;
+  return { Code: "usage", Message: message, Hint: helpHint(command), ExitCode: exitCodes.usage };
 }
 
 function hintFor({ code, decisionId }: HoldfastError, command: Command): string {
@@ -96,14 +150,10 @@ function hintFor({ code, decisionId }: HoldfastError, command: Command): string 
     : 'Run "holdfast secret describe ID" to see the outcome.';
 }
 
-/** Commander's error text in our format. */
-export function usageMessage(text: string, command: Command): string {
+/** Prints Commander's error text in our format. */
+export function reportUsage(text: string, command: Command): void {
   const plain = text.replace(/^error: /, "").trim();
-  return `${errorLine(plain.charAt(0).toUpperCase() + plain.slice(1), helpHint(command))}\n`;
-}
-
-function errorLine(message: string, hint: string): string {
-  return `${withoutCredentials(message.replaceAll("\n", " ")).replace(/\.$/, "")}. ${hint}`;
+  reportFailure(new UsageError(plain.charAt(0).toUpperCase() + plain.slice(1)), command);
 }
 
 function helpHint(command: Command): string {

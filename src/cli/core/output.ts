@@ -1,22 +1,35 @@
-// The one place where a command's result is formatted: as JSON, as a table, or as text.
+// The one place where a command's result is formatted: as a table, text, JSON or YAML.
 import Table from "cli-table3";
 import type { Command } from "commander";
 import type { FieldShape, Message } from "../../base/message-shape.ts";
-import { oneLine, printable, printOut, printValue } from "../../base/terminal.ts";
+import {
+  oneLine,
+  printable,
+  printErr,
+  printEscaped,
+  printOut,
+  printValue,
+  styled,
+} from "../../base/terminal.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
 import { exitCodes, SilentExit } from "./errors.ts";
+
+export { showProgress } from "../../base/progress.ts";
+
+export const formats = ["table", "json", "yaml", "text"] as const;
+export type Format = (typeof formats)[number];
 
 type Json = Readonly<Record<string, unknown>>;
 
 /** A command's result. */
 export interface Output {
-  /** Printed as JSON or as a table. Without it, `text` or `raw` is printed in every format. */
+  /** Printed in the chosen format. Without it, `text` or `raw` is printed in every format. */
   readonly json?: Json;
   /** The list in `json` that becomes the table's rows, then the fields that become its columns. */
   readonly columns?: readonly [list: string, ...fields: string[]];
-  /** Replaces the table. A missing final newline is added. */
+  /** Replaces the formats `table` and `text`. A missing final newline is added. */
   readonly text?: string;
-  /** Replaces the table, byte for byte: only for a value that was requested as such. */
+  /** The same, byte for byte: only for a value that was requested as such. */
   readonly raw?: Uint8Array | string;
   /** The result is printed, and the exit code is 1. */
   readonly isFailure?: boolean;
@@ -27,31 +40,71 @@ export function reply(name: string, message: object, view: Output | string = {})
   return { json: awsJson(name, message), ...(typeof view === "string" ? { text: view } : view) };
 }
 
-export function formatOf(command: Command): "table" | "json" {
-  return command.optsWithGlobals<{ output: "table" | "json" }>().output;
+export function formatOf(command: Command): Format {
+  return command.optsWithGlobals<{ output: Format }>().output;
 }
 
-export async function print(output: Output, command: Command): Promise<void> {
-  const isRaw = output.json === undefined || formatOf(command) === "table";
+/** Whether the format is one that programs parse: JSON or YAML. */
+export function isStructured(command: Command): boolean {
+  return ["json", "yaml"].includes(formatOf(command));
+}
+
+export async function print(
+  output: Output,
+  command: Command,
+  stream: "stdout" | "stderr" = "stdout",
+): Promise<void> {
+  const isRaw = output.json === undefined || !isStructured(command);
   if (isRaw && output.raw !== undefined) await printValue(output.raw);
-  else await printOut(render(output, command));
+  else await printEscaped(stream, await render(output, formatOf(command), stream));
   if (output.isFailure === true) throw new SilentExit(exitCodes.failure);
 }
 
-export function render({ json, columns, text }: Output, command: Command): string {
-  if (json !== undefined && formatOf(command) === "json") {
-    return `${JSON.stringify(json, undefined, 2)}\n`;
+/** The result has users' text escaped. */
+async function render(
+  { json, columns, text }: Output,
+  format: Format,
+  stream: "stdout" | "stderr",
+): Promise<string> {
+  if (json !== undefined && format === "json") {
+    return printable(`${JSON.stringify(json, undefined, 2)}\n`);
   }
-  if (text === undefined) return tableOf(json ?? {}, columns);
-  return text === "" || text.endsWith("\n") ? text : `${text}\n`;
+  if (json !== undefined && format === "yaml") return printable(await yamlOf(json));
+  if (text !== undefined) return printable(text.replace(/[^\n]$/u, "$&\n"));
+  if (format === "text") return tabSeparated(json ?? {}, columns);
+  return tableOf(json ?? {}, columns, (heading) => styled(stream, "cyan", heading));
 }
 
-/** One line of a command that streams its results. */
-export function printLine(
+async function yamlOf(json: unknown): Promise<string> {
+  const { yamlText } = await import("../../base/structured-text.ts");
+  return yamlText(json);
+}
+
+/** One result of a command that streams them: a line, or a YAML document. */
+export async function printLine(
   { json, text = "" }: Output,
   command: Command,
 ): Promise<"written" | "closed"> {
-  return printOut(`${formatOf(command) === "json" ? JSON.stringify(json) : oneLine(text)}\n`);
+  const format = formatOf(command);
+  if (format === "yaml") return printOut(`---\n${await yamlOf(json)}`);
+  return printOut(`${format === "json" ? JSON.stringify(json) : oneLine(text)}\n`);
+}
+
+/** One line on standard error. */
+export function printWarning(message: string, command: Command): void {
+  const text = `${styled("stderr", "yellow", "Warning:")} ${oneLine(message)}\n`;
+  if (formatOf(command) === "json") printErr(`${JSON.stringify({ Warning: message })}\n`);
+  else void printEscaped("stderr", text);
+}
+
+/** A line for each row of the list that `columns` names, then a line for each other field. */
+function tabSeparated(json: Json, columns: Output["columns"]): string {
+  const [name = "", ...fields] = columns ?? [];
+  const { [name]: list = [], ...others } = json;
+  const rows = (list as readonly Json[]).map((row) => fields.map((field) => row[field]));
+  return [...rows, ...Object.entries(others)]
+    .map((row) => `${row.map((value) => oneLine(inline(value))).join("\t")}\n`)
+    .join("");
 }
 
 export function isoDate(ms: number): string {
@@ -69,13 +122,18 @@ const headings: Readonly<Record<string, string>> = {
 };
 
 /** The list that `columns` names as a table, after a row for each other field. */
-export function tableOf(json: Json, columns: Output["columns"]): string {
-  if (columns === undefined) return fieldTable(json);
+export function tableOf(
+  json: Json,
+  columns: Output["columns"],
+  style = (heading: string): string => heading,
+): string {
+  const headingOf = (field: string): string => style(oneLine(headings[field] ?? field));
+  if (columns === undefined) return fieldTable(json, headingOf);
   const [name, ...fields] = columns;
   const { [name]: list = [], ...others } = json;
   const rows = (list as readonly Json[]).map((row) => fields.map((field) => cell(row[field])));
-  const rest = Object.keys(others).length > 0 ? fieldTable(others) : "";
-  return `${rest}${grid([fields.map((field) => headings[field] ?? field), ...rows])}\n`;
+  const rest = Object.keys(others).length > 0 ? fieldTable(others, headingOf) : "";
+  return `${rest}${grid([fields.map(headingOf), ...rows])}\n`;
 }
 
 /** The library's layout takes quadratic time, so it draws this many rows at once. */
@@ -106,13 +164,13 @@ function paddedWidth(text: string): number {
   return table.width - 2;
 }
 
-/** No colours: the output may go anywhere. */
+/** The library's own colours would ignore where the output goes. */
 const plain = { head: [], border: [] };
 
-function fieldTable(json: Json): string {
+function fieldTable(json: Json, headingOf: (field: string) => string): string {
   const table = new Table({ style: plain });
   for (const [field, value] of Object.entries(json)) {
-    table.push([headings[field] ?? field, cell(value)]);
+    table.push([headingOf(field), cell(value)]);
   }
   return Object.keys(json).length === 0 ? "Done.\n" : `${table.toString()}\n`;
 }
@@ -131,7 +189,8 @@ function structured(value: unknown): string {
 function inline(value: unknown): string {
   if (Array.isArray(value)) return value.map((item) => inline(item)).join(", ");
   if (typeof value === "string") return value;
-  if (typeof value !== "object" || value === null) return JSON.stringify(value ?? "");
+  if (value === undefined || value === null) return "";
+  if (typeof value !== "object") return JSON.stringify(value);
   const { Key: key, Value: content, ...others } = value as Record<string, unknown>;
   if (key !== undefined && Object.keys(others).length === 0) {
     return `${inline(key)}=${inline(content ?? "")}`;

@@ -15,6 +15,7 @@ import { dirname, resolve } from "node:path";
 import { printValue } from "../../base/terminal.ts";
 import type { BackupSummary, CreateBackupResponse } from "../../generated/public-contract.ts";
 import { CommandError, UsageError } from "../core/errors.ts";
+import { showProgress } from "../core/output.ts";
 
 /** The download is incomplete or corrupt, or a write failed. */
 class DownloadError extends CommandError {
@@ -129,11 +130,13 @@ async function writeAll(
   const hash = createHash("sha256");
   let sizeBytes = 0;
   let summary: BackupSummary | undefined;
+  using progress = showProgress("Bytes downloaded");
   for await (const piece of pieces) {
     if (piece.content !== undefined) {
       hash.update(piece.content);
       sizeBytes += piece.content.length;
       await write(piece.content);
+      progress.update(sizeBytes);
     }
     summary = piece.summary ?? summary;
   }

@@ -29,8 +29,11 @@ export async function runOffline(command: Command, order: OfflineOrder): Promise
 }
 
 /** The same, for a result that comes back through a pipe. */
-export async function askOffline(order: ExtractSecretOrder): Promise<BackedUpSecret> {
-  return JSON.parse(await run(order, "json", "pipe")) as BackedUpSecret;
+export async function askOffline(
+  command: Command,
+  order: ExtractSecretOrder,
+): Promise<BackedUpSecret> {
+  return JSON.parse(await run(order, formatOf(command), "pipe")) as BackedUpSecret;
 }
 
 /** A shell's `<(…)` is a descriptor of this process, which a child does not get by itself. */

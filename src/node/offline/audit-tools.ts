@@ -11,6 +11,8 @@ import type {
   VerifyAuditOrder,
 } from "../../contract/local/offline-order.ts";
 import { closestWord } from "../../base/closest-word.ts";
+import { showProgress } from "../../base/progress.ts";
+import { yamlText } from "../../base/structured-text.ts";
 import { printErr, printOut } from "../../base/terminal.ts";
 import { OfflineRefusal, type Report, type Fact } from "./report.ts";
 import { filesOfNode, parseTrailFileName, trailFileName } from "../../audit/trail-files.ts";
@@ -32,12 +34,14 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
   let found: readonly FoundEvent[] = [];
   let count = 0;
   const actions = new Set<string>();
+  using progress = showProgress("Searching files", files.length);
   for (const file of files) {
     const events = [...eventsIn(await file.read())];
     for (const { eventName } of events) actions.add(eventName);
     const matching = events.filter(isWanted);
     count += matching.length;
     found = newest([...found, ...matching], order.limit);
+    progress.advance();
   }
   if (order.action !== undefined) warnIfAbsent(order.action, actions);
   const left = count - found.length;
@@ -132,7 +136,7 @@ const newline = 0x0a;
 /** Resolves when nobody looks any more. */
 export async function followAudit(
   { paths, limit }: FollowAuditOrder,
-  form: "json" | "text",
+  form: string,
 ): Promise<undefined> {
   let isEnded = false;
   const end = (): void => {
@@ -144,7 +148,8 @@ export async function followAudit(
   // Nor is anybody there to see it when the command line was killed.
   const parent = process.ppid;
   await follow({ paths, limit, isEnded: () => isEnded || process.ppid !== parent }, (event) => {
-    void printOut(`${form === "json" ? JSON.stringify(event) : lineOf(event)}\n`);
+    if (form === "yaml") void printOut(`---\n${yamlText(event)}`);
+    else void printOut(`${form === "json" ? JSON.stringify(event) : lineOf(event)}\n`);
   });
 }
 
@@ -233,7 +238,10 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   const { paths, heads, notAsked = "it was not contacted", publicKey } = order;
   const isSigned = publicKey === undefined ? undefined : signedBy(publicKey);
   const verified: (readonly [FoundTrail, VerifiedTrail])[] = [];
-  for (const trail of findTrails(paths)) {
+  const trails = findTrails(paths);
+  using progress = showProgress("Verifying logs", trails.length);
+  for (const trail of trails) {
+    progress.update(verified.length);
     const own = heads?.filter(({ nodeId }) => nodeId === trail.nodeId);
     verified.push([trail, await verifyTrail({ ...trail, isSigned, ...(own && { heads: own }) })]);
   }

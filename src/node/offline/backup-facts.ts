@@ -16,6 +16,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { decodeKeyring, decodeRecord, decodeSecret } from "../../storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
 import { digestBytes } from "../../storage/codecs/state-digest.ts";
+import { showProgress } from "../../base/progress.ts";
 import { StoreError, parseBackupName, type BackupStore } from "../backups/backup-store.ts";
 import { checkChunks, openStore, type CheckedBytes } from "../backups/open-store.ts";
 import { loadConfiguration } from "../config/config.ts";
@@ -53,6 +54,7 @@ export async function readWholeBackup(
   let keyring: KeyringRecord | undefined;
   let lineage: readonly LineageStep[] = [];
   let account: string | undefined;
+  using progress = showProgress("Reading the backup's rows");
   const checked = await naming(location, () =>
     checkChunks(copy === undefined ? chunks() : copying(chunks(), copy), (row) => {
       const kind = rowKindOf(row.key);
@@ -60,6 +62,7 @@ export async function readWholeBackup(
       if (kind === "lineage") lineage = decodeLineage(row.payload);
       account ??= accountIn(row);
       onRow?.(row);
+      progress.advance();
     }),
   );
   return { ...checked, location, path: isFile ? location : copy, keyring, lineage, account };

@@ -11,7 +11,7 @@ import { followAudit, searchAudit, verifyAudit } from "./audit-tools.ts";
 import { lintPolicies } from "./lint-policies.ts";
 import { makeAdministrator } from "./make-administrator.ts";
 import { extractSecret, listBackup } from "./read-secrets.ts";
-import { OfflineRefusal, reportJson, reportText, type Report } from "./report.ts";
+import { OfflineRefusal, reportIn, type Report } from "./report.ts";
 import { restoreBackup, verifyBackup } from "./restore-backup.ts";
 import { DataAtRestError } from "../../storage/data-at-rest.ts";
 
@@ -36,7 +36,7 @@ function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined
     case "search_audit":
       return searchAudit(order);
     case "follow_audit":
-      return followAudit(order, form === "json" ? "json" : "text");
+      return followAudit(order, form);
     case "lint_policy":
       return lintPolicies(order);
     case "make_administrator":
@@ -56,11 +56,11 @@ function isForPeople(error: unknown): error is Error {
 const [, , order = "", form = "table"] = process.argv;
 try {
   const report = await carryOut(JSON.parse(order) as OfflineOrder, form);
-  if (report !== undefined) {
-    await printOut(form === "json" ? reportJson(report) : reportText(report));
-  }
+  if (report !== undefined) await printOut(reportIn(form, report));
 } catch (error) {
   if (!isForPeople(error)) throw error;
-  printErr(`${error.message.replace(/\.$/, "")}\n`);
+  const Message = error.message.replace(/\.$/, "");
+  const failure = { Code: "command_failed", Message, ExitCode: offlineExitCodes.refused };
+  printErr(`${form === "json" ? JSON.stringify({ Error: failure }) : Message}\n`);
   process.exitCode = offlineExitCodes.refused;
 }

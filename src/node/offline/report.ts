@@ -1,4 +1,5 @@
 // What a command on files has to say: lines for a person, the same as JSON for a program.
+import { yamlText } from "../../base/structured-text.ts";
 import { oneLine } from "../../base/terminal.ts";
 
 /** Each fact under its name in JSON, with its label for people. */
@@ -26,6 +27,12 @@ export function reportText({ facts, text }: Report): string {
 export function reportJson({ facts, lists = {} }: Report): string {
   const fields = Object.fromEntries(facts.map(([name, , value]) => [name, value]));
   return `${JSON.stringify({ ...fields, ...lists }, undefined, 2)}\n`;
+}
+
+/** In a format of the command line's `--output`. */
+export function reportIn(format: string, report: Report): string {
+  if (format === "yaml") return yamlText(JSON.parse(reportJson(report)));
+  return format === "json" ? reportJson(report) : reportText(report);
 }
 
 export function time(ms: number): string {

@@ -1,0 +1,168 @@
+// `holdfast login`, `logout` and `profile`: stored connection settings.
+import { statSync } from "node:fs";
+import { resolve } from "node:path";
+import type { Command } from "commander";
+import { HiddenPrompt } from "../../base/hidden-prompt.ts";
+import { optionsFromEnvironment } from "../../client/environment.ts";
+import { command } from "../core/command.ts";
+import { connect, givenSettings, settingsOf, type Settings } from "../core/connection.ts";
+import { UsageError } from "../core/errors.ts";
+import { printWarning, type Output } from "../core/output.ts";
+import {
+  changeProfiles,
+  namedProfile,
+  profilesPath,
+  readProfiles,
+  requireProfile,
+  type Profile,
+} from "../core/profiles.ts";
+
+const profileArgument = ["<profile>", "the profile's name"] as const;
+
+export const commands = [
+  command(
+    "login",
+    "verify a token and store it in a profile, with the endpoint and the CA",
+    "--endpoint secrets.example.com:7400 --ca-file ca.pem",
+    "--profile staging --endpoint 10.0.0.11:7400 --token-file token",
+  )
+    .details("The token comes from --token-file or HOLDFAST_TOKEN, or else from a prompt.")
+    .option("--token-stdin", "prompt for the token or read it from a pipe; ignore HOLDFAST_TOKEN")
+    .run(login),
+
+  command("logout", "remove the token from a profile; it is not revoked", "", "--profile staging")
+    .option("--all", "from every profile")
+    .run(logout),
+
+  command("profile list", "list the profiles, without their tokens", "").run(async () => {
+    const { current, byName } = readProfiles();
+    const Profiles = [...byName].map(([name, profile]) => viewOf(name, profile, current));
+    return {
+      json: { Profiles },
+      columns: ["Profiles", "Name", "Current", "LoggedIn", "Endpoint", "Principal"],
+    };
+  }),
+
+  command("profile use", "choose the profile that applies when none is named", "staging")
+    .argument(...profileArgument)
+    .run(async (name: string, _options: object, self: Command) => {
+      const profile = await changeProfiles((profiles) => {
+        profiles.current = name;
+        return requireProfile(profiles, name);
+      });
+      warnOfVariables(["HOLDFAST_PROFILE", "HOLDFAST_ENDPOINT", "HOLDFAST_TOKEN"], self);
+      return { json: viewOf(name, profile, name), text: `The current profile is "${name}".` };
+    }),
+
+  command("profile delete", "delete a profile; its token is not revoked", "staging")
+    .argument(...profileArgument)
+    .run(async (name: string) => {
+      await changeProfiles((profiles) => {
+        requireProfile(profiles, name);
+        profiles.byName.delete(name);
+        // No other profile takes its place: commands would silently go to another region.
+        if (profiles.current === name) profiles.current = undefined;
+      });
+      return { json: { Name: name }, text: `Deleted the profile "${name}".` };
+    }),
+];
+
+async function login({ tokenStdin }: { tokenStdin?: true }, self: Command): Promise<Output> {
+  const named = namedProfile(self);
+  const given = givenSettings(self);
+  const { current, byName } = readProfiles();
+  // Without an endpoint this renews a login; with one it must not replace a named profile.
+  const isRenewal = given["HOLDFAST_ENDPOINT"] === undefined;
+  const name = named ?? (isRenewal ? current : undefined) ?? "default";
+  const profile = profileFrom(given, byName.get(name));
+  const token = (tokenStdin ? undefined : given["HOLDFAST_TOKEN"]?.trim()) ?? (await askToken());
+
+  using client = await connect(optionsFromEnvironment(settingsOf({ ...profile, token })));
+  const { arn: principal } = await client.whoAmI();
+  const stored = { ...profile, token, principal };
+  const nowCurrent = await changeProfiles((profiles) => {
+    profiles.byName.set(name, stored);
+    if (named === undefined || profiles.current === undefined) profiles.current = name;
+    return profiles.current;
+  });
+
+  warnOfVariables(["HOLDFAST_ENDPOINT", "HOLDFAST_TOKEN"], self);
+  const lines = [
+    `Logged in to ${profile.endpoint} as ${principal ?? "an unknown principal"}.`,
+    `Saved as the profile "${name}" in ${profilesPath()}.`,
+  ];
+  if (nowCurrent !== name) {
+    lines.push(`To use it, add --profile ${name} or run "holdfast profile use ${name}".`);
+  }
+  return { json: viewOf(name, stored, nowCurrent), text: lines.join("\n") };
+}
+
+/** A login to the same endpoint keeps the settings that are not given again. */
+function profileFrom(given: Settings, before: Profile | undefined): Profile {
+  const endpoint = given["HOLDFAST_ENDPOINT"] ?? before?.endpoint;
+  if (endpoint === undefined) {
+    throw new UsageError("No endpoint was given: use --endpoint with the host:port of a node");
+  }
+  const kept = before?.endpoint === endpoint ? settingsOf(before) : {};
+  const settings = { ...kept, ...given };
+  // Reports a bad endpoint or file before the prompt.
+  optionsFromEnvironment({ ...settings, HOLDFAST_TOKEN: "not yet known" });
+  const { HOLDFAST_CA_FILE: caFile, HOLDFAST_OTHER_REGIONS: others } = settings;
+  return {
+    endpoint,
+    caFile: caFile === undefined ? undefined : lastingPath(caFile),
+    region: settings["HOLDFAST_REGION"],
+    otherRegions: others?.split(":").filter(Boolean).map(lastingPath).join(":"),
+  };
+}
+
+function lastingPath(file: string): string {
+  if (statSync(file).isFile() && !/^\/(dev\/(fd|stdin)|proc)\b/.test(file)) return resolve(file);
+  throw new UsageError(`Cannot store the path "${file}" in a profile: expected a regular file`);
+}
+
+async function askToken(): Promise<string> {
+  using prompt = new HiddenPrompt();
+  const token = await prompt.ask(process.stdin.isTTY ? "Token (hidden): " : "");
+  if (token !== "") return token;
+  throw new UsageError("No token was given: type it at the prompt, pipe it, or use --token-file");
+}
+
+async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
+  const stored = readProfiles();
+  const name = namedProfile(self) ?? stored.current;
+  if (all === undefined && name !== undefined) requireProfile(stored, name);
+  const names = [...stored.byName]
+    .filter(([each, { token }]) => token !== undefined && (all === true || each === name))
+    .map(([each]) => each);
+  if (names.length > 0) {
+    await changeProfiles((profiles) => {
+      for (const each of names) {
+        const profile = requireProfile(profiles, each);
+        profiles.byName.set(each, { ...profile, token: undefined, principal: undefined });
+      }
+    });
+  }
+  warnOfVariables(["HOLDFAST_TOKEN"], self);
+  const text = `Logged out of ${names.map((each) => `"${each}"`).join(", ")}.
+A token stays valid until it expires or "holdfast access token delete" revokes it.`;
+  return { json: { LoggedOut: names }, text: names.length === 0 ? "Not logged in." : text };
+}
+
+function warnOfVariables(variables: readonly string[], self: Command): void {
+  const set = variables.filter((name) => (process.env[name] ?? "") !== "");
+  if (set.length === 0) return;
+  printWarning(`Variables override profiles. To clear them, run: unset ${set.join(" ")}`, self);
+}
+
+function viewOf(name: string, profile: Profile, current?: string): Record<string, unknown> {
+  return {
+    Name: name,
+    Current: name === current,
+    LoggedIn: profile.token !== undefined,
+    Endpoint: profile.endpoint,
+    Principal: profile.principal,
+    CaFile: profile.caFile,
+    Region: profile.region,
+  };
+}

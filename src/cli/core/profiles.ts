@@ -1,0 +1,147 @@
+// Named connection settings, which `holdfast login` stores in one JSON file of mode 0600.
+import { existsSync, mkdirSync, realpathSync, statSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, isAbsolute, join } from "node:path";
+import type { Command } from "commander";
+import { shellWord } from "../../base/env-file.ts";
+import { privateFileFault } from "../../base/private-file.ts";
+import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { SettingsError } from "../../client/environment.ts";
+
+export interface Profile {
+  readonly endpoint: string;
+  /** Absent after `logout`. */
+  readonly token?: string | undefined;
+  /** An absolute path, so that a renewed CA bundle takes effect. */
+  readonly caFile?: string | undefined;
+  readonly region?: string | undefined;
+  readonly otherRegions?: string | undefined;
+  /** The ARN that the token authenticated as at login. */
+  readonly principal?: string | undefined;
+}
+
+export interface Profiles {
+  /** The profile that applies when none is named. */
+  current: string | undefined;
+  readonly byName: Map<string, Profile>;
+}
+
+const formatVersion = 1;
+const namePattern = /^[A-Za-z0-9][\w.@-]{0,63}$/;
+
+export function profilesPath(): string {
+  const configured = process.env["XDG_CONFIG_HOME"] ?? "";
+  const folder = isAbsolute(configured) ? configured : join(homeFolder(), ".config");
+  return join(folder, "holdfast", "profiles.json");
+}
+
+/** A container's user may have neither HOME nor an entry in /etc/passwd. */
+function homeFolder(): string {
+  try {
+    return homedir() || "/";
+  } catch {
+    return "/";
+  }
+}
+
+/** The name in `--profile` or HOLDFAST_PROFILE. Throws `SettingsError`. */
+export function namedProfile(command: Command, environment = process.env): string | undefined {
+  const { profile = environment["HOLDFAST_PROFILE"] ?? "" } = command.optsWithGlobals<{
+    profile?: string;
+  }>();
+  if (profile === "") return undefined;
+  if (namePattern.test(profile)) return profile;
+  throw new SettingsError("Invalid profile name: expected 1 to 64 characters of A-Z a-z 0-9 _.@-");
+}
+
+/** Throws `SettingsError`. */
+export function requireProfile({ byName }: Profiles, name: string): Profile {
+  const profile = byName.get(name);
+  if (profile !== undefined) return profile;
+  const known = byName.size === 0 ? "" : `use one of ${[...byName.keys()].join(", ")}, or `;
+  throw new SettingsError(
+    `There is no profile "${name}": ${known}create it with "holdfast login --profile ${name}"`,
+  );
+}
+
+/** Empty if there is no file. Throws `SettingsError`. */
+export function readProfiles(): Profiles {
+  const path = profilesPath();
+  if (!existsSync(path)) return { current: undefined, byName: new Map() };
+  const unusable = (reason: string): Error =>
+    new SettingsError(`Cannot use the profiles in "${path}": ${reason}`);
+  const stats = statSync(path);
+  const fault = stats.isFile() ? privateFileFault(stats) : undefined;
+  if (fault === "owner") throw unusable("the file belongs to another user");
+  if (fault === "mode") {
+    throw unusable(`other users have access to the file; run: chmod 600 ${shellWord(path)}`);
+  }
+  let content: unknown;
+  try {
+    content = JSON.parse(readTextFile(path, maxFileBytes.settings));
+  } catch (error) {
+    // The parser's message would quote the file.
+    if (!(error instanceof SyntaxError)) throw unusable(readFailure(error));
+  }
+  if (isProfilesFile(content)) {
+    return { current: content.current, byName: new Map(Object.entries(content.profiles)) };
+  }
+  throw unusable("the file is damaged or from a newer release; fix it, or delete it and log in");
+}
+
+interface ProfilesFile {
+  readonly version: number;
+  readonly current?: string | undefined;
+  readonly profiles: Readonly<Record<string, Profile>>;
+}
+
+function isProfilesFile(content: unknown): content is ProfilesFile {
+  if (!isObject(content) || content["version"] !== formatVersion) return false;
+  const { current = "", profiles } = content;
+  const isProfile = (profile: unknown): boolean =>
+    isObject(profile) &&
+    "endpoint" in profile &&
+    Object.values(profile).every((setting) => typeof setting === "string");
+  return (
+    typeof current === "string" && isObject(profiles) && Object.values(profiles).every(isProfile)
+  );
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Reads, changes and replaces the file under a lock. Throws `SettingsError`. */
+export async function changeProfiles<Result>(
+  change: (profiles: Profiles) => Result,
+): Promise<Result> {
+  const { lock } = await import("proper-lockfile");
+  const named = profilesPath();
+  try {
+    mkdirSync(dirname(named), { recursive: true, mode: 0o700 });
+    // A symbolic link stays one.
+    const path = existsSync(named) ? realpathSync(named) : named;
+    // Waits for longer than the 10 s after which a killed process's lock is stale.
+    const retries = { retries: 120, factor: 1, minTimeout: 100 };
+    const unlock = await lock(path, { realpath: false, retries });
+    try {
+      const profiles = readProfiles();
+      const result = change(profiles);
+      writeDurableFile(path, fileText(profiles), "owner");
+      return result;
+    } finally {
+      await unlock();
+    }
+  } catch (error) {
+    if (!(error instanceof Error && "code" in error)) throw error;
+    throw new SettingsError(`Cannot write the profiles to "${named}": ${readFailure(error)}`);
+  }
+}
+
+function fileText({ current, byName }: Profiles): string {
+  const file = { version: formatVersion, current, profiles: Object.fromEntries(byName) };
+  const text = `${JSON.stringify(file satisfies ProfilesFile, undefined, 2)}\n`;
+  if (Buffer.byteLength(text) <= maxFileBytes.settings) return text;
+  throw new SettingsError('The profiles would exceed 1 MiB: run "holdfast profile delete" first');
+}

@@ -1,0 +1,55 @@
+// A program in a real pseudo-terminal, which a test types into and watches.
+import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { once } from "node:events";
+import { stripVTControlCharacters } from "node:util";
+import { eventually } from "../support/server-machine.ts";
+import { baseEnvironment, holdfastProgram, inTerminal } from "./run-holdfast.ts";
+
+type Environment = Readonly<Record<string, string>>;
+
+export class TerminalSession implements AsyncDisposable {
+  /** Everything that the terminal received, escape sequences included. */
+  raw = "";
+  readonly exitCode: Promise<unknown>;
+  readonly #child: ChildProcessWithoutNullStreams;
+  #seen = 0;
+
+  constructor(command: readonly string[], environment: Environment, cwd?: string) {
+    const sized = ["sh", "-c", 'stty cols 200 rows 50; exec "$@"', "sh", ...command];
+    this.#child = spawn("python3", ["-c", inTerminal, ...sized], {
+      env: { ...baseEnvironment, TERM: "xterm", ...environment },
+      cwd,
+    });
+    this.#child.stdout.setEncoding("utf8").on("data", (text: string) => (this.raw += text));
+    this.exitCode = once(this.#child, "close").then(([code]: unknown[]) => code);
+  }
+
+  static holdfast(line: string, environment: Environment): TerminalSession {
+    const command = [process.execPath, holdfastProgram, ...line.split(" ")];
+    return new TerminalSession(command, environment);
+  }
+
+  get text(): string {
+    return stripVTControlCharacters(this.raw).replaceAll("\r", "");
+  }
+
+  type(keys: string): void {
+    this.#child.stdin.write(keys);
+  }
+
+  /** Waits for a match after the previous one. */
+  async shows(pattern: RegExp): Promise<void> {
+    const find = (): boolean => {
+      const match = pattern.exec(this.text.slice(this.#seen));
+      if (match !== null) this.#seen += match.index + match[0].length;
+      return match !== null;
+    };
+    await eventually(find, () => `${pattern.source} in:\n${this.text.slice(this.#seen)}`, 20_000);
+  }
+
+  /** Closing the terminal hangs up on the program. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#child.kill();
+    await this.exitCode;
+  }
+}
