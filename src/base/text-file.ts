@@ -10,6 +10,7 @@ export const maxFileBytes = {
   settings: 1024 * 1024,
   certificates: 4 * 1024 * 1024,
   bootstrap: 4 * 1024 * 1024,
+  dotenv: 1024 * 1024,
 } as const;
 
 /** What is wrong with a file's content. The message never quotes it, and does not name the file. */
