@@ -9,6 +9,7 @@ import type {
 import type { Principal, Session } from "../access/principal.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
+import type { DraftChange } from "../contract/batch.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
 import type { Origin, Caller } from "../services/authorization/caller.ts";
 import { decisionIn } from "./auth/authenticator.ts";
@@ -21,6 +22,7 @@ import {
   publicOperationNamed,
   type DraftOf,
   type PublicOperationName,
+  type ResponseOf,
 } from "../contract/operations.ts";
 
 export interface EventDeps {
@@ -43,6 +45,8 @@ export interface AuditedRequest extends Origin {
   readonly source: EventSource;
   /** The part of this program that asked, for itself or in the name of `principal`. */
   readonly invokedBy?: EventSource | undefined;
+  /** Of a batch that is not a dry run. Only fields that `audit` columns list are recorded. */
+  readonly changes?: readonly DraftChange[] | undefined;
 }
 
 /** Whether AWS has the operation. */
@@ -184,7 +188,13 @@ export function askedBy<Name extends PublicOperationName>(
     clientCertificate,
     allowedBy: undefined,
     invokedBy: undefined,
+    changes:
+      operation === "ChangeSecrets" ? changesOf(draft as DraftOf<"ChangeSecrets">) : undefined,
   };
+}
+
+function changesOf({ changes, dryRun }: DraftOf<"ChangeSecrets">): AuditedRequest["changes"] {
+  return dryRun === true ? undefined : changes;
 }
 
 const awsSources: readonly EventSource[] = [
@@ -231,6 +241,7 @@ export function answeredWith(
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {
   const answer: Answer = response;
   const own = [asked, toldOf(asked, answer)] as const;
+  if (asked.changes !== undefined) return [own, ...stepsOf(asked, response)];
   const operation = publicOperationNamed(asked.eventName ?? "");
   const each = operation && operations[operation].auditEach;
   if (each === undefined) return [own];
@@ -248,6 +259,39 @@ export function answeredWith(
         ] as const,
     ),
   ];
+}
+
+/** Each step of a batch is recorded as the single operation is, with the batch's request ID. */
+function stepsOf(
+  batch: AuditedRequest,
+  { results = [] }: ResponseOf<"ChangeSecrets">,
+): readonly (readonly [AuditedRequest, RequestOutcome])[] {
+  return results.flatMap(({ name, arn, steps = [] }, at) =>
+    steps.map(({ operation: eventName = "", versionId, label }) => {
+      const operation = publicOperationNamed(eventName) ?? "ChangeSecrets";
+      const change = batch.changes?.[at];
+      const draft = {
+        ...change,
+        arn,
+        secretId: name,
+        tagKeys: change?.removeTagKeys,
+        clientRequestToken: versionId,
+        versionStages: change?.versions?.find(
+          (each) => (each.versionId ?? batch.parameters?.["clientRequestToken"]) === versionId,
+        )?.versionStages,
+        versionStage: label,
+        moveToVersionId: versionId,
+      };
+      const one = {
+        ...batch,
+        eventName,
+        source: sourceOf(operation),
+        readOnly: operationKind(operation) !== "write",
+        parameters: auditedRequest(operation, draft),
+      };
+      return [one, toldOf(one, { arn, name, versionId })] as const;
+    }),
+  );
 }
 
 function idOf(secretId: string | undefined): AuditFields {

@@ -3,12 +3,7 @@
 // three decimals. Decoding checks types only; validate-request.ts checks the limits.
 import { utf8, jsonText } from "../base/bytes.ts";
 import { epochMs } from "../base/ids.ts";
-import {
-  malformed,
-  parseGuardedJson,
-  requestJsonLimits,
-  responseJsonLimits,
-} from "./guarded-json.ts";
+import { malformed, parseGuardedJson, jsonLimitsOf, responseJsonLimits } from "./guarded-json.ts";
 import { operations, type DraftOf, type OperationName, type ResponseOf } from "./operations.ts";
 import {
   namedMembers,
@@ -24,7 +19,7 @@ export function decodeRequest<Name extends OperationName>(
   operation: Name,
   bytes: Uint8Array,
 ): DraftOf<Name> {
-  const json = parseGuardedJson(bytes, requestJsonLimits);
+  const json = parseGuardedJson(bytes, jsonLimitsOf(operation));
   // Read by the shapes that the type is read from; the same in decodeResponse.
   return decodeMembers(json, operations[operation].input, "") as DraftOf<Name>;
 }

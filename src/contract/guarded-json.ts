@@ -12,6 +12,11 @@ export interface JsonLimits {
 /** For requests, whichever way they came. */
 export const requestJsonLimits: JsonLimits = { depth: 32, tokens: 10_000 };
 
+/** A batch has hundreds of secrets with their tags; contract/batch.ts limits its size. */
+export function jsonLimitsOf(operation: string): JsonLimits {
+  return operation === "ChangeSecrets" ? responseJsonLimits : requestJsonLimits;
+}
+
 /** For answers between nodes: a page of a hundred secrets with all their tags and labels. */
 export const responseJsonLimits: JsonLimits = { depth: 32, tokens: 1_000_000 };
 
@@ -105,8 +110,8 @@ function endOfString(text: string, start: number): number {
  * Throws `malformed_request` for a request that would have too many tokens as JSON. A request that
  * a follower accepts over gRPC must not be too large for the leader that it is forwarded to.
  */
-export function checkTokens(draft: object): void {
-  if (tokensOf(draft) > requestJsonLimits.tokens) throw malformed(tooManyValues);
+export function checkTokens(draft: object, limits: JsonLimits = requestJsonLimits): void {
+  if (tokensOf(draft) > limits.tokens) throw malformed(tooManyValues);
 }
 
 /** As the parser counts them: values, brackets, colons and commas. */

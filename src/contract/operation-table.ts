@@ -50,6 +50,7 @@ export interface Row<Input extends string = string, Output extends string = stri
 /** The defaults of each gRPC service's rows. */
 export const serviceDefaults = {
   SecretsManager: { prefix: "secretsmanager", rate: "changeSecret" },
+  Changes: { prefix: "holdfast", rate: "batchChange" },
   Keys: { prefix: "kms", rate: "cluster" },
   Cluster: { prefix: "holdfast", rate: "cluster" },
   Backup: { prefix: "holdfast", rate: "cluster" },
@@ -217,6 +218,15 @@ export const publicRows: {
     audit: ["secretId", "removeReplicaRegions"],
   },
   StopReplicationToReplica: { kind: "write", on: "secret", audit: ["secretId"], nearOnly: true },
+
+  // Changes
+  // Each step of a batch is authorized and audited as the operation that it stands for.
+  ChangeSecrets: {
+    kind: "write",
+    on: "anyone",
+    audit: ["clientRequestToken", "dryRun"],
+    retry: "token",
+  },
 
   // Keys
   CreateKey: {

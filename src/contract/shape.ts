@@ -123,7 +123,9 @@ type DraftValueOf<Content extends Shape> = Content extends EnumShape
       ? ReadonlyMap<string, DraftValueOf<Value>>
       : Content extends StructureShape<infer Inner>
         ? DraftStructureOf<Inner>
-        : ValueOf<Content>;
+        : Content extends TimestampShape
+          ? number
+          : ValueOf<Content>;
 
 /** One object type where an intersection of two would be shown. */
 type Flat<Structure> = { [Name in keyof Structure]: Structure[Name] };

@@ -1,9 +1,11 @@
 // The constraints of the service model, checked with the sentences of AWS: every violation of a
 // request in one refusal. What a member means, and what fits the state, is for the services.
-import { refuseCall, type RefusedError } from "./errors/errors.ts";
+import { callFields } from "../generated/call-fields.ts";
+import { requireBatchSize } from "./batch.ts";
+import { aboutSecret, refuseCall, RefusedError } from "./errors/errors.ts";
 import { beginningOf } from "../base/bytes.ts";
 import { operations, type DraftOf, type OperationName, type RequestOf } from "./operations.ts";
-import { checkTokens } from "./guarded-json.ts";
+import { checkTokens, jsonLimitsOf } from "./guarded-json.ts";
 import {
   namedMembers,
   type Bounds,
@@ -29,11 +31,24 @@ export function validateRequest<Name extends OperationName>(
   operation: Name,
   draft: DraftOf<Name>,
 ): RequestOf<Name> {
-  checkTokens(draft);
+  checkTokens(draft, jsonLimitsOf(operation));
+  if (operation === "ChangeSecrets") validateBatch(draft as DraftOf<"ChangeSecrets">);
   const violations = violationsOfMembers(draft, operations[operation].input, "");
   if (violations.length > 0) throw refusalOf(violations);
   // The members were just walked by the shapes that the type is read from.
   return draft as unknown as RequestOf<Name>;
+}
+
+/** Checks each change alone first, so that the error can name its secret. */
+function validateBatch(draft: DraftOf<"ChangeSecrets">): void {
+  requireBatchSize(draft);
+  const { item } = callFields.ChangeSecrets.input.changes.shape;
+  for (const [at, change] of (draft.changes ?? []).entries()) {
+    const violations = violationsOf(change, item, `changes.${at + 1}.member`);
+    if (violations.length === 0) continue;
+    const name = beginningOf(change.name ?? "", 512);
+    throw new RefusedError(aboutSecret(refusalOf(violations).refusal, name));
+  }
 }
 
 /** Names the first violations, and of the rest how many there are. */
@@ -96,12 +111,18 @@ function brokenConstraints(value: unknown, shape: Shape): string[] {
       return outOfBounds("value", value as number, shape);
     case "list":
       return outOfBounds("length", (value as readonly unknown[]).length, shape);
-    case "boolean":
     case "timestamp":
+      return outsideCalendar(value as number);
+    case "boolean":
     case "map":
     case "structure":
       return [];
   }
+}
+
+function outsideCalendar(ms: number): string[] {
+  const isDate = Number.isInteger(ms) && ms >= 0 && ms < Date.UTC(10_000, 0);
+  return isDate ? [] : ["Member must be a date in the years 1970 to 9999"];
 }
 
 function outsideEnum(value: string, { values }: EnumShape): string[] {

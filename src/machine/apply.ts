@@ -1,33 +1,20 @@
 // Applies one committed command, returning the rows to write and one outcome. It is deterministic:
 // it depends only on the view and the command.
-import { assert, unreachable } from "../base/assert.ts";
-import type { EpochMs } from "../base/ids.ts";
-import { accept, refuse, type Outcome } from "../contract/errors/errors.ts";
+import { unreachable } from "../base/assert.ts";
+import { accept } from "../contract/errors/errors.ts";
 import type { Applied, AppliedAndCounted } from "./applied.ts";
-import { changeRecords, type ChangeRecords } from "./change-records.ts";
-import { changedRows, countersAfter, historyRows } from "./changed-rows.ts";
-import type { Command, Envelope, Reply, CommandKind } from "./command.ts";
-import { dataKeyRows, isSealedInTime, mayReplace } from "./data-keys.ts";
-import { applyToKeys, isOfKeys, type KeysCommand } from "./keyring-commands.ts";
-import { applyToMembers, isOfMembers, type MembershipCommand } from "./membership.ts";
-import { placeSecrets, type PlaceSecrets } from "./place-secrets.ts";
+import { changeRecords } from "./change-records.ts";
+import { applyToSecret, changeSecrets } from "./change-secrets.ts";
+import { changedRows, countersAfter } from "./changed-rows.ts";
+import type { Command, Envelope } from "./command.ts";
+import { dataKeyRows, mayReplace } from "./data-keys.ts";
+import { applyToKeys, isOfKeys } from "./keyring-commands.ts";
+import { applyToMembers, isOfMembers } from "./membership.ts";
+import { placeSecrets } from "./place-secrets.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";
-import { changeRotation } from "../secrets/commands/change-rotation.ts";
-import { createSecret } from "../secrets/commands/create-secret.ts";
-import {
-  deleteSecret,
-  restoreSecret,
-  purgeSecret,
-  type PurgeSecrets,
-} from "../secrets/commands/delete-secret.ts";
+import { purgeSecret, type PurgeSecrets } from "../secrets/commands/delete-secret.ts";
 import { noteAccess, type NoteAccesses } from "../secrets/commands/note-accesses.ts";
-import { deleteResourcePolicy, putResourcePolicy } from "../secrets/commands/resource-policy.ts";
-import { putSecretValue } from "../secrets/commands/put-secret-value.ts";
 import { rewrapSecret, type RewrapDataKeys } from "../secrets/commands/rewrap-data-keys.ts";
-import { tagResource, untagResource } from "../secrets/commands/tag-resource.ts";
-import { updateSecret } from "../secrets/commands/update-secret.ts";
-import { updateVersionStage } from "../secrets/commands/update-version-stage.ts";
-import { nextDocument, isReplica, explicitCopies } from "../secrets/placement.ts";
 import type { SecretChange, SecretRecord, SecretTarget } from "../secrets/secret.ts";
 
 /**
@@ -48,69 +35,11 @@ export function applyCommand(view: StateView, { at, command }: Envelope): Applie
 function applyAt(view: StateView, command: Command, counters: Counters): AppliedAndCounted {
   if (command.kind === "place_secrets") return placeSecrets(view, command, counters);
   if (command.kind === "change_records") return changeRecords(view, command, counters);
+  if (command.kind === "change_secrets") return changeSecrets(view, command, counters);
   if (isOfKeys(command)) return { ...applyToKeys(view, command), counters };
   if (isOfMembers(command)) return { ...applyToMembers(view, command, counters.lastAt), counters };
   if (isOfMany(command)) return applyToMany(view, command, counters);
   return applyToSecret(view, command, counters);
-}
-
-type SecretCommand = Exclude<
-  Command,
-  KeysCommand | ChangeRecords | PlaceSecrets | MembershipCommand | ManyCommand
->;
-
-function applyToSecret(
-  view: StateView,
-  command: SecretCommand,
-  counters: Counters,
-): AppliedAndCounted {
-  if (!isSealedInTime(view, command)) {
-    return { changes: [], counters, outcome: refuse("records_changed", {}) };
-  }
-  const { name } = command;
-  const before = view.secret(name);
-  const outcome =
-    fencingError(before, command) ?? handlerOf(command)(before, command, counters.lastAt, counters);
-  if (!outcome.ok) return { changes: [], counters, outcome };
-
-  const change = nextDocument(before, outcome.state, counters.lastAt);
-  const { secret: after } = change;
-  const changed = changedRows({ name, before }, change, counters.lastAt);
-  const told = historyRows(change, countersAfter(counters, before, after));
-  const dataKeys = command.kind === "update_secret" && after !== before ? command.dataKeys : [];
-  return {
-    changes: changed.concat(dataKeyRows(view, after, dataKeys ?? []), told.changes),
-    counters: told.counters,
-    outcome: accept(undefined, outcome.reply),
-  };
-}
-
-type Handler<C> = (
-  secret: SecretRecord | undefined,
-  command: C,
-  at: EpochMs,
-  counters: Counters,
-) => Outcome<SecretChange, Reply>;
-
-const handlers: {
-  readonly [Kind in SecretCommand["kind"]]: Handler<Extract<SecretCommand, { kind: Kind }>>;
-} = {
-  create_secret: createSecret,
-  put_secret_value: putSecretValue,
-  update_secret: updateSecret,
-  update_version_stage: updateVersionStage,
-  delete_secret: deleteSecret,
-  restore_secret: restoreSecret,
-  tag_resource: tagResource,
-  untag_resource: untagResource,
-  put_resource_policy: putResourcePolicy,
-  delete_resource_policy: deleteResourcePolicy,
-  change_rotation: changeRotation,
-};
-
-function handlerOf({ kind }: SecretCommand): Handler<SecretCommand> {
-  assert(Object.hasOwn(handlers, kind), "the kind of a command is known");
-  return handlers[kind] as Handler<SecretCommand>;
 }
 
 function countersRow(before: Counters, counters: Counters): readonly RowChange[] {
@@ -206,25 +135,4 @@ function changeEach<Target extends SecretTarget>(
     changedCount += 1;
   }
   return { changes, counters: counted, changedCount };
-}
-
-// Fencing is checked in apply, so that a command planned before another region took over cannot
-// succeed after it.
-
-/**
- * Rejects with `replica_read_only` if another region is the primary, and with `secret_has_replicas`
- * for the deletion of a secret that has replicas.
- */
-function fencingError(
-  secret: SecretRecord | undefined,
-  command: SecretTarget & { readonly kind: CommandKind },
-): ReturnType<typeof refuse> | undefined {
-  // CreateSecret changes no existing secret, and reports that itself.
-  if (secret === undefined) return undefined;
-  if (secret.arn !== command.arn) return undefined;
-  if (command.kind === "create_secret") return undefined;
-  if (isReplica(secret)) return refuse("replica_read_only", {});
-  const regions = explicitCopies(secret).map(({ region }) => region);
-  if (command.kind !== "delete_secret" || regions.length === 0) return undefined;
-  return refuse("secret_has_replicas", { name: secret.name, arn: secret.arn, regions });
 }

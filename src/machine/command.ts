@@ -33,6 +33,7 @@ import type {
   UpdateVersionStageReply,
 } from "../secrets/commands/update-version-stage.ts";
 import type { ChangeRecords, ChangeRecordsReply } from "./change-records.ts";
+import type { ChangeSecrets } from "./change-secrets.ts";
 import type {
   InitializeKeys,
   InitializeKeysReply,
@@ -75,6 +76,7 @@ export interface CommandReplies {
   announce_member: [AnnounceMember, AnnounceMemberReply];
   change_records: [ChangeRecords, ChangeRecordsReply];
   place_secrets: [PlaceSecrets, PlaceSecretsReply];
+  change_secrets: [ChangeSecrets, Record<string, never>];
 }
 
 export type CommandKind = keyof CommandReplies;

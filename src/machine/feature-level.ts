@@ -21,6 +21,9 @@ export const returnFeatureLevel = 13;
 /** The first level whose nodes read the findings in a forwarded response to PutPolicy. */
 export const lintFeatureLevel = 13;
 
+/** The first level whose nodes apply atomic batches and record the history of secrets. */
+export const batchFeatureLevel = 13;
+
 /** The level every member is known to have reached: the least that any has announced. */
 export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {
   const levels = [...members(view.configuration())].map(

@@ -47,6 +47,7 @@ export const limitNames = [
   "delete_secret_rate",
   "restore_secret_rate",
   "change_secret_rate",
+  "batch_change_rate",
   "rotate_secret_rate",
   "tag_resource_rate",
   "resource_policy_rate",

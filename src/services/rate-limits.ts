@@ -12,7 +12,7 @@ export type RatedCall = CallName | OperationName;
 
 export type RequestRates = Readonly<Record<RateGroup, number>>;
 
-/** Requests a second: the figures of AWS; the last four are ours alone. */
+/** Requests a second: the figures of AWS; the last five are ours alone. */
 export const defaultRequestRates: RequestRates = {
   getSecretValue: 10_000,
   describeSecret: 40_000,
@@ -31,6 +31,7 @@ export const defaultRequestRates: RequestRates = {
   access: 100,
   watch: 100,
   status: 1_000,
+  batchChange: 10,
 };
 
 export interface RateLimitsParts {

@@ -73,6 +73,7 @@ describe("HoldfastClient", () => {
     assert.deepEqual(called, methods);
     const services = [
       "SecretsManager",
+      "Changes",
       "Cluster",
       "Rotation",
       "Keys",

@@ -65,7 +65,7 @@ async function run(node: FuzzNode, { label, bytes }: FuzzInput): Promise<Verdict
   const operation = label as SecretOperationName;
   const method = methods[operation];
   // The listener takes no longer message.
-  if (bytes.length > 2 ** 20) return "request_too_large";
+  if (bytes.length > 2.5 * 2 ** 20) return "request_too_large";
   // What it throws would be answered INTERNAL: nothing may be.
   const message: unknown = method.requestDeserialize(Buffer.from(bytes));
   if (message instanceof RefusedMessage) {

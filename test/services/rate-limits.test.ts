@@ -63,7 +63,9 @@ describe("RateLimits", () => {
 
   it("has a row of AWS for every operation of Secrets Manager", () => {
     const ours = Object.entries(rows).filter(
-      ([, { rate: group }]) => !["cluster", "access", "watch", "status"].includes(group),
+      ([, row]) =>
+        !("service" in row && row.service === "Changes") &&
+        !["cluster", "access", "watch", "status"].includes(row.rate),
     );
 
     assert.deepEqual(

@@ -17,6 +17,7 @@ import type { SecretEvent } from "../../src/secrets/secret-event.ts";
 import type { Applied, Head } from "../../src/storage/codecs/meta-rows.ts";
 import type { DerivedProgress } from "../../src/storage/state/derived-rows.ts";
 import type { AddressBook } from "../../src/storage/codecs/member-fields.ts";
+import { exampleBatch } from "./example-batch.ts";
 import { moved, rewraps } from "./example-moved-secret.ts";
 import { sealReplacements } from "./example-seals.ts";
 import { rotationChanges } from "./example-rotations.ts";
@@ -285,6 +286,7 @@ export const commands: {
     ...change,
   })),
   place_secrets: [placeSecrets],
+  change_secrets: [exampleBatch(target, version, limits)],
   rewrap_data_keys: rewraps(target),
   change_records: [
     {

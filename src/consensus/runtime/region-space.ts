@@ -1,13 +1,14 @@
 // Whether the region has room for anything new: this node's own disk, and what the others say of
 // theirs. Pure bookkeeping.
 import type { NodeId } from "../../base/ids.ts";
+import type { Step } from "../../machine/change-secrets.ts";
 import type { Command, CommandKind } from "../../machine/command.ts";
 import { quorumSize } from "../../raft/quorum.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import type { Space } from "../../storage/disk-space.ts";
 
 /** Commands that only make room, move what is there, or keep the region running, go on. */
-const growing: ReadonlySet<CommandKind> = new Set([
+const growing: ReadonlySet<Step["kind"] | CommandKind> = new Set([
   "create_secret",
   "put_secret_value",
   "update_secret",
@@ -66,6 +67,9 @@ export class RegionSpace {
 
 /** Of what comes from other regions, only values take up room to speak of. */
 function adds(command: Command): boolean {
+  if (command.kind === "change_secrets") {
+    return command.secrets.some(({ steps }) => steps.some(({ kind }) => growing.has(kind)));
+  }
   if (command.kind !== "place_secrets") return growing.has(command.kind);
   return command.secrets.some(
     ({ change }) => change.kind === "document" && change.values.length > 0,

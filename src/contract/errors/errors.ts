@@ -71,5 +71,13 @@ export function refuseCall<Code extends RefusalCode>(
 
 /** The message for people. Programs read the code and the details. */
 export function describeRefusal({ code, facts }: Refusal): string {
-  return (errorTable[code] as ErrorRow<Refusal["facts"]>).message(facts);
+  const message = (errorTable[code] as ErrorRow<Refusal["facts"]>).message(facts);
+  const { secretName }: { secretName?: string } = facts as object;
+  return secretName === undefined ? message : `Secret "${secretName}": ${message}`;
+}
+
+/** The same error as that of a batch, which names the secret whose change failed. */
+export function aboutSecret({ code, facts }: Refusal, secretName: string): Refusal {
+  const named: object = { ...facts, secretName };
+  return { code, facts: named } as Refusal;
 }

@@ -13,6 +13,7 @@ export type RateGroup =
   | "deleteSecret"
   | "restoreSecret"
   | "changeSecret"
+  | "batchChange"
   | "rotateSecret"
   | "tagResource"
   | "resourcePolicy"

@@ -123,6 +123,21 @@ export const secretErrors = {
     "You can only move staging label AWSCURRENT to a different secret version. It can't be completely removed.",
   ),
 
+  invalid_change: error<{ reason: string }>(invalidParameter, ({ reason }) => reason),
+  version_conflict: error(
+    ["ABORTED", "PreconditionNotMetException"],
+    "The secret was modified after it was read. Nothing was changed; read it again and retry.",
+  ),
+  batch_token_in_use: error(
+    alreadyExists,
+    "This ClientRequestToken was already used for a different batch. Nothing was changed; use a new token.",
+  ),
+  batch_too_large: error<{ changes: number; bytes: number }>(
+    limitExceeded,
+    ({ changes, bytes }) =>
+      `A batch may have at most ${changes} changes and ${bytes} bytes. Nothing was changed; split it into several batches.`,
+  ),
+
   too_many_labels: error<{ limit: number }>(
     limitExceeded,
     ({ limit }) =>

@@ -44,6 +44,7 @@ const requestsPerSecond = z.strictObject({
   changeSecret: rate("changeSecret").describe(
     "PutSecretValue, UpdateSecret, UpdateSecretVersionStage and the replication operations.",
   ),
+  batchChange: rate("batchChange").describe("ChangeSecrets, counted per batch."),
   rotateSecret: rate("rotateSecret").describe("RotateSecret and CancelRotateSecret."),
   tagResource: rate("tagResource").describe("TagResource and UntagResource."),
   resourcePolicy: rate("resourcePolicy").describe(

@@ -18,6 +18,7 @@ import * as recoveryHold from "../recovery-hold.ts";
 import * as rotationHandlers from "../rotation/rotation-handlers.ts";
 import * as rotationRegistry from "../rotation/rotation-registry.ts";
 import * as rotation from "../rotation/rotation.ts";
+import * as batchChange from "../secrets/batch-change.ts";
 import * as batchGet from "../secrets/batch-get.ts";
 import * as changeSecret from "../secrets/change-secret.ts";
 import * as listSecrets from "../secrets/list-secrets.ts";
@@ -46,6 +47,7 @@ const exported: Exports = {
   ...rotationHandlers,
   ...rotationRegistry,
   ...rotation,
+  ...batchChange,
   ...batchGet,
   ...changeSecret,
   ...listSecrets,

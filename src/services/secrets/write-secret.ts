@@ -196,6 +196,15 @@ const pageSize = 100;
 
 /** Throws `secret_arn_mismatch`, `secret_has_orphans`, and what CreateSecret throws. */
 export const recreateSecret: Handler<"RecreateSecret"> = async (call, request) => {
+  const { arn, name } = await createWithChosenArn(call, request);
+  return { arn, name };
+};
+
+/** A batch may also give the first value. */
+export async function createWithChosenArn(
+  call: OperationCall,
+  request: RequestOf<"CreateSecret"> & { readonly arn: string },
+): Promise<ResponseOf<"CreateSecret">> {
   await requireAllowedNow(call, "RecreateSecret", undefined);
   const { name, tags } = request;
   const reference = parseSecretId(call.parts.identity, request.arn);
@@ -209,9 +218,8 @@ export const recreateSecret: Handler<"RecreateSecret"> = async (call, request) =
   if (await hasOrphans(call.parts.group.view, name, arn)) {
     throw refuseCall("secret_has_orphans", {});
   }
-  const created = await createSecretWithArn(call, request, arn);
-  return { arn: created.arn, name: created.name };
-};
+  return createSecretWithArn(call, request, arn);
+}
 
 /** Access to an orphan follows its secret's tags and policy, which the caller would now set. */
 async function hasOrphans(view: QueryView, name: string, arn: string): Promise<boolean> {

@@ -4,6 +4,7 @@ import { shortLivedBytes } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { ChangeRecords } from "../../machine/change-records.ts";
 import type { Command, CommandKind, Envelope } from "../../machine/command.ts";
+import { batchedFrom, batchedTo } from "./batch-fields.ts";
 import { counterOf, decodeAs, encodeAs, internal, present, type Fields } from "./internal-codec.ts";
 import {
   announcementFrom,
@@ -50,9 +51,7 @@ export class UnknownCommandError extends Error {
 }
 
 export function encodeEnvelope(envelope: Envelope): Uint8Array {
-  const { command } = envelope;
-  const encode = codecs[command.kind].encode as (command: Command) => Fields<"Envelope">;
-  const body = encodeAs(internal.Envelope, { atMs: envelope.at, ...encode(command) });
+  const body = encodeAs(internal.Envelope, { atMs: envelope.at, ...commandTo(envelope.command) });
   const payload = shortLivedBytes(1 + body.length);
   payload[0] = commandFormat;
   payload.set(body, 1);
@@ -67,14 +66,22 @@ export function decodeEnvelope(payload: Uint8Array): Envelope {
     );
   }
   const message = decodeAs(internal.Envelope, payload.subarray(1), "a command");
+  const command = commandFrom(message);
+  return { at: epochMs(counterOf(message.atMs, "a command's time")), command };
+}
+
+function commandTo(command: Command): Fields<"Envelope"> {
+  return (codecs[command.kind].encode as (command: Command) => Fields<"Envelope">)(command);
+}
+
+function commandFrom(message: Decoded): Command {
   const field = message.command;
   if (field === undefined) {
     throw new UnknownCommandError(
       "Cannot apply a command of unknown kind: a newer release wrote it. Upgrade this node",
     );
   }
-  const at = epochMs(counterOf(message.atMs, "a command's time"));
-  return { at, command: decoders[field](message) };
+  return decoders[field](message);
 }
 
 type CommandOf<Kind extends CommandKind> = Extract<Command, { kind: Kind }>;
@@ -205,6 +212,15 @@ const codecs: { readonly [Kind in CommandKind]: CommandCodec<Kind> } = {
         rotation: rotationTo(command.rotation),
         version: newVersionTo(command.version),
         history: command.history,
+      },
+    }),
+  },
+  change_secrets: {
+    encode: ({ secrets, receipt: { id, content } }) => ({
+      changeSecrets: {
+        secrets: secrets.map((each) => batchedTo(each, commandTo)),
+        receiptId: id,
+        receipt: content,
       },
     }),
   },
@@ -357,6 +373,14 @@ const decoders: Readonly<Record<Field, (message: Decoded) => Command>> = {
       history: field.history ?? undefined,
     };
   },
+  changeSecrets: ({ changeSecrets }) => ({
+    kind: "change_secrets",
+    secrets: (changeSecrets?.secrets ?? []).map((each) => batchedFrom(each, commandFrom)),
+    receipt: {
+      id: textOr(changeSecrets?.receiptId),
+      content: changeSecrets?.receipt ?? new Uint8Array(),
+    },
+  }),
   changeRecords: ({ changeRecords }) => ({
     kind: "change_records",
     ...recordsFrom(changeRecords),

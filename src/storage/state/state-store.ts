@@ -5,6 +5,7 @@ import { assert } from "../../base/assert.ts";
 import { textOf } from "../../base/bytes.ts";
 import { epochMs, type LogIndex, type NodeId } from "../../base/ids.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
+import { isJournal } from "../../machine/journal.ts";
 import type { JoinTokenRecord, MemberRecord, RemovedNode } from "../../machine/member-record.ts";
 import type {
   FoundRecord,
@@ -262,7 +263,8 @@ export class StateStore implements QueryView {
 
   #absorbRow(change: Exclude<RowChange, DerivedChange>): void {
     if (isOfMembers(change)) this.#membersVersion += 1;
-    if (change.row === "record" || change.row === "keyring") this.#regionVersion += 1;
+    const isRecord = change.row === "record" && !isJournal(change.place.table);
+    if (isRecord || change.row === "keyring") this.#regionVersion += 1;
     if (change.row === "configuration") {
       this.#applied = { ...this.#applied, configuration: change.configuration };
     } else if (change.row === "secret") this.#unsettledSecrets.set(change.name, change.record);

@@ -75,6 +75,8 @@ export function memoized<Result>(make: (message: object) => Result): (message: o
 
 /** As many as an AWS request has tokens (contract/guarded-json.ts). */
 const fieldLimit = 10_000;
+/** Twice what 500 secrets with 50 tags each need. */
+const batchFieldLimit = 150_000;
 
 /** Stands for a message that was not decoded, on its way to where calls are refused. */
 export class RefusedMessage {
@@ -98,11 +100,12 @@ type Method = MethodDefinition<unknown, unknown>;
 
 function strictMethod(method: Method): Method {
   const request = fieldsOf(requestName(method));
+  const left = requestName(method) === "ChangeSecretsRequest" ? batchFieldLimit : fieldLimit;
   return {
     ...method,
     requestDeserialize: (bytes) => {
       try {
-        checkMessage(bytes, request, { left: fieldLimit });
+        checkMessage(bytes, request, { left });
       } catch (error) {
         if (error instanceof RefusedError) return new RefusedMessage(error);
         throw error;

@@ -24,8 +24,8 @@ export const callsPerConnection = 128;
 
 /** The size limits of one message. */
 export const messageBytes = {
-  /** The largest request has a value of 64 KiB. */
-  received: 1024 * 1024,
+  /** The largest request is a batch (contract/batch.ts). */
+  received: 2.5 * 1024 * 1024,
   /** The default limit of gRPC clients. A page of 100 secrets fits. */
   sent: 4 * 1024 * 1024,
 } as const;

@@ -266,7 +266,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
     calls.call(describeSecret, secretId, { headers: { ...bearer, extra: "x".repeat(8_192) } }),
   ),
   request_message_bytes: overGrpc("request_message_bytes", {}, (calls) =>
-    calls.call(describeSecret, { secretId: "x".repeat(2 ** 21) }),
+    calls.call(describeSecret, { secretId: "x".repeat(3 * 2 ** 20) }),
   ),
   reply_message_bytes: overGrpc(
     "reply_message_bytes",
@@ -310,6 +310,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
   delete_secret_rate: tooOften("DeleteSecret"),
   restore_secret_rate: tooOften("RestoreSecret"),
   change_secret_rate: tooOften("PutSecretValue"),
+  batch_change_rate: tooOften("ChangeSecrets"),
   rotate_secret_rate: tooOften("RotateSecret"),
   tag_resource_rate: tooOften("TagResource"),
   resource_policy_rate: tooOften("PutResourcePolicy"),

@@ -15,6 +15,7 @@ type Row = readonly [action: string, about: "anybody" | "nothing" | "secret"];
 
 const exceptions: Partial<Record<CallName, Row>> = {
   AssumeRole: ["sts:AssumeRole", "nothing"],
+  ChangeSecrets: ["holdfast:ChangeSecrets", "anybody"],
   LintPolicy: ["holdfast:LintPolicy", "anybody"],
   Status: ["holdfast:Status", "anybody"],
   TagKey: ["kms:TagResource", "nothing"],

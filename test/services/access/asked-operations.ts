@@ -22,6 +22,7 @@ type Drafts = { readonly [Name in PublicOperationName]: DraftOf<Name> };
 
 const written: Partial<Drafts> = {
   BatchGetSecretValue: { secretIdList: ["db"] },
+  ChangeSecrets: { clientRequestToken: token(5) },
   CreateSecret: { name: "db", clientRequestToken: token(9) },
   DeleteResourcePolicy: { secretId: "other" },
   DeleteSecret: { ...secret, recoveryWindowInDays: 1 },

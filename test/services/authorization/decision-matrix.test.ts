@@ -308,7 +308,8 @@ describe("the decision on every operation", () => {
         changeUser(node, nameOf(asking), (record) => ({ ...record, disabled: true })),
       );
       const looks =
-        !["WhoAmI", "LintPolicy"].includes(operation) && operationKind(operation) !== "local";
+        !["WhoAmI", "LintPolicy", "ChangeSecrets"].includes(operation) &&
+        operationKind(operation) !== "local";
       const wanted = looks ? "unrecognized_client" : "allowed";
       assert.equal(await decisionOn(node, operation, asking), wanted, operation);
     }

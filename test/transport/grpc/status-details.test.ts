@@ -186,7 +186,12 @@ describeOverServers("the details of a gRPC status", () => {
     const health = "/grpc.health.v1.Health/Check";
     const nothing = Buffer.of();
     const refused: readonly Refused[] = [
-      [get, Buffer.alloc(1024 * 1024 + 1), "RESOURCE_EXHAUSTED", "RequestEntityTooLargeException"],
+      [
+        get,
+        Buffer.alloc(2.5 * 1024 * 1024 + 1),
+        "RESOURCE_EXHAUSTED",
+        "RequestEntityTooLargeException",
+      ],
       [get, nothing, "RESOURCE_EXHAUSTED", "RequestEntityTooLargeException"],
       [get, Buffer.of(0x0a), "INVALID_ARGUMENT", "SerializationException"],
       [`${get}s`, nothing, "UNIMPLEMENTED", "UnknownOperationException"],

@@ -238,7 +238,7 @@ describeOverServers("unary", (server) => {
     await using region = await serveRegion(() => Promise.resolve({}));
     using client = plainClient(region);
 
-    const { error } = await client.get({ secretId: "x".repeat(1024 * 1024) }, bearer);
+    const { error } = await client.get({ secretId: "x".repeat(2.5 * 1024 * 1024) }, bearer);
 
     assert.equal(error?.code, grpc.status.RESOURCE_EXHAUSTED);
   });

@@ -1,0 +1,104 @@
+// Applies any number of changes: in one atomic batch if they fit, otherwise in several.
+import { randomUUID } from "node:crypto";
+import { printErr } from "../../base/terminal.ts";
+import type { HoldfastClient, ReplyFrom, RequestTo } from "../../client/client.ts";
+import { batchLimits, changeBytes } from "../../contract/batch.ts";
+
+export type Change = NonNullable<RequestTo<"ChangeSecrets">["changes"]>[number];
+export type ChangeResult = ReplyFrom<"ChangeSecrets">["results"][number];
+
+export interface ApplyOptions {
+  /** Has the server authorize and check the changes without applying them. */
+  readonly dryRun?: boolean | undefined;
+  /** Called after each batch, with numbers of secrets. */
+  readonly onProgress?: (done: number, total: number) => void;
+}
+
+/**
+ * Returns one result for each change. If there are several batches, it says so on standard error,
+ * and after a failure says how many secrets were already changed.
+ */
+export async function applyChanges(
+  client: HoldfastClient,
+  changes: readonly Change[],
+  { dryRun = false, onProgress }: ApplyOptions = {},
+): Promise<readonly ChangeResult[]> {
+  const batches = splitIntoBatches(changes);
+  const note = dryRun || batches.length === 1 ? () => undefined : printErr;
+  if (changes.length === 0) return [];
+  note(
+    `The changes do not fit into one batch and are applied in ${batches.length}. Each batch is atomic; the whole is not.\n`,
+  );
+  const results = new Map<string | undefined, ChangeResult>();
+  for (const [at, batch] of batches.entries()) {
+    // A dry run cannot check the further versions of a secret that it did not create.
+    const sent = dryRun ? batch.filter(({ name }) => !results.has(name)) : batch;
+    const response = await client
+      .changeSecrets({ changes: sent, dryRun })
+      .catch((error: unknown) => {
+        note(
+          `Batch ${at + 1} of ${batches.length} failed. The batches before it changed ${results.size} of ${changes.length} secrets, and stay applied.\n`,
+        );
+        throw error;
+      });
+    response.results.forEach((result) => {
+      const steps = [...(results.get(result.name)?.steps ?? []), ...result.steps];
+      results.set(result.name, { ...result, steps });
+    });
+    onProgress?.(results.size, changes.length);
+  }
+  return [...results.values()];
+}
+
+/** In order. A change with more versions than fit into a batch continues in the next ones. */
+export function splitIntoBatches(changes: readonly Change[]): Change[][] {
+  const batches: Change[][] = [];
+  let bytes = Infinity;
+  for (const change of changes) {
+    for (const [at, part] of partsOf(change).entries()) {
+      const size = changeBytes(part);
+      const isFull =
+        bytes + size > batchLimits.bytes || batches.at(-1)?.length === batchLimits.changes;
+      if (isFull || at > 0) {
+        batches.push([]);
+        bytes = 0;
+      }
+      batches.at(-1)?.push(part);
+      bytes += size;
+    }
+  }
+  return batches;
+}
+
+/**
+ * Labelled versions go first, so that the secret has its right value from the first batch on. The
+ * policy goes last, because it may forbid the caller to add the rest.
+ */
+function partsOf(change: Change): readonly Change[] {
+  if (changeBytes(change) <= batchLimits.bytes) return [change];
+  const { versions = [], labels, resourcePolicy, blockPublicPolicy, ...head } = change;
+  const { name, lastChangedDate } = change;
+  const room = batchLimits.bytes - changeBytes({ ...change, versions: [] });
+  const groups: (typeof versions)[number][][] = [];
+  let bytes = Infinity;
+  for (const version of versions.toSorted(
+    (one, other) =>
+      Number(one.versionStages?.length === 0) - Number(other.versionStages?.length === 0),
+  )) {
+    const identified = { ...version, versionId: version.versionId ?? randomUUID() };
+    const size = changeBytes({ name, action: "update", versions: [identified] });
+    if (bytes + size > room) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)?.push(identified);
+    bytes += size;
+  }
+  // Too large for another reason: the server rejects it.
+  if (groups.length < 2) return [change];
+  return groups.map((group, at) => ({
+    ...(at === 0 ? head : { name, action: "update", lastChangedDate }),
+    ...(at === groups.length - 1 && { labels, resourcePolicy, blockPublicPolicy }),
+    versions: group,
+  }));
+}

@@ -1,0 +1,29 @@
+// The limits of one ChangeSecrets request. The server enforces them, and the command line splits
+// larger work by them.
+import { encodeRequest } from "./codec.ts";
+import { refuseCall } from "./errors/errors.ts";
+import type { DraftOf } from "./operations.ts";
+
+export type DraftChange = NonNullable<DraftOf<"ChangeSecrets">["changes"]>[number];
+
+/** A batch must fit into a forwarded request (4 MiB of JSON) and into a log entry (3 MiB). */
+export const batchLimits = { changes: 500, bytes: 2.5 * 1024 * 1024 } as const;
+
+/** What a version or a label move adds to the log entry: padding, a data key, an ARN, a receipt. */
+const stepBytes = 640;
+
+/** How much of `batchLimits.bytes` a change takes. */
+export function changeBytes(change: DraftChange): number {
+  const { name = "", versions = [], labels = [] } = change;
+  const json = encodeRequest("ChangeSecrets", { changes: [change] });
+  json.fill(0);
+  return json.length + (versions.length + labels.length) * (stepBytes + 2 * name.length);
+}
+
+/** Throws `batch_too_large`. */
+export function requireBatchSize({ changes = [] }: DraftOf<"ChangeSecrets">): void {
+  const fits =
+    changes.length <= batchLimits.changes &&
+    changes.reduce((bytes, change) => bytes + changeBytes(change), 0) <= batchLimits.bytes;
+  if (!fits) throw refuseCall("batch_too_large", batchLimits);
+}

@@ -1,0 +1,82 @@
+// ChangeSecrets: many changes in one log entry. Each is planned by batch-steps.ts; this file makes
+// the batch idempotent and proposes it.
+import { concat, hasSameBytes } from "../../base/bytes.ts";
+import { Plaintext } from "../../base/plaintext.ts";
+import { decodeResponse, encodeRequest, encodeResponse } from "../../contract/codec.ts";
+import { aboutSecret, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import type { RequestOf } from "../../contract/operations.ts";
+import { receiptTable } from "../../machine/change-secrets.ts";
+import { batchFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
+import { planUntilApplied } from "../change-records.ts";
+import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
+import { WorkSlices } from "../search/work-slices.ts";
+import { planChange, type Change, type PlannedChange } from "./batch-steps.ts";
+
+/** Throws `upgrade_under_way`, `batch_token_in_use`, and the error of the first failing change. */
+export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => {
+  const token = requireToken(request.clientRequestToken);
+  const { changes = [], dryRun = false } = request;
+  const { group, trail } = call.parts;
+  await group.readBarrier(call.caller);
+  if (changes.length === 0) return { results: [] };
+  if (featureLevel(group.view) < batchFeatureLevel) throw refuseCall("upgrade_under_way", {});
+
+  // A receipt is the request's digest followed by the response. Only the same principal finds it.
+  const id = `${token} ${call.caller.principal.arn}`;
+  const digest = digestOf(call, request);
+  return planUntilApplied(async () => {
+    const stored = (): Uint8Array | undefined =>
+      dryRun ? undefined : group.view.record({ table: receiptTable, id })?.content;
+    const receipt = stored();
+    if (receipt !== undefined) {
+      const isSame = hasSameBytes(receipt.subarray(0, digest.length), digest);
+      if (!isSame) throw refuseCall("batch_token_in_use", {});
+      return decodeResponse("ChangeSecrets", receipt.subarray(digest.length));
+    }
+    const planned = await planAll(call, changes, token).catch((error: unknown) => {
+      // An earlier attempt of this request was applied during planning, and caused the error.
+      throw stored() === undefined ? error : refuseCall("records_changed", {});
+    });
+    const response = { results: planned.map(({ result }) => result) };
+    if (dryRun) return response;
+    await propose(call, {
+      kind: "change_secrets",
+      secrets: planned.map(({ batched }) => batched),
+      receipt: { id, content: concat([digest, encodeResponse("ChangeSecrets", response)]) },
+    });
+    for (const event of planned.flatMap(({ events }) => events)) trail.tell(...event);
+    return response;
+  });
+};
+
+/** Keyed, because the request has values. No secret has the empty name. */
+function digestOf({ keyring }: OperationCall, { changes }: RequestOf<"ChangeSecrets">): Uint8Array {
+  using json = Plaintext.take(encodeRequest("ChangeSecrets", { changes }));
+  return keyring.fingerprint({ name: "", versionId: "batch", kind: "binary" }, json);
+}
+
+async function planAll(
+  call: OperationCall,
+  changes: readonly Change[],
+  token: string,
+): Promise<readonly PlannedChange[]> {
+  const slices = new WorkSlices(call.parts.clock, call.caller.deadlineMs);
+  const planned = new Map<string, PlannedChange>();
+  let added = 0;
+  for (const change of changes) {
+    try {
+      if (planned.has(change.name)) {
+        const reason = "The batch has two changes to this secret. Combine them into one.";
+        throw refuseCall("invalid_change", { reason });
+      }
+      const plan = await planChange(call, change, { token, added });
+      planned.set(change.name, plan);
+      added += plan.added;
+    } catch (error) {
+      if (!(error instanceof RefusedError)) throw error;
+      throw new RefusedError(aboutSecret(error.refusal, change.name));
+    }
+    if (slices.isOver()) await slices.rest();
+  }
+  return [...planned.values()];
+}
