@@ -131,7 +131,8 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
 
 function addSubcommands(parent: Command, path: string, declared: readonly CliCommand[]): void {
   for (const command of declared.filter((each) => each.path === `${path} ${each.name()}`)) {
-    parent.addCommand(command);
+    // The declarations are shared by every program that is built in this process.
+    if (command.parent !== parent) parent.addCommand(command);
     addSubcommands(command, command.path, declared);
   }
 }

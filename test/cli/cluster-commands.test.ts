@@ -135,7 +135,7 @@ describe("holdfast cluster", function () {
   it("prints the lines of the new node's configuration, ready to be pasted", async () => {
     const { stdout } = await holdfast("cluster add n4");
 
-    const [, lines = ""] = /beside its own addresses and files:\n\n(.*?)\n\n/s.exec(stdout) ?? [];
+    const [, lines = ""] = /Add this to the configuration of n4:\n\n(.*?)\n\n/s.exec(stdout) ?? [];
     assert.deepEqual(JSON.parse(`{${lines}}`), {
       clusterId: "c-1",
       region: "eu-west-1",

@@ -1,6 +1,7 @@
 // A program in a real pseudo-terminal, which a test types into and watches.
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
 import { eventually } from "../support/server-machine.ts";
 import { baseEnvironment, holdfastProgram, inTerminal } from "./run-holdfast.ts";
@@ -31,6 +32,13 @@ export class TerminalSession implements AsyncDisposable {
 
   get text(): string {
     return stripVTControlCharacters(this.raw).replaceAll("\r", "");
+  }
+
+  /** The program's arguments, as the process list shows them. */
+  get commandLine(): string {
+    const { pid = 0 } = this.#child;
+    const program = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
+    return readFileSync(`/proc/${program}/cmdline`, "utf8");
   }
 
   type(keys: string): void {

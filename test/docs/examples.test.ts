@@ -23,7 +23,7 @@ const pages = {
   "README.md": 3,
   "docs/getting-started.md": 6,
   "docs/secrets.md": 12,
-  "docs/command-line.md": 9,
+  "docs/command-line.md": 15,
   "docs/access-control.md": 15,
   "docs/encryption.md": 7,
 };

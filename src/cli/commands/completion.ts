@@ -186,7 +186,7 @@ async function valuesOf(
   if (name.includes("profile")) return [...readProfiles().byName.keys()].map((each) => [each]);
   const isSecret =
     /prefix|\bsecret\b/.test(name) ||
-    /secret's name|names or ARNs|ARN of the secret/.test(parameter.description);
+    /secret's name|names or ARNs|ARN of the secret|a JSON secret/.test(parameter.description);
   return isSecret ? await secretNames(word, program) : [];
 }
 

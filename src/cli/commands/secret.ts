@@ -17,6 +17,7 @@ import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
 import { isStructured, reply, type Output } from "../core/output.ts";
+import { editCommands } from "./secret-edit.ts";
 import { searchCommands } from "./secret-search.ts";
 import { collectReplica, settingsCommands, tokenOption } from "./secret-settings.ts";
 
@@ -98,6 +99,8 @@ export const commands = [
         return { raw: found.secretBinary ?? found.secretString ?? "" };
       },
     ),
+
+  ...editCommands,
 
   command("secret put", "store a value as a new version", "prod/db --value-file db.json")
     .argument(...secretArgument)

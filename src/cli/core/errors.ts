@@ -150,9 +150,15 @@ function hintFor({ code, decisionId }: HoldfastError, command: Command): string 
     : 'Run "holdfast secret describe ID" to see the outcome.';
 }
 
+/** What follows the "=" may be a secret. */
+const unknownWithValue = /^(unknown (?:option|command) '[^=]*)=.*'/s;
+
 /** Prints Commander's error text in our format. */
 export function reportUsage(text: string, command: Command): void {
-  const plain = text.replace(/^error: /, "").trim();
+  const plain = text
+    .replace(/^error: /, "")
+    .replace(unknownWithValue, "$1'")
+    .trim();
   reportFailure(new UsageError(plain.charAt(0).toUpperCase() + plain.slice(1)), command);
 }
 

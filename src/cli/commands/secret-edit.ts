@@ -1,0 +1,352 @@
+// `holdfast secret set` and `edit`: read a value, change it, and store it only if the version that
+// was read is still current. A concurrent change to other keys is kept; one to the same key is a
+// conflict.
+import { setTimeout as pause } from "node:timers/promises";
+import type { Command } from "commander";
+import { textOf } from "../../base/bytes.ts";
+import {
+  compactJson,
+  indentedJson,
+  isJson,
+  jsonFields,
+  plainValue,
+  withField,
+} from "../../base/json-object.ts";
+import { printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { collect, command, secretArgument } from "../core/command.ts";
+import { CommandFailure, isCallError, reportFailure, UsageError } from "../core/errors.ts";
+import { readBytes } from "../core/input.ts";
+import { printWarning, type Output } from "../core/output.ts";
+
+interface SetOptions {
+  readonly fromFile?: readonly string[];
+  readonly unset?: readonly string[];
+  readonly json?: true;
+}
+
+/** A secret's current value. */
+interface Current {
+  readonly name: string;
+  /** Undefined if the secret does not exist; empty if it has no value. */
+  readonly versionId: string | undefined;
+  readonly arn?: string | undefined;
+  readonly text: string;
+}
+
+/** The JSON text of each key's new value. Undefined removes the key. */
+type Changes = ReadonlyMap<string, string | undefined>;
+
+const maxValueBytes = 65_536;
+/** Every round has a winner, so this many concurrent writers all succeed. */
+const maxAttempts = 20;
+
+export const editCommands = [
+  command(
+    "secret set",
+    "set or remove keys of a JSON secret; creates the secret if needed",
+    "prod/db host=db.internal password",
+    "prod/db --from-file ca=ca.pem --unset legacy",
+  )
+    .argument(...secretArgument)
+    .argument("[key=value...]", "a key without = reads its value from a prompt or standard input")
+    .option("--from-file <key=file>", "read a key's value from a file; repeatable", collect)
+    .option("--unset <key>", "remove a key; repeatable", collect)
+    .option("--json", "the values are JSON, such as 5432, true or [1,2]")
+    .hook("preAction", () => {
+      // Overwrites the arguments in the process list.
+      process.title = "holdfast secret set";
+    })
+    .call(setKeys),
+
+  command("secret edit", "change a secret's value in $VISUAL or $EDITOR", "prod/db")
+    .argument(...secretArgument)
+    .call(editValue),
+];
+
+async function setKeys(
+  client: HoldfastClient,
+  secretId: string,
+  assignments: readonly string[],
+  ...[options, self]: [SetOptions, Command]
+): Promise<Output> {
+  // If the name was forgotten, a value would become the name of a new secret.
+  if (secretId.includes("=") && !secretId.startsWith("arn:")) {
+    throw new UsageError('Expected the secret before the keys; if its name has a "=", use its ARN');
+  }
+  if (assignments.some((each) => /=./s.test(each))) {
+    const advice = 'Give the key without "=value" to be prompted, or use --from-file.';
+    printWarning(`A value on the command line stays in the shell history. ${advice}`, self);
+  }
+  const values = await readValues(assignments, options);
+  const base = await readOrAbsent(client, secretId, values.size);
+  const fields = requireFields(base);
+  const changes = new Map<string, string | undefined>();
+  for (const [key, value] of values) changes.set(key, jsonOf(key, value, fields.get(key), options));
+  for (const key of options.unset ?? []) {
+    if (!fields.has(key)) printWarning(`The secret has no key "${key}" to remove.`, self);
+    changes.set(key, undefined);
+  }
+  return await store(client, base, withChanges(base.text, changes), changes);
+}
+
+/** No message quotes an argument, which may be a value. */
+async function readValues(
+  assignments: readonly string[],
+  { fromFile = [], unset = [] }: SetOptions,
+): Promise<ReadonlyMap<string, string>> {
+  const [inline, files] = [assignments.map(splitAssignment), fromFile.map(splitAssignment)];
+  const keys = [...inline, ...files].map(([key]) => key).concat(unset);
+  const asked = inline.filter(([, value]) => value === undefined);
+  const piped = files.filter(([, file]) => file === "-" || file === "/dev/stdin");
+  const problems = {
+    "Nothing to set: expected key=value, --from-file or --unset": keys.length === 0,
+    'A key is empty: expected a name before the "="': keys.includes(""),
+    "A key is given twice: set or remove each key once": new Set(keys).size < keys.length,
+    "Invalid --from-file: expected key=file": files.some(([, file]) => file === undefined),
+    'Only one value can come from standard input: give the other keys a "=value" or --from-file':
+      piped.length + (process.stdin.isTTY ? 0 : asked.length) > 1,
+  };
+  const [problem] = Object.entries(problems).find(([, isFound]) => isFound) ?? [];
+  if (problem !== undefined) throw new UsageError(problem);
+  const answers = await askValues(asked.map(([key]) => key));
+  const values = new Map(inline.map(([key, value]) => [key, value ?? answers.shift() ?? ""]));
+  for (const [key, file = ""] of files) values.set(key, await readValue(file));
+  return values;
+}
+
+function splitAssignment(text: string): readonly [key: string, value: string | undefined] {
+  const at = text.indexOf("=");
+  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
+}
+
+async function askValues(keys: readonly string[]): Promise<string[]> {
+  if (keys.length === 0) return [];
+  const values: string[] = [];
+  if (process.stdin.isTTY) {
+    const { HiddenPrompt } = await import("../../base/hidden-prompt.ts");
+    using prompt = new HiddenPrompt();
+    for (const key of keys) {
+      values.push(await prompt.askVerbatim(`Value of ${JSON.stringify(key)} (hidden): `));
+    }
+  } else values.push(await readValue("-"));
+  if (!values.includes("")) return values;
+  throw new UsageError('No value was entered for a key without "=": write key= for an empty one');
+}
+
+async function readValue(file: string): Promise<string> {
+  const text = textOf(await readBytes(file, { what: "the value", limitBytes: maxValueBytes }));
+  if (text !== undefined) return text;
+  throw new UsageError("Cannot store the value in JSON: it is not UTF-8; encode it as base64");
+}
+
+/** A string, except that a number or a boolean stays one if the new value can be. */
+function jsonOf(key: string, value: string, old = '""', { json }: SetOptions): string {
+  if (json === true) {
+    if (isJson(value)) return value.trim();
+    throw new UsageError(`The value of "${key}" is not JSON: quote a string, or leave out --json`);
+  }
+  const types = [/^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/, /^(true|false)$/];
+  return types.some((type) => type.test(old) && type.test(value)) ? value : JSON.stringify(value);
+}
+
+async function editValue(
+  client: HoldfastClient,
+  secretId: string,
+  _options: object,
+  self: Command,
+): Promise<Output> {
+  const { editText } = await import("../local/editor.ts");
+  let base = await readCurrent(client, secretId);
+  let draft = shownText(base.text);
+  for (;;) {
+    const isObject = jsonFields(base.text) !== undefined;
+    draft = await editText(draft, isObject ? "value.json" : "value.txt");
+    try {
+      const text = await storedText(draft, base.text);
+      return await store(client, base, text, changesBetween(base.text, text));
+    } catch (error) {
+      if (!process.stdin.isTTY) throw error;
+      // The draft exists only here, so a failure must not discard it unasked.
+      reportFailure(error, self);
+      await requireAnotherEdit();
+      if (error instanceof Conflict) {
+        base = error.current;
+        draft = withMarkers(draft, shownText(base.text));
+      }
+    }
+  }
+}
+
+/** Editors expect lines, and people cannot read compact JSON. `storedText` undoes both. */
+function shownText(text: string): string {
+  if (isCompactObject(text)) return `${indentedJson(text)}\n`;
+  return text === "" || text.endsWith("\n") ? text : `${text}\n`;
+}
+
+function isCompactObject(text: string): boolean {
+  return jsonFields(text) !== undefined && compactJson(text) === text.replace(/\n$/, "");
+}
+
+/** Throws `UsageError`. */
+async function storedText(draft: string, original: string): Promise<string> {
+  if (draft === shownText(original)) return original;
+  if (draft.trim() === "") throw new UsageError("Nothing was changed: the value is empty");
+  if (markers.some((marker) => draft.includes(marker))) {
+    throw new UsageError("Nothing was changed: the value still has conflict markers");
+  }
+  if (jsonFields(original) !== undefined) await requireJson(draft);
+  const hasNewline = original.endsWith("\n");
+  if (isCompactObject(original)) return `${compactJson(draft)}${hasNewline ? "\n" : ""}`;
+  return hasNewline ? draft : draft.replace(/\r?\n$/, "");
+}
+
+async function requireJson(text: string): Promise<void> {
+  const { parseJson } = await import("../../base/structured-text.ts");
+  try {
+    parseJson(text);
+  } catch (error) {
+    throw new UsageError(`Nothing was changed: the JSON has ${(error as Error).message}`);
+  }
+}
+
+const markers = ["<<<<<<< your edit", ">>>>>>> the current value"] as const;
+
+function withMarkers(draft: string, current: string): string {
+  return `${markers[0]}\n${draft.replace(/\n$/, "")}\n=======\n${current}${markers[1]}\n`;
+}
+
+async function requireAnotherEdit(): Promise<void> {
+  const { createInterface } = await import("node:readline");
+  printErr("Edit it again? [Y/n] ");
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  const answer = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (answer.done !== true && /^\s*(y|$)/i.test(answer.value)) return;
+  throw new CommandFailure("edit_discarded", "The edit was discarded", "Nothing more was sent.");
+}
+
+/** Undefined unless both are JSON objects. */
+function changesBetween(before: string, after: string): Changes | undefined {
+  const [old, fresh] = [jsonFields(before), jsonFields(after)];
+  if (old === undefined || fresh === undefined) return undefined;
+  const keys = [...fresh.keys(), ...old.keys()];
+  const changed = keys.filter((key) => !isSameValue(old.get(key), fresh.get(key)));
+  return new Map(changed.map((key) => [key, fresh.get(key)]));
+}
+
+function isSameValue(one: string | undefined, other: string | undefined): boolean {
+  if (one === undefined || other === undefined) return one === other;
+  const areStrings = one.startsWith('"') && other.startsWith('"');
+  return areStrings
+    ? plainValue(one) === plainValue(other)
+    : compactJson(one) === compactJson(other);
+}
+
+function withChanges(text: string, changes: Changes): string {
+  return [...changes].reduce((object, change) => withField(object, ...change), text || "{}");
+}
+
+class Conflict extends CommandFailure {
+  readonly current: Current;
+
+  constructor(current: Current, what: string) {
+    const message = `Nothing was changed: ${what} of ${current.name} was modified concurrently`;
+    super("version_conflict", message, "Check the current value, and repeat the change.");
+    this.current = current;
+  }
+}
+
+/** Stores `text` in place of `base`, or applies `changes` to a newer value. Throws `Conflict`. */
+async function store(
+  client: HoldfastClient,
+  base: Current,
+  text: string,
+  changes: Changes | undefined,
+): Promise<Output> {
+  let [current, wanted] = [base, text];
+  for (let attempt = 1; wanted !== current.text; attempt += 1) {
+    try {
+      return await replace(client, current, wanted);
+    } catch (error) {
+      const isStale =
+        isCallError(error) && ["version_conflict", "secret_exists"].includes(error.code);
+      if (!isStale || attempt === maxAttempts) throw error;
+    }
+    await pause(Math.random() * 20 * attempt);
+    current = await readCurrent(client, base.arn ?? base.name);
+    wanted = [base.text, text].includes(current.text) ? text : merged(base, current, changes);
+  }
+  return resultOf(current, "unchanged");
+}
+
+function merged(base: Current, current: Current, changes: Changes | undefined): string {
+  const theirs = changesBetween(base.text || "{}", current.text);
+  if (changes === undefined || theirs === undefined) throw new Conflict(current, "the value");
+  for (const [key, value] of changes) {
+    if (theirs.has(key) && !isSameValue(theirs.get(key), value)) {
+      throw new Conflict(current, `the key "${key}"`);
+    }
+  }
+  return withChanges(current.text, changes);
+}
+
+async function replace(client: HoldfastClient, current: Current, text: string): Promise<Output> {
+  const { name, versionId: expectedVersionId } = current;
+  const bytes = Buffer.byteLength(text);
+  if (bytes > maxValueBytes) {
+    throw new UsageError(`The value would have ${bytes} bytes: the limit is ${maxValueBytes}`);
+  }
+  if (expectedVersionId === undefined) {
+    const { arn, versionId } = await client.createSecret({ name, secretString: text });
+    return resultOf({ name, arn, versionId, text }, "created");
+  }
+  const change = { name, action: "update", expectedVersionId, versions: [{ secretString: text }] };
+  const [result] = (await client.changeSecrets({ changes: [change] })).results;
+  return resultOf({ name, arn: result?.arn, versionId: result?.versionId, text }, "updated");
+}
+
+function resultOf(
+  { name, arn, versionId = "" }: Current,
+  result: "created" | "updated" | "unchanged",
+): Output {
+  const messages = {
+    created: `Created ${name} with version ${versionId}.`,
+    updated: `Stored version ${versionId} of ${name}.`,
+    unchanged: `${name} is unchanged.`,
+  };
+  const json = { ARN: arn, Name: name, VersionId: versionId, Result: result };
+  return { json, text: messages[result] };
+}
+
+async function readCurrent(client: HoldfastClient, secretId: string): Promise<Current> {
+  try {
+    const { name = "", arn, versionId, secretString } = await client.getSecretValue({ secretId });
+    if (secretString !== undefined) return { name, arn, versionId, text: secretString };
+    throw new CommandFailure("not_text", `The value of ${name} is binary`, usePut);
+  } catch (error) {
+    const hasNoValue = isCallError(error) && /^(label|version)_not_found$/.test(error.code);
+    if (!hasNoValue) throw error;
+    const { name = "", arn } = await client.describeSecret({ secretId });
+    return { name, arn, versionId: "", text: "" };
+  }
+}
+
+/** A missing secret is created only by name, and only if there are keys to put in it. */
+async function readOrAbsent(client: HoldfastClient, id: string, keys: number): Promise<Current> {
+  try {
+    return await readCurrent(client, id);
+  } catch (error) {
+    const isMissing = isCallError(error) && error.code === "secret_not_found";
+    if (!isMissing || id.startsWith("arn:") || keys === 0) throw error;
+    return { name: id, versionId: undefined, text: "" };
+  }
+}
+
+const usePut = 'Run "holdfast secret put" to replace the whole value.';
+
+function requireFields({ name, text }: Current): ReadonlyMap<string, string> {
+  const fields = jsonFields(text || "{}");
+  if (fields !== undefined) return fields;
+  throw new CommandFailure("not_json_object", `The value of ${name} is not a JSON object`, usePut);
+}

@@ -1,0 +1,99 @@
+// Opens a text in the user's editor, through a private file that never outlives the command.
+import { spawn, type ChildProcess } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { accessSync, constants, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { textOf } from "../../base/bytes.ts";
+import { readFailure } from "../../base/text-file.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
+import { readBytes } from "../core/input.ts";
+
+const signals = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP"] as const;
+const unchanged = "Nothing was changed.";
+
+/** The file as the editor left it. Throws `CommandFailure` and `UsageError`. */
+export async function editText(text: string, fileName: string): Promise<string> {
+  // A folder, so that the editor's swap and backup files go with it.
+  const folder = resolve(scratchFolder(), `holdfast-edit-${randomUUID()}`);
+  const file = join(folder, fileName);
+  const remove = (): void => {
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  };
+  let editor: ChildProcess | undefined;
+  const onSignal = (signal: NodeJS.Signals): void => {
+    // The keyboard's signals reach the editor too, and Emacs and ed use them as commands.
+    if (process.stdin.isTTY && (signal === "SIGINT" || signal === "SIGQUIT")) return;
+    editor?.kill("SIGTERM");
+    remove();
+    process.off(signal, onSignal).kill(process.pid, signal);
+  };
+  const cleaner = await startCleaner(folder);
+  for (const signal of signals) process.on(signal, onSignal);
+  try {
+    writePrivately(folder, file, text);
+    editor = spawn("/bin/sh", ["-c", `exec env ${editorCommand()} "$1"`, "sh", file], {
+      stdio: "inherit",
+    });
+    await requireSuccess(editor);
+    const edited = textOf(await readBytes(file, { what: "the value", limitBytes: 1024 * 1024 }));
+    if (edited !== undefined) return edited;
+    throw new UsageError("Nothing was changed: the editor did not save the value as UTF-8");
+  } finally {
+    remove();
+    cleaner.stdin?.end();
+    for (const signal of signals) process.off(signal, onSignal);
+  }
+}
+
+/** Removes the folder when its input closes, which covers SIGKILL and crashes of this process. */
+async function startCleaner(folder: string): Promise<ChildProcess> {
+  const cleaner = spawn("/bin/sh", ["-c", 'read -r _; rm -rf -- "$1"', "sh", folder], {
+    stdio: ["pipe", "ignore", "ignore"],
+    detached: true,
+    env: { PATH: process.env["PATH"] },
+  });
+  await once(cleaner, "spawn").catch((error: unknown) => {
+    const message = `Cannot run an editor without /bin/sh: ${readFailure(error)}`;
+    throw new CommandFailure("editor_failed", message, 'Use "holdfast secret set" instead.');
+  });
+  return cleaner;
+}
+
+/** In memory where the system offers that, unless TMPDIR says otherwise. */
+function scratchFolder(): string {
+  const { TMPDIR: chosen = "", XDG_RUNTIME_DIR: runtime = "" } = process.env;
+  return chosen === "" ? ([runtime, "/dev/shm"].find(isWritable) ?? tmpdir()) : chosen;
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function writePrivately(folder: string, file: string, text: string): void {
+  try {
+    mkdirSync(folder, { mode: 0o700 });
+    writeFileSync(file, text, { mode: 0o600, flag: "wx" });
+  } catch (error) {
+    const message = `Cannot write the file to edit, "${file}": ${readFailure(error)}`;
+    throw new CommandFailure("editor_failed", message, "Set TMPDIR to a writable directory.");
+  }
+}
+
+function editorCommand(): string {
+  return [process.env["VISUAL"], process.env["EDITOR"]].find((each) => each?.trim()) ?? "vi";
+}
+
+async function requireSuccess(editor: ChildProcess): Promise<void> {
+  const [code, signal] = (await once(editor, "exit")) as [number | null, string | null];
+  if (code === 0) return;
+  const message = `The editor "${editorCommand()}" ended with ${signal ?? `exit code ${code ?? 0}`}`;
+  const hint = code === 127 ? `${unchanged} Set EDITOR to an installed editor.` : unchanged;
+  throw new CommandFailure("editor_failed", message, hint);
+}
