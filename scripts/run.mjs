@@ -18,6 +18,7 @@ const programs = {
   fuzz: "test/fuzz/main",
   rotation: "test/system/rotation-campaign-main",
   regions: "test/regions/main",
+  import: "test/cli/transfer/main",
   nemesis: "test/nemesis/main",
   "check-history": "test/nemesis/check-history",
 };

@@ -19,6 +19,13 @@ export function jsonFields(text: string): ReadonlyMap<string, string> | undefine
   return new Map(membersOf(text).map((each) => [each.key, text.slice(each.valueStart, each.end)]));
 }
 
+/** The first key that valid JSON, if it is an object, has twice. */
+export function repeatedKey(json: string): string | undefined {
+  const seen = new Set<string>();
+  if (!json.trimStart().startsWith("{")) return undefined;
+  return membersOf(json).find(({ key }) => seen.size === seen.add(key).size)?.key;
+}
+
 export function isJson(text: string): boolean {
   try {
     JSON.parse(text);

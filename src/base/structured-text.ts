@@ -1,6 +1,18 @@
 // JSON and YAML that people write. An error has a line and a column, and never quotes the text,
 // which may hold a credential; the parsers' own messages do.
-import { Document, isMap, isNode, isScalar, isSeq, parseDocument, visit } from "yaml";
+import {
+  Document,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  parseAllDocuments,
+  parseDocument,
+  visit,
+  type Scalar,
+  type YAMLError,
+} from "yaml";
+import { isJson } from "./json-object.ts";
 import { oneLine } from "./terminal.ts";
 import { positionIn, TextError } from "./text-file.ts";
 
@@ -48,29 +60,91 @@ function jsonProblem(text: string, offset: number): string {
   return isAfterComma && "]}".includes(found) ? "a trailing comma" : "an unexpected character";
 }
 
+// The package's own check for duplicate keys takes quadratic time.
+const yamlOptions = {
+  uniqueKeys: false,
+  merge: true,
+  prettyErrors: false,
+  logLevel: "error",
+} as const;
+
 /** YAML 1.2 with aliases and merge keys; JSON is YAML too. Throws `TextError`. */
 export function parseYaml(text: string): unknown {
-  // The package's own check for duplicate keys takes quadratic time.
-  const options = {
-    uniqueKeys: false,
-    merge: true,
-    prettyErrors: false,
-    logLevel: "error",
-  } as const;
+  return withYamlErrors(() => {
+    const document = parseDocument(text, yamlOptions);
+    checkDocument(text, document, document.errors);
+    return document.toJS({ maxAliasCount }) as unknown;
+  });
+}
+
+/**
+ * Each document that is not empty, as JSON. A scalar keeps its spelling: `1.10` stays that number,
+ * and one that JSON lacks, such as `0123`, becomes a string. Binary is `{"$base64": "…"}`.
+ * Throws `TextError`, also for an unknown tag, which stands for some other value.
+ */
+export function yamlDocumentsAsJson(text: string): readonly string[] {
+  return withYamlErrors(() =>
+    parseAllDocuments(text, yamlOptions).map((document) => {
+      const tags = document.warnings.filter(({ code }) => code === "TAG_RESOLVE_FAILED");
+      checkDocument(text, document, [...document.errors, ...tags]);
+      visit(document, {
+        Scalar: (place, scalar) => {
+          if (typeof scalar.value === "symbol") return;
+          const isText = place === "key" || typeof scalar.value === "string";
+          scalar.value = isText ? scalar.source : spelled(scalar);
+        },
+      });
+      return asJson(document.toJS({ maxAliasCount, mapAsMap: true }));
+    }),
+  ).filter((json) => json !== "null");
+}
+
+/** JSON text inside a parsed document. */
+class Verbatim {
+  readonly json: string;
+
+  constructor(json: string) {
+    this.json = json;
+  }
+}
+
+function spelled({ value, source = "" }: Scalar): Verbatim | string {
+  if (value instanceof Uint8Array) {
+    return new Verbatim(JSON.stringify({ $base64: Buffer.from(value).toString("base64") }));
+  }
+  if (source === "" || source === "~") return new Verbatim("null");
+  return isJson(source) ? new Verbatim(source) : source;
+}
+
+function asJson(value: unknown): string {
+  if (value instanceof Verbatim) return value.json;
+  if (Array.isArray(value) || value instanceof Set) {
+    return `[${[...(value as unknown[])].map(asJson).join(",")}]`;
+  }
+  if (!(value instanceof Map)) return JSON.stringify(value ?? null);
+  const members = Array.from(value as Map<unknown, unknown>, ([key, member]) => {
+    if (typeof key !== "string") throw new TextError("a key is not text (quote a {{ or a [)");
+    return `${JSON.stringify(key)}:${asJson(member)}`;
+  });
+  return `{${members.join(",")}}`;
+}
+
+function withYamlErrors<Result>(parse: () => Result): Result {
   try {
-    const document = parseDocument(text, options);
-    const [error] = document.errors;
-    if (error !== undefined) {
-      const problem = error.code.toLowerCase().replaceAll("_", " ");
-      throw new TextError(`${problem} at ${positionIn(text, error.pos[0])}`);
-    }
-    checkNames(text, document);
-    return document.toJS({ maxAliasCount });
+    return parse();
   } catch (error) {
     if (error instanceof RangeError) throw new TextError("it is nested too deeply");
     if (error instanceof TextError) throw error;
     throw new TextError(`its aliases expand to over ${maxAliasCount} nodes, or merge no mapping`);
   }
+}
+
+function checkDocument(text: string, document: Document, [error]: readonly YAMLError[]): void {
+  if (error !== undefined) {
+    const problem = error.code.toLowerCase().replaceAll("_", " ");
+    throw new TextError(`${problem} at ${positionIn(text, error.pos[0])}`);
+  }
+  checkNames(text, document);
 }
 
 /** YAML that parsers of 1.1 and 1.2 both read as `value`, also after `printable`. */

@@ -12,6 +12,7 @@ type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
 const secret: Loader = () => import("./commands/secret.ts");
 const completion = () => import("./commands/completion.ts");
 const login: Loader = () => import("./commands/login.ts");
+const transfer: Loader = () => import("./commands/transfer.ts");
 const seal: Loader = () => import("./commands/seal.ts");
 
 /** By help heading: each top-level command's summary, and the file that declares it. */
@@ -19,6 +20,8 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
   "Work with secrets:": {
     secret: ["create, read, update and delete secrets", secret],
     rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
+    import: ["import secrets from a file, Vault, OpenBao or AWS", transfer],
+    export: ["export secrets to a file, Vault, OpenBao or AWS", transfer],
     "random-password": ["generate a random password", secret],
   },
   "Set up the command line:": {

@@ -1,0 +1,267 @@
+// Holdfast's end of a transfer: the destination of an import, and the source of an export.
+import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { showProgress } from "../../base/progress.ts";
+import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
+import { applyChanges, splitIntoBatches, type Change } from "../core/batches.ts";
+import { allPages } from "../core/connection.ts";
+import { isCallError } from "../core/errors.ts";
+import { forEach } from "./pacer.ts";
+import {
+  Contents,
+  currentLabel,
+  currentOf,
+  failing,
+  hasTags,
+  TransferError,
+  valueFrom,
+  type Comparison,
+  type Destination,
+  type Entry,
+  type Secret,
+  type Version,
+  type Write,
+} from "./secrets.ts";
+
+type Stored = ReplyFrom<"GetSecretValue">;
+type Metadata = Pick<ReplyFrom<"DescribeSecret">, "name" | "description" | "tags">;
+
+const maxValueBytes = 65_536;
+const suffixLength = 6;
+/** Each rejection costs another dry run of its batch. */
+const maxRejections = 200;
+
+export class RegionDestination implements Destination {
+  readonly #client: HoldfastClient;
+  readonly #kmsKeyId: string | undefined;
+
+  constructor(client: HoldfastClient, kmsKeyId: string | undefined) {
+    this.#client = client;
+    this.#kmsKeyId = kmsKeyId;
+  }
+
+  async compare(secret: Secret): Promise<Comparison> {
+    const reason = problemOf(secret);
+    if (reason !== undefined) return { state: "invalid", reason };
+    try {
+      return await this.#compare(secret);
+    } catch (error) {
+      const code = isCallError(error) ? error.code : undefined;
+      if (code === "secret_not_found") return { state: "absent" };
+      if (code !== "secret_deleted") return { state: "invalid", reason: rejectionOf(error) };
+      return { state: "invalid", reason: 'it is scheduled for deletion; see "secret restore"' };
+    }
+  }
+
+  async #compare(secret: Secret): Promise<Comparison> {
+    const current = await storedVersion(this.#client, secret.name, undefined);
+    const wanted = currentOf(secret);
+    const checks = { value: wanted === undefined || hasValue(current, wanted) };
+    const differences = failing({
+      ...checks,
+      ...(await this.#versionChecks(secret, current)),
+      ...(await this.#metadataChecks(secret)),
+    });
+    // A long history takes several batches, and the last one has the policy.
+    const isPartial =
+      wanted?.id !== undefined &&
+      wanted.id === current?.versionId &&
+      differences.includes("versions") &&
+      differences.every((part) => part === "versions" || part === "policy");
+    return { state: "present", differences, version: current?.versionId, isPartial };
+  }
+
+  async #versionChecks(secret: Secret, current?: Stored): Promise<Record<string, boolean>> {
+    const checks = { versions: true, labels: true };
+    for (const version of secret.versions.filter(({ id }) => id !== undefined)) {
+      const isCurrent = version.id === current?.versionId;
+      const found = isCurrent
+        ? current
+        : await storedVersion(this.#client, secret.name, version.id);
+      checks.versions &&= hasValue(found, version);
+      checks.labels &&= version.labels.every((label) => found?.versionStages.includes(label));
+    }
+    return checks;
+  }
+
+  async #metadataChecks(secret: Secret): Promise<Record<string, boolean>> {
+    const { name: secretId, arn, tags, description, policy, createdAt } = secret;
+    if ((arn ?? tags ?? description) === undefined) return {};
+    const found = await this.#client.describeSecret({ secretId });
+    const stored = policy === undefined ? {} : await this.#client.getResourcePolicy({ secretId });
+    return {
+      tags: hasTags(tagsOf(found), tags),
+      description: description === undefined || description === found.description,
+      policy: policy === stored.resourcePolicy,
+      ARN: arn === undefined || suffixOf(arn) === suffixOf(found.arn),
+      // The server takes a date in its future for now.
+      dates: createdAt === undefined || (found.createdDate ?? 0) <= createdAt,
+    };
+  }
+
+  /** A dry run of every batch, without the secrets that it rejects. */
+  async check(writes: readonly Write[]): Promise<readonly Entry[]> {
+    using progress = showProgress("Checking", writes.length);
+    const entries: Entry[] = [];
+    const arns = new Map<string | undefined, string | undefined>();
+    const seen = new Set<string>();
+    for (const batch of splitIntoBatches(writes.map((write) => this.#changeOf(write)))) {
+      // The later parts of a long history need the secret that the first part creates.
+      const changes = batch.filter(({ name }) => !seen.has(name));
+      for (const { name, arn } of await this.#dryRun(changes, entries)) arns.set(name, arn);
+      for (const { name } of changes) seen.add(name);
+      progress.update(seen.size);
+    }
+    const moved = writes.filter(
+      ({ secret: { name, arn } }) => arn !== undefined && (arns.get(name) ?? arn) !== arn,
+    );
+    const { name, arn = "" } = moved[0]?.secret ?? {};
+    if (name === undefined) return entries;
+    const others = moved.length > 1 ? `; ${moved.length - 1} more ARNs change` : "";
+    const detail = `its ARN changes from ${arn} to ${arns.get(name) ?? ""}${others}`;
+    return [...entries, { action: "note", name, detail }];
+  }
+
+  async #dryRun(
+    batch: readonly Change[],
+    rejected: Entry[],
+  ): Promise<ReplyFrom<"ChangeSecrets">["results"]> {
+    for (let changes = batch; changes.length > 0;) {
+      try {
+        return (await this.#client.changeSecrets({ changes, dryRun: true })).results;
+      } catch (error) {
+        const message = isCallError(error) ? error.message : "";
+        const [, name = "", detail] = /^Secret "([^"]+)": ([^]*)/.exec(message) ?? [];
+        if (message.includes("holdfast:RecreateSecret")) {
+          throw new TransferError(message, "It keeps dates and ARNs; --current-only does without.");
+        }
+        if (detail === undefined || rejected.length >= maxRejections) throw error;
+        rejected.push({ action: "invalid", name, detail });
+        changes = changes.filter((change) => change.name !== name);
+      }
+    }
+    return [];
+  }
+
+  async write(writes: readonly Write[], onProgress: (done: number) => void): Promise<void> {
+    const changes = writes.map((write) => this.#changeOf(write));
+    await applyChanges(this.#client, changes, { onProgress });
+  }
+
+  #changeOf({ secret, found }: Write): Change {
+    const { name, description, type, policy: resourcePolicy, changedAt } = secret;
+    const tags = secret.tags && Object.entries(secret.tags).map(([key, value]) => ({ key, value }));
+    const versions = secret.versions.map(newVersion);
+    const common = { name, description, tags, resourcePolicy, versions };
+    if (found.state !== "present") {
+      const dates = { createdDate: secret.createdAt, lastChangedDate: changedAt };
+      const own = { type, kmsKeyId: this.#kmsKeyId, arnSuffix: suffixOf(secret.arn) };
+      return { action: "create", ...common, ...dates, ...own };
+    }
+    const hasNewVersions = found.differences.some((part) => /value|versions|labels/.test(part));
+    return {
+      action: "update",
+      ...common,
+      versions: hasNewVersions ? versions : [],
+      expectedVersionId: found.version ?? "",
+      lastChangedDate: found.isPartial === true ? changedAt : undefined,
+    };
+  }
+}
+
+function newVersion(version: Version): NonNullable<Change["versions"]>[number] {
+  const { id = randomUUID(), value, labels, createdAt } = version;
+  return {
+    versionId: id,
+    versionStages: labels,
+    createdDate: createdAt,
+    ...(typeof value === "string" ? { secretString: value } : { secretBinary: value }),
+  };
+}
+
+/** The limits that a request checks as a whole, without naming the secret. */
+function problemOf({ name, versions, tags = {} }: Secret): string | undefined {
+  if (!/^[\w/+=.@!-]{1,512}$/.test(name)) {
+    return "a name has 1 to 512 letters, digits and characters of /_+=.@!-";
+  }
+  for (const { value, labels } of versions) {
+    const which = labels.includes(currentLabel) ? "its value" : "an earlier version";
+    const bytes = Buffer.byteLength(value);
+    if (bytes > maxValueBytes) return `${which} has ${bytes} bytes; the limit is ${maxValueBytes}`;
+    if (typeof value === "string" && /\p{Cs}/u.test(value)) return `${which} is not valid Unicode`;
+  }
+  const isLong = Object.entries(tags).some(([key, text]) => key.length > 128 || text.length > 256);
+  return isLong ? "a tag's key has over 128 characters, or its value over 256" : undefined;
+}
+
+/** The message of an error that concerns one secret. Any other error is thrown. */
+function rejectionOf(error: unknown): string {
+  const own = /^(AccessDenied|Decryption|InvalidRequest)/;
+  if (isCallError(error) && own.test(error.awsType)) return error.message;
+  throw error;
+}
+
+/** The current one without `versionId`. Undefined if the secret exists and the version does not. */
+async function storedVersion(
+  client: HoldfastClient,
+  secretId: string,
+  versionId: string | undefined,
+): Promise<Stored | undefined> {
+  try {
+    return await client.getSecretValue({ secretId, versionId });
+  } catch (error) {
+    const isAbsent = isCallError(error) && error.awsType === "ResourceNotFoundException";
+    if (isAbsent && error.code !== "secret_not_found") return undefined;
+    throw error;
+  }
+}
+
+function hasValue(stored: Stored | undefined, { value }: Version): boolean {
+  if (stored === undefined) return false;
+  return isDeepStrictEqual(valueFrom(stored.secretString, stored.secretBinary), value);
+}
+
+function suffixOf(arn: string | undefined): string | undefined {
+  return arn?.slice(-suffixLength);
+}
+
+function tagsOf({ tags = [] }: Metadata): Secret["tags"] {
+  if (tags.length === 0) return undefined;
+  return Object.fromEntries(tags.map(({ key = "", value = "" }) => [key, value]));
+}
+
+/** The current value, description and tags of one secret, or of all whose names have a prefix. */
+export async function readRegion(
+  client: HoldfastClient,
+  { from, prefix = "" }: { readonly from?: string; readonly prefix?: string | undefined },
+): Promise<Contents> {
+  const listed: readonly Metadata[] =
+    from === undefined
+      ? await withPrefix(client, prefix)
+      : [await client.describeSecret({ secretId: from })];
+  using progress = showProgress("Reading", listed.length);
+  const contents = new Contents();
+  await forEach(listed, async (metadata) => {
+    const { name = "", description } = metadata;
+    const stored = await storedVersion(client, name, undefined).catch(rejectionOf);
+    if (stored === undefined) contents.report("skip", name, "it has no value");
+    else if (typeof stored === "string") contents.report("invalid", name, stored);
+    else {
+      const value = valueFrom(stored.secretString, stored.secretBinary);
+      const versions = [{ id: stored.versionId, value, labels: [currentLabel] }];
+      contents.add({ name, description, tags: tagsOf(metadata), versions });
+    }
+    progress.advance();
+  });
+  contents.secrets.sort((one, other) => (one.name < other.name ? -1 : 1));
+  return contents;
+}
+
+async function withPrefix(client: HoldfastClient, prefix: string): Promise<readonly Metadata[]> {
+  // A leading "!" would negate the filter.
+  const filters = /^[^!]/.test(prefix) ? [{ key: "name", values: [prefix] }] : undefined;
+  const { secretList } = await allPages("secretList", (nextToken) =>
+    client.listSecrets({ filters, maxResults: 100, nextToken }),
+  );
+  return secretList.filter(({ name = "" }) => name.startsWith(prefix));
+}

@@ -1,0 +1,167 @@
+// Secrets on their way between Holdfast and a file or another store, and what both ends share.
+import { isDeepStrictEqual } from "node:util";
+import { isJson, jsonFields, plainValue } from "../../base/json-object.ts";
+import { CommandError } from "../core/errors.ts";
+
+export type Value = string | Buffer;
+
+export interface Version {
+  /** Absent where the source has no versions. */
+  readonly id?: string | undefined;
+  readonly value: Value;
+  readonly labels: readonly string[];
+  readonly createdAt?: number | undefined;
+}
+
+export interface Secret {
+  readonly name: string;
+  /** Oldest first. */
+  readonly versions: readonly Version[];
+  readonly description?: string | undefined;
+  readonly type?: string | undefined;
+  readonly tags?: Readonly<Record<string, string>> | undefined;
+  readonly policy?: string | undefined;
+  readonly arn?: string | undefined;
+  readonly createdAt?: number | undefined;
+  readonly changedAt?: number | undefined;
+}
+
+/** A line of the plan. It never holds a value. */
+export interface Entry {
+  readonly action: "create" | "update" | "unchanged" | "skip" | "note" | "conflict" | "invalid";
+  readonly name: string;
+  readonly detail?: string | undefined;
+}
+
+/** What a destination has under a secret's name. */
+export type Comparison =
+  | { readonly state: "absent" }
+  | { readonly state: "invalid"; readonly reason: string }
+  | {
+      readonly state: "present";
+      /** The parts that differ, such as `value` and `tags`. */
+      readonly differences: readonly string[];
+      /** Its current version, which a write must still find there. */
+      readonly version?: string | undefined;
+      /** An interrupted run wrote only a part of it. */
+      readonly isPartial?: boolean;
+    };
+
+export interface Write {
+  readonly secret: Secret;
+  readonly found: Comparison;
+}
+
+export interface Destination {
+  compare(secret: Secret): Promise<Comparison>;
+  /** Notes and rejections that only the destination can know. Writes nothing. */
+  check?(writes: readonly Write[]): Promise<readonly Entry[]>;
+  write(writes: readonly Write[], onProgress: (done: number) => void): Promise<void>;
+}
+
+export class TransferError extends CommandError {
+  override readonly name = "TransferError";
+  readonly hint: string;
+
+  constructor(message: string, hint: string) {
+    super(message);
+    this.hint = hint;
+  }
+}
+
+export const currentLabel = "AWSCURRENT";
+/** The default of the quota `versionsPerSecret`. */
+export const maxVersions = 100;
+const limits = { entries: 200_000, bytes: 256 * 1024 * 1024 };
+
+/** All that was read from a source. It stays in memory, so no temporary file holds a value. */
+export class Contents {
+  readonly secrets: Secret[] = [];
+  readonly entries: Entry[] = [];
+  #bytes = 0;
+
+  add(secret: Secret): void {
+    this.secrets.push(secret);
+    for (const { value } of secret.versions) this.#bytes += Buffer.byteLength(value);
+    requireWithinLimits(this.secrets.length, this.#bytes);
+  }
+
+  report(action: Entry["action"], name: string, detail: string): void {
+    this.entries.push({ action, name, detail });
+  }
+}
+
+export function requireWithinLimits(entries: number, bytes = 0): void {
+  if (entries <= limits.entries && bytes <= limits.bytes) return;
+  throw new TransferError(
+    `The source has over ${limits.entries} secrets or ${limits.bytes / 2 ** 20} MiB of values`,
+    "Transfer one path or prefix at a time.",
+  );
+}
+
+export function secretOf(name: string, value: Value, tags?: Secret["tags"]): Secret {
+  return { name, versions: [{ value, labels: [currentLabel] }], tags };
+}
+
+export function currentOf({ versions }: Secret): Version | undefined {
+  return versions.find(({ labels }) => labels.includes(currentLabel));
+}
+
+/** Of a response of GetSecretValue. */
+export function valueFrom(text: string | undefined, bytes: Uint8Array | undefined): Value {
+  return text ?? Buffer.from(bytes ?? []);
+}
+
+/** A binary value is `{"$base64": "…"}`. */
+export function valueAsJson(value: Value): string {
+  return JSON.stringify(typeof value === "string" ? value : { $base64: value.toString("base64") });
+}
+
+/** The inverse of `valueAsJson`. Any other JSON is its own text. */
+export function valueInJson(json: string): Value {
+  const fields = json.includes('"$base64"') ? jsonFields(json) : undefined;
+  const encoded = fields?.size === 1 ? fields.get("$base64") : undefined;
+  return (encoded === undefined ? undefined : fromBase64(plainValue(encoded))) ?? plainValue(json);
+}
+
+/** Undefined unless it is valid; Node's decoder would skip what it does not understand. */
+export function fromBase64(text: string): Buffer | undefined {
+  const bytes = Buffer.from(text, "base64");
+  const bare = (encoded: string): string => encoded.replace(/\s/g, "").replace(/={1,2}$/, "");
+  return bare(bytes.toString("base64")) === bare(text) ? bytes : undefined;
+}
+
+/** From keys and the JSON text of their values. */
+export function jsonObject(fields: Iterable<readonly [string, string]>): string {
+  return `{${Array.from(fields, ([key, json]) => `${JSON.stringify(key)}:${json}`).join(",")}}`;
+}
+
+/** For a store of fields, which keeps neither the spacing of a JSON object nor its keys' order. */
+export function hasSameFields(one: Value | undefined, other: Value | undefined): boolean {
+  if (isDeepStrictEqual(one, other)) return true;
+  if (typeof one !== "string" || typeof other !== "string") return false;
+  return (
+    isJson(one) &&
+    isJson(other) &&
+    isDeepStrictEqual(parseLosslessly(one, "#"), parseLosslessly(other, "#"))
+  );
+}
+
+/** Parses numbers as strings that start with `mark`, so that none is rounded. */
+export function parseLosslessly(json: string, mark = ""): unknown {
+  return JSON.parse(
+    json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
+      token.startsWith('"') ? token : `"${mark}${token}"`,
+    ),
+  );
+}
+
+/** Tags that only the destination has are no difference. */
+export function hasTags(found: Secret["tags"], wanted: Secret["tags"]): boolean {
+  return Object.entries(wanted ?? {}).every(([key, value]) => found?.[key] === value);
+}
+
+/** The names of the checks that fail. */
+export function failing(checks: Readonly<Record<string, boolean>>): string[] {
+  return Object.keys(checks).filter((name) => checks[name] === false);
+}

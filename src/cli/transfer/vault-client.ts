@@ -1,0 +1,152 @@
+// Requests to Vault or OpenBao, set up by the variables that their own command lines read.
+import { existsSync } from "node:fs";
+import http, { type IncomingMessage } from "node:http";
+import https from "node:https";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { jsonFields } from "../../base/json-object.ts";
+import { maxFileBytes } from "../../base/text-file.ts";
+import { readSetting } from "../../client/environment.ts";
+import { UsageError } from "../core/errors.ts";
+import { Pacer, requestTimeoutMs, type Retry } from "./pacer.ts";
+import { TransferError } from "./secrets.ts";
+
+interface Response {
+  /** 2xx, 400, 403 or 404. Any other is an error. */
+  readonly status: number;
+  /** The JSON text of the body's `data`. */
+  readonly content: string | undefined;
+}
+
+/** Vault's own default limit of a request. */
+const maxResponseBytes = 32 * 1024 * 1024;
+
+class RequestError extends TransferError {
+  readonly retry: Retry;
+
+  constructor(message: string, hint: string, retry?: Retry) {
+    super(message, hint);
+    this.retry = retry;
+  }
+}
+
+export class VaultClient {
+  readonly #address: URL;
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #agent: http.Agent;
+  readonly #pacer: Pacer;
+
+  constructor(rate: number) {
+    const address = setting("ADDR") ?? "";
+    if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
+      throw new UsageError(
+        "Set VAULT_ADDR or BAO_ADDR to the server's URL, such as https://vault:8200",
+      );
+    }
+    this.#address = new URL(address);
+    const namespace = setting("NAMESPACE");
+    this.#headers = {
+      // Vault Agent and Vault Proxy can be set to require it.
+      "x-vault-request": "true",
+      "x-vault-token": token(),
+      ...(namespace !== undefined && { "x-vault-namespace": namespace }),
+    };
+    const [ca, cert, key] = ["CACERT", "CLIENT_CERT", "CLIENT_KEY"].map((name) => {
+      const file = setting(name);
+      return file && readSetting(`VAULT_${name}`, file, maxFileBytes.certificates);
+    });
+    this.#agent = new this.#protocol.Agent({ keepAlive: true, ca, cert, key });
+    this.#pacer = new Pacer(rate, (error) => (error as Partial<RequestError>).retry);
+  }
+
+  get #protocol(): typeof http | typeof https {
+    return this.#address.protocol === "https:" ? https : http;
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  /** A POST if it has a body. No redirect is followed, because the token would go along. */
+  request(
+    path: string,
+    { query = "", body }: { query?: string; body?: string } = {},
+  ): Promise<Response> {
+    const base = this.#address.pathname.replace(/\/$/, "");
+    const target = `${base}/v1/${path.split("/").map(encodeURIComponent).join("/")}${query}`;
+    return this.#pacer.send(async () => {
+      const { response, text } = await this.#exchange(target, body);
+      const { statusCode: status = 0 } = response;
+      if (status >= 300 && ![400, 403, 404].includes(status)) throw statusError(path, response);
+      const content = jsonFields(text)?.get("data");
+      if (status === 400 && body === undefined) throw statusError(path, response);
+      return { status, content: content?.startsWith("{") === true ? content : undefined };
+    });
+  }
+
+  async #exchange(
+    path: string,
+    body: string | undefined,
+  ): Promise<{ response: IncomingMessage; text: string }> {
+    const method = body === undefined ? "GET" : "POST";
+    let deadline: NodeJS.Timeout | undefined;
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        const options = { path, method, headers: this.#headers, agent: this.#agent };
+        const request = this.#protocol.request(this.#address, options, resolve).on("error", reject);
+        deadline = setTimeout(() => request.destroy(new Error("timeout")), requestTimeoutMs);
+        request.end(body);
+      });
+      const chunks: Buffer[] = [];
+      let length = 0;
+      for await (const chunk of response as AsyncIterable<Buffer>) {
+        length += chunk.length;
+        if (length > maxResponseBytes) throw new Error(`over ${maxResponseBytes} bytes came back`);
+        chunks.push(chunk);
+      }
+      return { response, text: Buffer.concat(chunks).toString() };
+    } catch (error) {
+      const { message, code = message } = error as NodeJS.ErrnoException;
+      throw new RequestError(
+        `The request to ${this.#address.origin} failed: ${code}`,
+        "Check VAULT_ADDR and VAULT_CACERT, and run the command again.",
+        /^(ECONN|EPIPE|ETIMEDOUT|EAI_AGAIN|timeout)/.test(code)
+          ? { isThrottled: false }
+          : undefined,
+      );
+    } finally {
+      clearTimeout(deadline);
+    }
+  }
+}
+
+/** Without Vault's own message, which can quote the request. */
+function statusError(path: string, { statusCode = 0, headers }: IncomingMessage): RequestError {
+  const message = `Vault returned status ${statusCode} for ${path}`;
+  if (statusCode === 429) {
+    const afterMs = Number(headers["retry-after"]) * 1_000 || 0;
+    return new RequestError(message, "Use a lower --rate.", { isThrottled: true, afterMs });
+  }
+  // 412: a standby has not yet caught up.
+  const retry = statusCode >= 500 || statusCode === 412 ? { isThrottled: false } : undefined;
+  const hint = "Check that VAULT_ADDR is the URL of an active, unsealed server.";
+  return new RequestError(message, hint, retry);
+}
+
+/** One family of variables counts, so that a token never goes to the other server. */
+function setting(name: string): string | undefined {
+  const isBao = (process.env["BAO_ADDR"] ?? "") !== "";
+  const value = process.env[`${isBao ? "BAO" : "VAULT"}_${name}`];
+  return value === "" ? undefined : value;
+}
+
+function token(): string {
+  const file = join(homedir(), ".vault-token");
+  const stored = (): string =>
+    existsSync(file) ? readSetting(file, file, maxFileBytes.token) : "";
+  const found = (setting("TOKEN") ?? stored()).trim();
+  if (/^[!-~]+$/.test(found)) return found;
+  throw new UsageError(
+    'No Vault token: set VAULT_TOKEN (BAO_TOKEN with BAO_ADDR), or run "vault login"',
+  );
+}
