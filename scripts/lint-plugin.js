@@ -138,7 +138,7 @@ export default {
             if (method === "compare") check(node, node.arguments);
           },
           ImportSpecifier(node) {
-            const isOwner = context.filename === resolve(src, "crypto/same-secret.ts");
+            const isOwner = context.filename === resolve(src, "base/same-secret.ts");
             if (nameOf(node.imported) !== "timingSafeEqual" || isOwner) return;
             context.report({ node, messageId: "slow" });
           },

@@ -7,7 +7,7 @@ import { concat, hex } from "../base/bytes.ts";
 import type { Entropy } from "../base/entropy.ts";
 import type { SealSource } from "../contract/seal-source.ts";
 import { contextOf, purposes } from "./purpose.ts";
-import { isSameSecret } from "./same-secret.ts";
+import { isSameSecret } from "../base/same-secret.ts";
 import { joinSecret, splitSecret, type Point } from "./secret-sharing.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 

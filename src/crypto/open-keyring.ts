@@ -19,7 +19,7 @@ import { OpenError } from "./open-error.ts";
 import { purposes, contextOf, type Purpose } from "./purpose.ts";
 import { seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
-import { isSameSecret } from "./same-secret.ts";
+import { isSameSecret } from "../base/same-secret.ts";
 
 const firstVersion = 1;
 

@@ -25,7 +25,7 @@ import { valueBytes } from "../base/plaintext.ts";
 import { hkdfSha256, hmacSha256 } from "./keyed-hash.ts";
 import { OpenError } from "./open-error.ts";
 import { labelOf, purposes } from "./purpose.ts";
-import { isSameSecret } from "./same-secret.ts";
+import { isSameSecret } from "../base/same-secret.ts";
 import { keyBytes, type SecretKey } from "./secret-key.ts";
 import { sodium as installed } from "./sodium.ts";
 

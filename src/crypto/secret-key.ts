@@ -1,7 +1,7 @@
 // Thirty-two key bytes that cannot be printed by accident and are wiped when their owner is done.
 import { inspect } from "node:util";
 import { assert } from "../base/assert.ts";
-import { isSameSecret } from "./same-secret.ts";
+import { isSameSecret } from "../base/same-secret.ts";
 
 export const keyBytes = 32;
 

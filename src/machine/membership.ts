@@ -4,7 +4,7 @@
 import { unreachable } from "../base/assert.ts";
 import { type Refusal, accept, refuse } from "../contract/errors/errors.ts";
 import { epochMs, type EpochMs, type NodeId } from "../base/ids.ts";
-import { isSameSecret } from "../crypto/same-secret.ts";
+import { isSameSecret } from "../base/same-secret.ts";
 import { members, type Configuration } from "../raft/configuration.ts";
 import {
   enterChange,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { isSameSecret } from "../../src/crypto/same-secret.ts";
+import { isSameSecret } from "../../src/base/same-secret.ts";
 
 describe("isSameSecret", () => {
   const secret = Uint8Array.from({ length: 32 }, (_, place) => place);

@@ -63,7 +63,7 @@ describe("the linter", () => {
     const owner = ['import { timingSafeEqual } from "node:crypto";'];
 
     assert.deepEqual(await reported("secret-comparison", "api/credentials.ts", lines), []);
-    assert.deepEqual(await reported("secret-comparison", "crypto/same-secret.ts", owner), []);
+    assert.deepEqual(await reported("secret-comparison", "base/same-secret.ts", owner), []);
   });
 
   it("reports an import of a higher or a neighbouring layer", async () => {

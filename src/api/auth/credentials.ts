@@ -4,7 +4,7 @@ import type { Principal } from "../../access/principal.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { assert } from "../../base/assert.ts";
 import { readShownToken, readBearer, type SessionKeys } from "../../crypto/credential-text.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import {
   oneTimeCredential,
   endOf,

@@ -8,7 +8,7 @@
 import type { Principal } from "../../access/principal.ts";
 import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import { decodeRequest } from "../../contract/codec.ts";
 import { operationKind, operations, secretOperationNames } from "../../contract/operations.ts";
 import type { CredentialStore } from "./credentials.ts";

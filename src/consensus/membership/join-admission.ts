@@ -5,7 +5,7 @@ import { createHash, hash } from "node:crypto";
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { ChangeMembership } from "../../machine/membership.ts";
 import type { CommandOutcome } from "../../machine/command.ts";

@@ -16,7 +16,7 @@ import { tokenDigest } from "../../consensus/membership/join-admission.ts";
 import type { ForwardedAnswer, ForwardedRequest } from "../../consensus/raft-group.ts";
 import { KeyringError } from "../../crypto/keyring-fields.ts";
 import { openRootKey } from "../../crypto/open-keyring.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import { loadUnsealKeyFile, UnsealKeyFileError } from "../../crypto/unseal-key-file.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { JoinTokenRecord } from "../../machine/member-record.ts";

@@ -12,7 +12,7 @@ import { writeDurableFile } from "../../base/whole-file.ts";
 import { tokenDigest, namedAuthorities } from "../../consensus/membership/join-admission.ts";
 import type { SigningRequest } from "../../crypto/certificate-authority.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import { keyBytes } from "../../crypto/secret-key.ts";
 import { holdsData } from "../../storage/floor-file.ts";
 import type { Enrolled } from "../certificates/enrollment.ts";

@@ -1,7 +1,7 @@
 // MongoDB and DocumentDB. Logins go to the secret's host, and changes to the primary that it names.
 // SCRAM gives that member no password unless it proves to know it. The server redacts its logs.
 import type { Document } from "mongodb";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import type {
   Credential,
   DatabaseEngine,

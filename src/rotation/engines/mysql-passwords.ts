@@ -1,7 +1,7 @@
 // Sets and compares passwords of MySQL and MariaDB accounts. MariaDB logs statements as they come,
 // so it is sent hashes; MySQL keeps passwords out of its logs itself.
 import { createHash } from "node:crypto";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import type { Credential, PasswordChange } from "../strategies/database-engine.ts";
 import { shown } from "../functions/login.ts";
 import {

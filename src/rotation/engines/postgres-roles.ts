@@ -1,7 +1,7 @@
 // Reads PostgreSQL roles, and plans the statements that set a password or make a clone. The server
 // is sent a verifier, so the password appears in none of its logs.
 import { systemEntropy } from "../../base/entropy.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import type { Credential, TwinChange } from "../strategies/database-engine.ts";
 import { shown, type Login } from "../functions/login.ts";
 import { ignoreLasting, misconfigured, RotationError } from "../functions/rotation-function.ts";

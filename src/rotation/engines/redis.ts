@@ -2,7 +2,7 @@
 // before the new keeps working until the next rotation. The server is told hashes only.
 import { createHash } from "node:crypto";
 import { systemEntropy } from "../../base/entropy.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import type {
   Credential,
   DatabaseEngine,

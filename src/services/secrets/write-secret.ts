@@ -6,7 +6,7 @@ import { mintSecretArn, unmintedArn, type SecretArn, parseSecretId } from "../..
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { isSameSecret } from "../../crypto/same-secret.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { mayBeRetry } from "../../secrets/commands/create-secret.ts";
 import { isHiddenTombstone } from "../../secrets/placement.ts";
