@@ -8,6 +8,11 @@ export interface CacheOptions {
   readonly maxBytes?: number;
   /** How long a value is fresh, less up to 10% of jitter. Default: 5 minutes. */
   readonly ttlMs?: number;
+  /**
+   * Read a value again after this long, even within its TTL. A watch reports no changes to
+   * permissions, so this bounds how long a denied caller keeps a value. Default: the TTL alone.
+   */
+  readonly revalidateMs?: number;
   /** The age of the oldest value to return while no node responds. Default: 1 day. */
   readonly maxStaleMs?: number;
   /** How long an error, such as `secret_not_found`, is cached. Default: 5 seconds. */
@@ -23,7 +28,7 @@ export interface CacheOptions {
 }
 
 /** Why the cache read a secret from the server. */
-export type ReadCause = "missing" | "expired" | "changed" | "auth_failure";
+export type ReadCause = "missing" | "expired" | "changed" | "auth_failure" | "requested";
 
 /** Never contains a secret value, or anything derived from one. */
 export type CacheEvent =
@@ -52,6 +57,7 @@ const defaults = {
   maxEntries: 1_024,
   maxBytes: 16 * 1024 * 1024,
   ttlMs: 5 * minuteMs,
+  revalidateMs: Number.MAX_SAFE_INTEGER,
   maxStaleMs: 24 * 60 * minuteMs,
   negativeTtlMs: 5_000,
   authRefreshMs: 5_000,
@@ -61,6 +67,7 @@ const least: Readonly<Record<keyof typeof defaults, number>> = {
   maxEntries: 1,
   maxBytes: 1,
   ttlMs: 0,
+  revalidateMs: 0,
   maxStaleMs: 0,
   negativeTtlMs: 0,
   authRefreshMs: 0,

@@ -2,13 +2,14 @@
 // something may have been missed.
 import { backoffMs } from "../base/backoff.ts";
 import type { Entropy } from "../base/entropy.ts";
-import { HoldfastError, type CallErrorCode } from "./call-errors.ts";
+import { HoldfastError, isUnauthenticated, type CallErrorCode } from "./call-errors.ts";
 import type { WatchOptions } from "./watch.ts";
 
 /** A secret that changed, by both of its names. */
 export interface SecretChange {
   readonly name?: string;
   readonly arn?: string;
+  readonly kind?: string;
 }
 
 /** One message of a stream: something happened, or time has passed. */
@@ -27,6 +28,8 @@ export interface FollowParts {
   /** Anything may have changed unheard. */
   readonly onGap: () => void;
   readonly onState: (state: "live" | "lost") => void;
+  /** The server no longer accepts the caller's token. */
+  readonly onUnauthenticated?: () => void;
 }
 
 const backoff = { firstMs: 200, mostMs: 30_000 };
@@ -47,6 +50,7 @@ export async function followChanges(parts: FollowParts, signal: AbortSignal): Pr
     if (heard.isLive) parts.onState("lost");
     failures = heard.isLive ? 1 : failures + 1;
     heard.isLive = false;
+    if (isUnauthenticated(error)) parts.onUnauthenticated?.();
     if (isUseless(error)) heard.position = undefined;
     await parts.wait(backoffMs(backoff, failures, parts.entropy.below(1_000) / 1_000), signal);
   }

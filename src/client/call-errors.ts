@@ -70,6 +70,12 @@ export function isOutage(code: CallErrorCode): boolean {
   return outages.has(code);
 }
 
+/** Whether the caller's token is revoked, disabled, expired or unknown. */
+export function isUnauthenticated(error: unknown): boolean {
+  const codes = ["unrecognized_client", "credentials_expired", "missing_authentication"];
+  return error instanceof HoldfastError && codes.includes(error.code);
+}
+
 /**
  * What to tell of a call whose last try failed. An outage says that this try did nothing: it does
  * not settle an earlier one whose outcome is not known.

@@ -10,6 +10,7 @@ import { KeptValue, type CachedSecret } from "./cached-secret.ts";
 interface Waiter {
   readonly resolve: (secret: CachedSecret) => void;
   readonly reject: (error: unknown) => void;
+  readonly cause: ReadCause;
 }
 
 /** One request, or a few of the same that follow each other. */
@@ -56,7 +57,7 @@ export class Readings {
   /** Waits for what is read, together with all who do already. */
   join(key: string, asked: Asked, cause: ReadCause): Promise<CachedSecret> {
     return new Promise((resolve, reject) => {
-      this.begin(key, asked, cause).waiters.push({ resolve, reject });
+      this.begin(key, asked, cause).waiters.push({ resolve, reject, cause });
     });
   }
 

@@ -19,7 +19,7 @@ import {
 } from "./cache-settings.ts";
 import { followChanges, type SecretChange, type WatchStep } from "./cache-watch.ts";
 import type { CachedSecret, KeptValue } from "./cached-secret.ts";
-import { HoldfastError, isOutage } from "./call-errors.ts";
+import { HoldfastError, isOutage, isUnauthenticated, type CallErrorCode } from "./call-errors.ts";
 import type { WatchOptions } from "./watch.ts";
 
 /** The methods of a client that the cache uses. */
@@ -49,6 +49,16 @@ const realWorld: CacheWorld = {
 const retryBackoff = { firstMs: 1_000, mostMs: 60_000 };
 /** Of the time a value lives, drawn: caches that were filled together do not ask together. */
 const drawnPart = 0.1;
+
+/** These are likely to hold for every version of the secret, under each of its IDs. */
+const secretWide: ReadonlySet<CallErrorCode> = new Set([
+  "access_denied",
+  "decryption_failed",
+  "kms_access_denied",
+  "secret_deleted",
+  "secret_not_found",
+]);
+const deletions = ["deletion_planned", "removed"];
 
 /** Selects a version. Default: the one labelled AWSCURRENT. */
 export type Which = Omit<Asked, "secretId">;
@@ -98,6 +108,11 @@ export class SecretCache implements Disposable {
     return this.#shelf.bytes;
   }
 
+  /** Whether any value is young enough to be returned during an outage. */
+  get hasUsableValue(): boolean {
+    return this.#shelf.all().some(([, { value }]) => value !== undefined && this.#isUsable(value));
+  }
+
   /**
    * Returns a copy of the value, from the cache or the server. Rejects with a `HoldfastError`; a
    * definite error from the server evicts the cached value.
@@ -116,11 +131,27 @@ export class SecretCache implements Disposable {
       return entry.value.handOut({ ageMs: now - entry.value.readAt, isStale: false });
     }
     // Nobody waits again for what did not answer the last time.
-    if (entry.failures > 0 && this.#isUsable(entry.value)) {
+    if (this.#isInOutage(entry, now) && this.#isUsable(entry.value)) {
       if (now >= entry.retryAt) this.#readings.begin(key, asked, "expired");
       return this.#handOutStale(entry.asked, entry.value);
     }
     return await this.#readings.join(key, asked, "expired");
+  }
+
+  /**
+   * Like `get`, but the value is read after this call began. During an outage it rejects, and the
+   * cached value stays.
+   */
+  async refresh(secretId: string, which: Which = {}): Promise<CachedSecret> {
+    const asked = { ...which, secretId };
+    const key = keyOf(asked);
+    if (this.#readings.has(key)) {
+      (await this.#readings.join(key, asked, "requested").catch(() => undefined))?.dispose();
+    }
+    this.#mustBeOpen();
+    this.#follow();
+    this.#shelf.touch(key, this.#now());
+    return this.#readings.join(key, asked, "requested");
   }
 
   /**
@@ -148,6 +179,11 @@ export class SecretCache implements Disposable {
   /** Makes the next `get` read from the server. Accepts a name or an ARN. */
   invalidate(secretId: string): void {
     this.#outdate({ name: secretId }, "next_time");
+  }
+
+  /** Wipes the cached values. The cache stays usable. */
+  clear(): void {
+    for (const [key] of this.#shelf.all()) this.#shelf.drop(key);
   }
 
   /** Wipes the cached values. Pending and later calls are rejected. */
@@ -193,21 +229,43 @@ export class SecretCache implements Disposable {
   }
 
   #fail({ key, asked, waiters }: Reading, error: unknown): void {
-    const code = error instanceof HoldfastError ? error.code : "internal_error";
+    const code = codeOf(error);
     this.#tell({ kind: "failed", secretId: asked.secretId, code });
     const before = this.#shelf.find(key);
     if (error instanceof HoldfastError && !isOutage(code)) {
+      this.#dropAffected(error, before);
       this.#keepRefusal(key, asked, error);
     } else if (before?.value !== undefined && this.#isUsable(before.value)) {
       const failures = before.failures + 1;
-      const retryAt = this.#now() + backoffMs(retryBackoff, failures, this.#draw());
+      const pauseMs = backoffMs(retryBackoff, failures, this.#draw());
+      const retryAt = this.#now() + Math.min(pauseMs, this.#settings.revalidateMs);
       this.#shelf.keep(key, { ...before, failures, retryAt });
-      for (const { resolve } of waiters) resolve(this.#handOutStale(asked, before.value));
+      for (const { resolve, reject, cause } of waiters) {
+        if (cause === "requested") reject(error);
+        else resolve(this.#handOutStale(asked, before.value));
+      }
       return;
     } else {
       this.#shelf.drop(key);
     }
     for (const { reject } of waiters) reject(error);
+  }
+
+  /** Otherwise a later outage would bring back values that the caller may no longer read. */
+  #dropAffected(error: HoldfastError, entry: Entry | undefined): void {
+    if (isUnauthenticated(error)) this.clear();
+    else if (entry?.value !== undefined && secretWide.has(error.code)) {
+      this.#dropSecret(entry.value.facts.arn);
+    }
+  }
+
+  #dropSecret(arn: string): void {
+    for (const [key] of this.#shelf.under(arn)) this.#shelf.drop(key);
+  }
+
+  /** A failure from long ago says nothing about the region now. */
+  #isInOutage({ failures, retryAt }: Entry, now: number): boolean {
+    return failures > 0 && now <= retryAt + this.#settings.revalidateMs;
   }
 
   #keepRefusal(key: string, asked: Asked, error: HoldfastError): void {
@@ -259,7 +317,11 @@ export class SecretCache implements Disposable {
       wait,
       onChange: (change: SecretChange) => {
         this.#tell({ kind: "changed", name: change.name ?? "" });
+        if (deletions.includes(change.kind ?? "")) this.#dropSecret(change.arn ?? "");
         this.#outdate(change, "at_once");
+      },
+      onUnauthenticated: () => {
+        this.clear();
       },
       onGap: () => {
         this.#outdateAll();
@@ -307,7 +369,8 @@ export class SecretCache implements Disposable {
   }
 
   #lifeMs(): number {
-    return this.#settings.ttlMs * (1 - drawnPart * this.#draw());
+    const { ttlMs, revalidateMs } = this.#settings;
+    return Math.min(ttlMs, revalidateMs) * (1 - drawnPart * this.#draw());
   }
 
   #draw(): number {
@@ -331,11 +394,15 @@ export class SecretCache implements Disposable {
   }
 }
 
+function codeOf(error: unknown): CallErrorCode {
+  return error instanceof HoldfastError ? error.code : "internal_error";
+}
+
 function closedError(): TypeError {
   return new TypeError("The cache was disposed of: it has no secrets any more");
 }
 
-function keyOf({ secretId, versionId = "", versionStage = "" }: Asked): string {
+function keyOf({ secretId, versionId, versionStage }: Asked): string {
   return JSON.stringify([secretId, versionId, versionStage]);
 }
 
