@@ -1,4 +1,5 @@
 // The generated sections of the manual, by the name that a page gives in its marker.
+import { serviceSchema } from "../../src/agent/config.ts";
 import { commandReference } from "./commands.ts";
 import { configurationReference } from "./configuration.ts";
 import type { Sections } from "./pages.ts";
@@ -13,6 +14,7 @@ import {
 
 export const sections: Sections = {
   actions: actionReference,
+  "agent-configuration": () => configurationReference(serviceSchema),
   commands: commandReference,
   "condition-keys": conditionKeyReference,
   configuration: configurationReference,

@@ -1,12 +1,12 @@
 // Replaces a file atomically: a reader finds the old content or the new, never a part of either.
-import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
 /** Who may read the file: its owner alone, or everybody on the machine. */
 export type Readers = "owner" | "everybody";
 
 export function writeWholeFile(path: string, content: string | Uint8Array, readers: Readers): void {
-  renameSync(writeBeside(path, content, readers), path);
+  replace(path, content, readers, "cached");
 }
 
 /** As `writeWholeFile`, and the new content survives a power failure once this returns. */
@@ -15,16 +15,27 @@ export function writeDurableFile(
   content: string | Uint8Array,
   readers: Readers,
 ): void {
-  const unfinished = writeBeside(path, content, readers);
-  sync(unfinished);
-  renameSync(unfinished, path);
+  replace(path, content, readers, "synced");
   sync(dirname(path));
 }
 
-function writeBeside(path: string, content: string | Uint8Array, readers: Readers): string {
+function replace(
+  path: string,
+  content: string | Uint8Array,
+  readers: Readers,
+  how: "cached" | "synced",
+): void {
   const unfinished = `${path}.${process.pid}.new`;
-  writeFileSync(unfinished, content, { mode: readers === "owner" ? 0o600 : 0o644 });
-  return unfinished;
+  // A file or a link that is already there would keep its permissions.
+  rmSync(unfinished, { force: true });
+  try {
+    writeFileSync(unfinished, content, { mode: readers === "owner" ? 0o600 : 0o644, flag: "wx" });
+    if (how === "synced") sync(unfinished);
+    renameSync(unfinished, path);
+  } catch (error) {
+    rmSync(unfinished, { force: true });
+    throw error;
+  }
 }
 
 function sync(path: string): void {

@@ -13,6 +13,7 @@ const secret: Loader = () => import("./commands/secret.ts");
 const completion = () => import("./commands/completion.ts");
 const login: Loader = () => import("./commands/login.ts");
 const transfer: Loader = () => import("./commands/transfer.ts");
+const run: Loader = () => import("./commands/run.ts");
 const seal: Loader = () => import("./commands/seal.ts");
 
 /** By help heading: each top-level command's summary, and the file that declares it. */
@@ -23,6 +24,11 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     import: ["import secrets from a file, Vault, OpenBao or AWS", transfer],
     export: ["export secrets to a file, Vault, OpenBao or AWS", transfer],
     "random-password": ["generate a random password", secret],
+  },
+  "Give secrets to programs:": {
+    run: ["run a program with secrets in its environment", run],
+    inject: ["render a template that refers to secrets", run],
+    agent: ["serve cached secrets to local programs", run],
   },
   "Set up the command line:": {
     login: ["store an endpoint and a token in a profile", login],

@@ -73,3 +73,23 @@ function endpointsIn(text: string): readonly string[] {
 function missing(name: string, expected: string): SettingsError {
   return new SettingsError(`${name} is not set: expected ${expected}`);
 }
+
+/**
+ * The environment for a child process: without Holdfast's settings other than its address, without
+ * any variable that contains one of `tokens`, and without AWS credentials that are Holdfast's.
+ */
+export function withoutOwnCredentials(
+  environment: Environment,
+  tokens: readonly string[],
+): Record<string, string> {
+  const keyId = environment["AWS_ACCESS_KEY_ID"] ?? "none";
+  // A session's token contains its access key ID.
+  const sessions = [...tokens, environment["HOLDFAST_TOKEN"] ?? ""];
+  const isOwnKey = keyId.startsWith("HFKA") || sessions.some((id) => id.includes(`_${keyId}_`));
+  const isCredential = ([name, value = ""]: readonly [string, string | undefined]): boolean =>
+    /^HOLDFAST_(?!(?:ENDPOINT|CA_FILE|REGION)$)/.test(name) ||
+    (isOwnKey && /^AWS_(?:ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$/.test(name)) ||
+    tokens.some((each) => value.includes(each));
+  const kept = Object.entries(environment).filter((entry) => !isCredential(entry));
+  return Object.fromEntries(kept) as Record<string, string>;
+}

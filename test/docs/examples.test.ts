@@ -3,11 +3,12 @@
 import assert from "node:assert/strict";
 import { spawn, type ChildProcessByStdio } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { after, before, describe, it } from "mocha";
+import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { fourFreePorts } from "../cli/dev-node.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
@@ -24,6 +25,8 @@ const pages = {
   "docs/getting-started.md": 6,
   "docs/secrets.md": 12,
   "docs/command-line.md": 15,
+  "docs/run.md": 14,
+  "docs/agent.md": 9,
   "docs/access-control.md": 15,
   "docs/encryption.md": 7,
 };
@@ -37,6 +40,11 @@ describe("the manual's examples", function () {
 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), "holdfast-manual-"));
+    // A program rather than a shell function, so that `$!` is the command's own process.
+    mkdirSync(join(folder, "bin"));
+    writeFileSync(join(folder, "bin/holdfast"), `#!/bin/sh\nexec ${holdfast} "$@"\n`, {
+      mode: 0o755,
+    });
     const advertise = `127.0.0.1:${await fourFreePorts()}`;
     server = shell(`exec ${serve.replace("holdfast", holdfast)}`, {
       HOLDFAST_ADVERTISE: advertise,
@@ -55,6 +63,8 @@ describe("the manual's examples", function () {
   });
 
   after(async () => {
+    // An example that fails may leave its agent running.
+    await typed('if [ -f agent.pid ]; then kill "$(cat agent.pid)"; fi');
     if (server.kill()) await once(server, "close");
     rmSync(folder, { recursive: true });
   });
@@ -75,7 +85,7 @@ describe("the manual's examples", function () {
   }
 
   async function typed(command: string): Promise<{ printed: string; exitCode: unknown }> {
-    const programs = `holdfast() { ${holdfast} "$@"; }; aws() { command '${aws ?? "aws"}' "$@"; }`;
+    const programs = `PATH="$HOME/bin:$PATH"; aws() { command '${aws ?? "aws"}' "$@"; }`;
     const child = shell(`${programs}\n${source} || exit\n${command}`);
     const chunks: Buffer[] = [];
     child.stdout.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -91,7 +101,8 @@ describe("the manual's examples", function () {
 
   for (const [path, least] of Object.entries(pages)) {
     it(`work as ${path} shows them`, async function () {
-      const steps = stepsIn(page(path));
+      const [agentPort] = await findFreePorts(1);
+      const steps = stepsIn(page(path).replaceAll("2773", String(agentPort)));
       assert.ok(steps.length >= least, `${steps.length} commands`);
       if (aws === undefined && steps.some(({ command }) => command.startsWith("aws "))) {
         console.warn("      The AWS CLI is not installed: skipped.");

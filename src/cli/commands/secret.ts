@@ -85,15 +85,27 @@ export const commands = [
     .option("--stage <label>", "the version's staging label, such as AWSPREVIOUS")
     .option("--value-only", "print only the value, byte for byte")
     .option("--field <key>", "print only this key of a JSON value")
+    .option("--resolve", "replace references to other secrets, such as {{holdfast:NAME#KEY}}")
     .call(
       async (
         client,
         secretId: string,
-        options: { versionId?: string; stage?: string; valueOnly?: true; field?: string },
+        options: {
+          versionId?: string;
+          stage?: string;
+          valueOnly?: true;
+          field?: string;
+          resolve?: true;
+        },
         self: Command,
       ) => {
         const { versionId, stage: versionStage, valueOnly } = options;
-        const found = await client.getSecretValue({ secretId, versionId, versionStage });
+        const request = { secretId, versionId, versionStage };
+        const found = options.resolve
+          ? await (
+              await import("../../client/resolver.ts")
+            ).resolvedVersion(client, request, options.field)
+          : await client.getSecretValue(request);
         if (options.field !== undefined) return fieldOf(found, options.field, self);
         if (valueOnly === undefined) return reply("GetSecretValueResponse", found);
         return { raw: found.secretBinary ?? found.secretString ?? "" };

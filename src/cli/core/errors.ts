@@ -134,6 +134,10 @@ function failureOf(error: unknown, command: Command): Failure {
       DecisionId: error.decisionId,
     };
   }
+  if (error instanceof Error && error.name === "ResolveError") {
+    const Hint = helpHint(command);
+    return { Code: "unresolved", Message: error.message, Hint, ExitCode: exitCodes.failure };
+  }
   if (!(error instanceof UsageError || isSettingsError(error))) throw error;
   const { message } = error;
   return { Code: "usage", Message: message, Hint: helpHint(command), ExitCode: exitCodes.usage };

@@ -1,6 +1,6 @@
 // The programs that the command line starts: the offline tools, which know the storage format, and
 // the node itself.
-import { spawn, type StdioOptions } from "node:child_process";
+import { spawn, type IOType } from "node:child_process";
 import { fstatSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
@@ -37,7 +37,7 @@ export async function askOffline(
 }
 
 /** A shell's `<(…)` is a descriptor of this process, which a child does not get by itself. */
-function stdioFor(order: string, stdout: "inherit" | "pipe"): StdioOptions {
+export function stdioFor(order: string, stdout: "inherit" | "pipe"): (IOType | number)[] {
   const named = Array.from(order.matchAll(/"\/(?:dev|proc\/self)\/fd\/(\d{1,3})"/g), ([, fd]) =>
     Number(fd),
   ).filter(isOpen);

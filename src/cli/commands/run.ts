@@ -1,0 +1,145 @@
+// `holdfast run`, `inject` and `agent`: the ways to give secrets to a program.
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { dialects, parseDotenv, type Dialect } from "../../base/dotenv.ts";
+import { printErr } from "../../base/terminal.ts";
+import { maxFileBytes } from "../../base/text-file.ts";
+import { collect, command, keyValue, wholeNumber, type KeyValue } from "../core/command.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { inFile, readBytes, readText } from "../core/input.ts";
+
+interface RunOptions {
+  readonly from?: readonly string[];
+  readonly fromPrefix?: readonly string[];
+  readonly env?: readonly KeyValue[];
+  readonly envFile?: readonly string[];
+  readonly dialect?: Dialect;
+  readonly upcase?: true;
+  readonly mask: boolean;
+  readonly watch?: true;
+  readonly pollInterval: number;
+  readonly stopTimeout: number;
+}
+
+const references = `A reference is NAME, NAME#KEY, or ECS's ARN:KEY:STAGE:VERSION. Inside text, write
+{{ holdfast:REFERENCE }}, optionally with a filter (| json, url, shell or base64), or
+CloudFormation's {{resolve:secretsmanager:...}}.`;
+
+export const commands = [
+  command(
+    "run",
+    "run a program with secrets in its environment",
+    "--from prod/app -- node server.js",
+    "--env PGPASSWORD=prod/db#password -- psql",
+    "--from-prefix prod/app/ --watch -- ./server",
+  )
+    .usage("[options] -- <command...>")
+    .argument("<command...>", "the program and its arguments, after --")
+    .option("--from <id>", "set a variable for each key of a JSON secret; repeatable", collect)
+    .option("--from-prefix <prefix>", "the same for each secret with a prefix; repeatable", collect)
+    .option("--env <variable=reference>", "set one variable; repeatable", collectVariable)
+    .option("--env-file <file>", "a .env file, whose values may be references; repeatable", collect)
+    .addOption(
+      new Option(
+        "--dialect <name>",
+        "how to read lines of --env-file on which readers differ",
+      ).choices(dialects),
+    )
+    .option("--upcase", "convert the names from --from and --from-prefix to upper case")
+    .option("--no-mask", "do not mask values in output that goes to a pipe or a file")
+    .option("--watch", "restart the program when one of its values changes")
+    .option("--poll-interval <seconds>", "with --watch: also check this often", seconds, 10)
+    .option("--stop-timeout <seconds>", "with --watch: from SIGTERM to SIGKILL", seconds, 10)
+    .details(
+      `${references}\n\nYour shell expands $VARIABLE before the program starts. To use a secret in an ` +
+        `argument:\n  holdfast run --from prod/app -- sh -c 'program "$VARIABLE"'`,
+    )
+    .run(run),
+
+  command(
+    "inject",
+    "render a template that refers to secrets",
+    "app.conf.tpl --out app.conf",
+    "echo '{{ holdfast:prod/db#password }}' | holdfast inject -",
+  )
+    .argument("<template>", "the template's file, or - for standard input")
+    .option(
+      "--out <file>",
+      "replace this file atomically, with mode 0600; default: standard output",
+    )
+    .details(references)
+    .call(async (client, source: string, { out: destination }: { out?: string }) => {
+      const { maxTemplateBytes, templateIn, writeRendered } =
+        await import("../../client/template-file.ts");
+      const { Resolver } = await import("../../client/resolver.ts");
+      const bytes = await readBytes(source, { what: "the template", limitBytes: maxTemplateBytes });
+      const content = await new Resolver(client).render(templateIn(bytes, source));
+      if (destination === undefined) return { raw: content };
+      writeRendered(content, { source, destination });
+      return undefined;
+    }),
+
+  command("agent", "serve cached secrets to local programs", "--config agent.toml")
+    .option("-c, --config <file>", "a TOML file, with the keys of AWS's agent")
+    .details(
+      "The agent has the HTTP API of the AWS Secrets Manager Agent, on 127.0.0.1:2773. Its clients " +
+        "send\nthe token that is in AWS_TOKEN. It can also keep rendered templates current.",
+    )
+    .run(async ({ config }: { config?: string }, self: Command) => {
+      const { runAgent } = await import("../../agent/agent.ts");
+      await runAgent({
+        configFile: config,
+        tokenFile: self.optsWithGlobals<{ tokenFile?: string }>().tokenFile,
+        clientOptions: (token) =>
+          clientOptionsOf(self, {
+            ...process.env,
+            ...(token !== undefined && { HOLDFAST_TOKEN: token }),
+          }),
+      });
+    }),
+];
+
+async function run(argv: readonly string[], options: RunOptions, self: Command): Promise<void> {
+  const { from = [], fromPrefix: prefixes = [], env: explicit = [], envFile = [] } = options;
+  const files = [];
+  for (const file of envFile) {
+    files.push({ file, variables: await readEnvFile(file, options.dialect) });
+  }
+  const clientOptions = clientOptionsOf(self);
+  const tokens = [clientOptions, ...(clientOptions.otherRegions ?? [])].map(({ token }) => token);
+  const upcase = options.upcase === true;
+  const { supervise } = await import("../run/supervisor.ts");
+  using client = await connect(clientOptions);
+  await supervise(client, {
+    argv,
+    sources: { inherited: process.env, files, from, prefixes, explicit, upcase, tokens },
+    mask: options.mask,
+    watch: options.watch && {
+      intervalMs: options.pollInterval * 1_000,
+      stopTimeoutMs: options.stopTimeout * 1_000,
+    },
+  });
+}
+
+async function readEnvFile(
+  file: string,
+  dialect: Dialect | undefined,
+): Promise<Readonly<Record<string, string>>> {
+  const input = { what: "the env file", limitBytes: maxFileBytes.settings };
+  const text = await readText(file, input);
+  const { variables, ignoredLines } = inFile(file, input, () => parseDotenv(text, dialect));
+  if (ignoredLines.length > 0) {
+    const lines = ignoredLines.slice(0, 10).join(", ");
+    printErr(`holdfast: Ignoring lines of "${file}" that set no variable: ${lines}.\n`);
+  }
+  return Object.fromEntries(variables);
+}
+
+function collectVariable(text: string, before: readonly KeyValue[] = []): readonly KeyValue[] {
+  return [...before, keyValue(text, "VARIABLE=REFERENCE, such as PGPASSWORD=prod/db#password")];
+}
+
+function seconds(text: string): number {
+  const value = wholeNumber(text);
+  if (value < 1 || value > 86_400) throw new InvalidArgumentError("Expected 1 to 86400 seconds.");
+  return value;
+}

@@ -1,0 +1,195 @@
+// The environment of the program that `holdfast run` starts.
+import { isUtf8 } from "node:buffer";
+import type { HoldfastClient } from "../../client/client.ts";
+import { withoutOwnCredentials } from "../../client/environment.ts";
+import {
+  malformed,
+  nameOf,
+  parseReference,
+  parseTemplate,
+  ResolveError,
+  type Reference,
+  type Template,
+} from "../../client/references.ts";
+import type { Resolver } from "../../client/resolver.ts";
+import type { KeyValue } from "../core/command.ts";
+
+export type Variables = Readonly<Record<string, string>>;
+
+export interface Sources {
+  readonly inherited: NodeJS.ProcessEnv;
+  readonly files: readonly { readonly file: string; readonly variables: Variables }[];
+  readonly from: readonly string[];
+  readonly prefixes: readonly string[];
+  readonly explicit: readonly KeyValue[];
+  readonly upcase: boolean;
+  /** The wrapper's own tokens, under whatever name they were inherited. */
+  readonly tokens: readonly string[];
+}
+
+interface Variable {
+  readonly name: string;
+  readonly template: Template;
+  /** Where it comes from, for messages. Two variables of one origin do not collide. */
+  readonly origin: string;
+}
+
+/** Linux's limit for one variable, and half of its usual limit for all. */
+const maxBytes = { variable: 128 * 1024 - 1, all: 1024 * 1024 };
+const maxListed = 1_000;
+
+/** With one of these, permission to write a secret would be permission to run code. */
+const loaderVariable = new RegExp(
+  `^(?:${[
+    "PATH|HOME|SHELL|ENV|BASH_ENV|BASH_FUNC_.*|SHELLOPTS|BASHOPTS|IFS|PS[0-4]|PROMPT_COMMAND|ZDOTDIR",
+    "LD_(?:PRELOAD|LIBRARY_PATH|AUDIT|DEBUG.*|PROFILE.*)|DYLD_.*|GCONV_PATH|GLIBC_TUNABLES",
+    "OPENSSL_(?:CONF|ENGINES|MODULES)|NODE_(?:OPTIONS|PATH)|PYTHON(?:PATH|HOME|STARTUP|WARNINGS)",
+    "PERL(?:5OPT|5LIB|LIB|5DB)|RUBY(?:OPT|LIB)|PHPRC|PHP_INI_SCAN_DIR|CLASSPATH",
+    "(?:JAVA_TOOL|_JAVA|JDK_JAVA)_OPTIONS|DOTNET_STARTUP_HOOKS|CORECLR_PROFILER.*",
+    "GIT_(?:SSH|SSH_COMMAND|EXEC_PATH|ASKPASS|CONFIG.*)|BROWSER",
+  ].join("|")})$`,
+);
+
+/** Rejects as the resolver does. */
+export async function buildEnvironment(
+  sources: Sources,
+  client: HoldfastClient,
+  resolver: Resolver,
+): Promise<Variables> {
+  const named = [
+    ...sources.files.flatMap(({ file, variables }) =>
+      Object.entries(withoutOwnCredentials(variables, sources.tokens)).map((entry) =>
+        embedded(entry, `"${file}"`),
+      ),
+    ),
+    ...sources.explicit.map(explicit),
+  ];
+  const imported = await importedVariables(sources, client, resolver);
+  const chosen = new Map<string, Variable>();
+  for (const variable of named) choose(chosen, variable);
+  for (const variable of imported) {
+    const { name, origin } = variable;
+    if (loaderVariable.test(name) && !chosen.has(name)) {
+      throw new ResolveError(
+        `${origin} would set ${name}, which controls the code that a program loads. ` +
+          `To allow that, add --env '${name}=${origin}'`,
+      );
+    }
+    choose(chosen, variable);
+  }
+  for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
+    if (!chosen.has(entry[0])) choose(chosen, embedded(entry, "the environment"));
+  }
+  return render([...chosen.values()], resolver);
+}
+
+function choose(chosen: Map<string, Variable>, variable: Variable): void {
+  const { name, origin } = variable;
+  const other = chosen.get(name)?.origin ?? origin;
+  if (other !== origin) {
+    throw new ResolveError(
+      `Both ${other} and ${origin} would set ${name}. Give each its own name with --env`,
+    );
+  }
+  chosen.set(name, variable);
+}
+
+async function render(variables: readonly Variable[], resolver: Resolver): Promise<Variables> {
+  for (const { template } of variables) resolver.prefetch(template);
+  const entries: [string, string][] = [];
+  let total = 0;
+  for (const { name, template, origin } of variables) {
+    const value = await resolver.render(template);
+    const size = Buffer.byteLength(`${name}=`) + value.length;
+    total += size;
+    const failure = (reason: string): ResolveError =>
+      new ResolveError(`Cannot set ${name} from ${origin}: ${reason}`);
+    if (!isUtf8(value) || value.includes(0)) {
+      throw failure("the value is binary. Use {{ holdfast:NAME | base64 }}, or a file");
+    }
+    if (size > maxBytes.variable) throw failure(`it is longer than ${maxBytes.variable} bytes`);
+    if (total > maxBytes.all) throw failure(`the environment exceeds ${maxBytes.all} bytes`);
+    entries.push([name, value.toString()]);
+  }
+  return Object.fromEntries(entries);
+}
+
+function explicit({ key: name, value }: KeyValue): Variable {
+  const place = `--env ${name}`;
+  if (value.includes("{{")) return { name, template: parseTemplate(value, place), origin: place };
+  const reference = referenceIn(value, place);
+  return { name, template: [reference], origin: nameOf(reference) };
+}
+
+/** A variable that has a value of its own, which may be a reference or contain some. */
+function embedded([name, value]: readonly [string, string], origin: string): Variable {
+  const place = `${name} in ${origin}`;
+  const arn = /^arn:[\w-]+:secretsmanager:[\w-]+:\d+:secret:[\w/+=.@!-]+([:#].*)?$/.exec(value);
+  // A program that reads the secret itself expects the ARN in a variable such as DB_SECRET_ARN.
+  const isReference = arn !== null && (arn[1] !== undefined || !/(?:^|_)(?:ARN|ID)$/i.test(name));
+  const template = isReference ? [referenceIn(value, place)] : parseTemplate(value, place);
+  return { name, template, origin };
+}
+
+function referenceIn(text: string, place: string): Reference {
+  try {
+    return parseReference(text);
+  } catch (error) {
+    throw malformed(place, error);
+  }
+}
+
+async function importedVariables(
+  { from, prefixes, upcase }: Sources,
+  client: HoldfastClient,
+  resolver: Resolver,
+): Promise<readonly Variable[]> {
+  const secrets = from.map((text) => ({ reference: referenceIn(text, "--from"), prefix: "" }));
+  for (const prefix of prefixes) {
+    const names = await namesWithPrefix(client, prefix);
+    secrets.push(...names.map((secretId) => ({ reference: { secretId }, prefix })));
+  }
+  resolver.prefetch(secrets.map(({ reference }) => reference));
+  const variables: Variable[] = [];
+  const add = (word: string, reference: Reference): void => {
+    const name = word.replace(/\W/gu, "_").replace(/^(?=\d|$)/, "_");
+    const origin = nameOf(reference);
+    variables.push({ name: upcase ? name.toUpperCase() : name, template: [reference], origin });
+  };
+  for (const { reference, prefix } of secrets) {
+    const keys = reference.key === undefined ? await resolver.keysOf(reference) : [reference.key];
+    for (const key of keys ?? []) add(key, { ...reference, key });
+    if (keys !== undefined) continue;
+    const { name = "" } = await resolver.read(reference);
+    add(wordFor(name, prefix), reference);
+  }
+  return variables;
+}
+
+/** `api-key` becomes `API-KEY`, but `TF_VAR_region` was written as a variable and stays. */
+function wordFor(name: string, prefix: string): string {
+  const rest = prefix === "" ? "" : name.slice(prefix.length).replace(/^[/._-]/, "");
+  const word = rest === "" ? name.slice(name.lastIndexOf("/") + 1) : rest;
+  return /[A-Z]/.test(word) ? word : word.toUpperCase();
+}
+
+async function namesWithPrefix(client: HoldfastClient, prefix: string): Promise<string[]> {
+  const names: string[] = [];
+  const filters = [{ key: "name", values: [prefix] }];
+  let nextToken: string | undefined;
+  do {
+    const page = await client.listSecrets({ filters, nextToken, maxResults: 100 });
+    for (const { name = "", secretVersionsToStages } of page.secretList) {
+      const hasValue = Object.values(secretVersionsToStages).flat().includes("AWSCURRENT");
+      if (hasValue && name.startsWith(prefix)) names.push(name);
+    }
+    if (names.length > maxListed) {
+      throw new ResolveError(`More than ${maxListed} secrets have the prefix "${prefix}"`);
+    }
+    nextToken = page.nextToken;
+  } while (nextToken !== undefined);
+  if (names.length === 0) {
+    throw new ResolveError(`No secret with a value has the prefix "${prefix}"`);
+  }
+  return names.sort();
+}

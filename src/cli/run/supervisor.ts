@@ -1,0 +1,146 @@
+// `holdfast run`: starts the program, passes signals on, restarts it when its secrets change, and
+// ends as it ends.
+import { oneLine, printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { ResolveError } from "../../client/references.ts";
+import { dependsOn, refreshOnChange } from "../../client/refresh-loop.ts";
+import { Resolver } from "../../client/resolver.ts";
+import { isCallError, SilentExit } from "../core/errors.ts";
+import { Child, type Ending, type Launch } from "./child.ts";
+import { buildEnvironment, type Sources } from "./environment.ts";
+import { patternsFor } from "./masking.ts";
+import { dieOf } from "./processes.ts";
+
+export interface RunPlan {
+  readonly argv: readonly string[];
+  readonly sources: Sources;
+  readonly mask: boolean;
+  /** Present with --watch. */
+  readonly watch: { readonly intervalMs: number; readonly stopTimeoutMs: number } | undefined;
+}
+
+const terminating: readonly NodeJS.Signals[] = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"];
+const forwarded = [...terminating, "SIGUSR1", "SIGUSR2", "SIGALRM", "SIGWINCH"] as const;
+
+/** Throws `SilentExit` for the program's exit code, or does not return. */
+export async function supervise(client: HoldfastClient, plan: RunPlan): Promise<void> {
+  const ending = await new Supervisor(client, plan).run();
+  if (typeof ending === "string") dieOf(ending);
+  if (ending !== 0) throw new SilentExit(ending);
+}
+
+class Supervisor {
+  readonly #client: HoldfastClient;
+  readonly #plan: RunPlan;
+  readonly #watching = new AbortController();
+  /** That of the latest attempt, which knows the secrets that matter. */
+  #resolver: Resolver;
+  #child: Child | undefined;
+  #isRestarting = false;
+  /** A signal to end that arrived during a restart. */
+  #interruption: NodeJS.Signals | undefined;
+  #lastWarning = "";
+
+  constructor(client: HoldfastClient, plan: RunPlan) {
+    this.#client = client;
+    this.#plan = plan;
+    this.#resolver = new Resolver(client);
+  }
+
+  async run(): Promise<Ending> {
+    // Before anything slow: PID 1 gets no signal for which it has no handler.
+    for (const signal of forwarded) process.on(signal, this.#onSignal.bind(this, signal));
+    let launch = await this.#prepare();
+    const { watch } = this.#plan;
+    if (watch === undefined) this.#client.close();
+    for (;;) {
+      const child = (this.#child = await Child.start(launch));
+      this.#isRestarting = false;
+      if (watch === undefined) return child.ended;
+      const next = await this.#nextLaunch(child, launch, watch.intervalMs);
+      if (next === undefined) return child.ended;
+      this.#isRestarting = true;
+      await child.stop(watch.stopTimeoutMs);
+      if (this.#interruption !== undefined) return this.#interruption;
+      launch = next;
+    }
+  }
+
+  #onSignal(signal: NodeJS.Signals): void {
+    const isTerminating = terminating.includes(signal);
+    if (this.#isRestarting && isTerminating) this.#interruption = signal;
+    // A program that is shutting down is not started again.
+    if (signal === "SIGTERM") this.#watching.abort();
+    if (this.#child?.hasExited === false) this.#child.forward(signal);
+    // An exited child's ending is about to be reported, and Ctrl-C may reach us after it.
+    else if (this.#child === undefined && isTerminating) dieOf(signal);
+    else if (isTerminating && !this.#isRestarting) setTimeout(dieOf, 2_000, signal).unref();
+  }
+
+  async #prepare(): Promise<Launch> {
+    const { argv, sources, mask } = this.#plan;
+    const resolver = (this.#resolver = new Resolver(this.#client));
+    const environment = await buildEnvironment(sources, this.#client, resolver);
+    return { argv, environment, patterns: mask ? patternsFor(resolver.revealed) : [] };
+  }
+
+  /** Waits for a complete environment that differs. Undefined if the program ends first. */
+  async #nextLaunch(
+    child: Child,
+    current: Launch,
+    intervalMs: number,
+  ): Promise<Launch | undefined> {
+    const done = new AbortController();
+    const signal = AbortSignal.any([done.signal, this.#watching.signal]);
+    const { prefixes } = this.#plan.sources;
+    let next: Launch | undefined;
+    const refreshing = refreshOnChange(
+      {
+        source: this.#client,
+        intervalMs,
+        isRelevant: (change) =>
+          dependsOn(this.#resolver, change) ||
+          prefixes.some((prefix) => change.name?.startsWith(prefix) === true),
+        refresh: async () => {
+          const launch = await this.#prepareOrWarn(signal);
+          if (launch === undefined || signal.aborted || child.hasExited) return;
+          const changed = changedNames(current, launch);
+          if (changed.length === 0) return;
+          printErr(
+            `holdfast: Restarting, because of a change to ${oneLine(changed.join(", "))}.\n`,
+          );
+          next = launch;
+          done.abort();
+        },
+      },
+      signal,
+    );
+    await Promise.race([refreshing, child.ended]);
+    done.abort();
+    return next;
+  }
+
+  async #prepareOrWarn(signal: AbortSignal): Promise<Launch | undefined> {
+    try {
+      const launch = await this.#prepare();
+      if (this.#lastWarning !== "") printErr("holdfast: The secrets can be read again.\n");
+      this.#lastWarning = "";
+      return launch;
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      if (!(isCallError(error) || error instanceof ResolveError)) throw error;
+      // The message of a denial differs each time.
+      const warning = isCallError(error) ? error.code : error.message;
+      if (warning === this.#lastWarning) return undefined;
+      this.#lastWarning = warning;
+      const reason = oneLine(error.message).replace(/\.$/, "");
+      printErr(`holdfast: ${reason}. The program keeps running with its current values.\n`);
+      return undefined;
+    }
+  }
+}
+
+function changedNames({ environment: before }: Launch, { environment: after }: Launch): string[] {
+  const names = new Set([...Object.keys(before), ...Object.keys(after)]);
+  return [...names].filter((name) => before[name] !== after[name]);
+}

@@ -1,0 +1,124 @@
+// The syntax of references to secrets. docs/run.md specifies it.
+//
+//   NAME   NAME#KEY                                 NAME may be an ARN
+//   ARN:KEY:STAGE:VERSION                           ECS `valueFrom`
+//   {{ holdfast:REFERENCE | FILTER }}               any of those, inside text
+//   {{resolve:secretsmanager:ID:SecretString:KEY:STAGE:VERSION}}    CloudFormation, inside text
+import { shellQuoted } from "../base/env-file.ts";
+import { positionIn } from "../base/text-file.ts";
+
+/** A reference is malformed or cannot be resolved. The message never quotes a value. */
+export class ResolveError extends Error {
+  override readonly name = "ResolveError";
+}
+
+export interface Reference {
+  readonly secretId: string;
+  /** A top-level key of a JSON object. Without it, the whole value. */
+  readonly key?: string | undefined;
+  readonly versionStage?: string | undefined;
+  readonly versionId?: string | undefined;
+  readonly filter?: Filter | undefined;
+}
+
+/** Literal text and references, in order. */
+export type Template = readonly (string | Reference)[];
+
+export const textFilters = {
+  json: (text: string): string => JSON.stringify(text),
+  shell: shellQuoted,
+  // RFC 3986 reserves five characters that encodeURIComponent leaves.
+  url: (text: string): string =>
+    encodeURIComponent(text).replace(
+      /[!'()*]/g,
+      (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
+    ),
+};
+
+export type Filter = keyof typeof textFilters | "base64";
+
+const secretId = /^(?:arn:[\w-]+:secretsmanager:[\w-]*:\d*:secret:)?[\w/+=.@!-]{1,519}$/;
+const arnFields = 7;
+const maxReferenceLength = 2_048;
+const opening = /\{\{(!?)[ \t]*(holdfast|resolve:secretsmanager):/g;
+
+/** `NAME`, `NAME#KEY` or ECS's form. Throws `ResolveError`. */
+export function parseReference(text: string): Reference {
+  const hash = text.indexOf("#");
+  if (hash > 0 && secretId.test(text.slice(0, hash))) {
+    if (hash === text.length - 1) throw new ResolveError('expected a key after "#"');
+    return { secretId: text.slice(0, hash), key: text.slice(hash + 1) };
+  }
+  const [id, fields] = splitFields(text);
+  if (fields.length > 0 && (fields.length !== 3 || !id.startsWith("arn:"))) {
+    throw new ResolveError("expected NAME, NAME#KEY, or ARN:KEY:STAGE:VERSION with all 3 colons");
+  }
+  return referenceTo(id, fields);
+}
+
+/** What follows `resolve:secretsmanager:`. */
+function parseCloudFormation(text: string): Reference {
+  const [id, [type = "", ...fields]] = splitFields(text);
+  if ((type !== "" && type !== "SecretString") || fields.length > 3) {
+    throw new ResolveError("expected ID:SecretString:KEY:STAGE:VERSION, or the beginning of that");
+  }
+  return referenceTo(id, fields);
+}
+
+function splitFields(text: string): readonly [id: string, fields: readonly string[]] {
+  const fields = text.split(":");
+  const id = fields.splice(0, text.startsWith("arn:") ? arnFields : 1).join(":");
+  return [id, fields];
+}
+
+function referenceTo(id: string, fields: readonly string[]): Reference {
+  if (!secretId.test(id)) throw new ResolveError("expected a secret's name or ARN");
+  const [key, versionStage, versionId] = fields.map((field) => (field === "" ? undefined : field));
+  return { secretId: id, key, versionStage, versionId };
+}
+
+/** `source` names the text in errors. Other uses of braces are literal. Throws `ResolveError`. */
+export function parseTemplate(text: string, source: string): Template {
+  const parts: (string | Reference)[] = [];
+  let end = 0;
+  for (const { 0: opened, 1: escape, 2: scheme, index } of text.matchAll(opening)) {
+    if (index < end) continue;
+    parts.push(text.slice(end, index));
+    if (escape === "!") {
+      parts.push("{{");
+      end = index + "{{!".length;
+      continue;
+    }
+    const start = index + opened.length;
+    const [, inner] = /^([^\n]*?)\}\}/.exec(text.slice(start, start + maxReferenceLength)) ?? [];
+    try {
+      if (inner === undefined) throw new ResolveError('expected "}}" on the same line');
+      parts.push(scheme === "holdfast" ? parseFiltered(inner) : parseCloudFormation(inner.trim()));
+      end = start + inner.length + "}}".length;
+    } catch (error) {
+      throw malformed(`${source} at ${positionIn(text, index)}`, error);
+    }
+  }
+  return [...parts, text.slice(end)].filter((part) => part !== "");
+}
+
+function parseFiltered(text: string): Reference {
+  const [reference = "", filter, ...more] = text.split("|").map((part) => part.trim());
+  if (filter === undefined) return parseReference(reference);
+  if (more.length > 0 || !(filter === "base64" || Object.hasOwn(textFilters, filter))) {
+    throw new ResolveError("expected one filter: base64, json, shell or url");
+  }
+  return { ...parseReference(reference), filter: filter as Filter };
+}
+
+/** Adds to a syntax error where it is. */
+export function malformed(place: string, error: unknown): unknown {
+  if (!(error instanceof ResolveError)) return error;
+  return new ResolveError(`Malformed reference in ${place}: ${error.message}`);
+}
+
+/** For messages, and as an identity: two references with one name have one value. */
+export function nameOf({ secretId: id, key, versionStage, versionId }: Reference): string {
+  const version = [versionStage, versionId].filter((part) => part !== undefined).join(", ");
+  return `${id}${key === undefined ? "" : `#${key}`}${version === "" ? "" : ` (${version})`}`;
+}

@@ -1,0 +1,177 @@
+// Resolves references with the caller's own rights, and renders templates. A resolver reads each
+// version once, so the user name and the password that it takes from one secret belong together.
+import { isUtf8 } from "node:buffer";
+import { wellFormed } from "../base/bytes.ts";
+import { jsonFields, plainValue, withField } from "../base/json-object.ts";
+import type { GetSecretValueResponse } from "../generated/public-contract.ts";
+import { HoldfastError } from "./call-errors.ts";
+import {
+  nameOf,
+  parseTemplate,
+  ResolveError,
+  textFilters,
+  type Reference,
+  type Template,
+} from "./references.ts";
+import type { SecretSource } from "./secret-cache.ts";
+
+/** docs/run.md states them. `bytes` counts every substitution, so it also bounds the work. */
+const limits = { depth: 8, secrets: 1_000, bytes: 16 * 1024 * 1024 };
+
+const jsonString = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
+
+/** The references that led to a value, outermost first. */
+type Chain = readonly string[];
+
+/** Its methods reject with a `ResolveError`, or with the `HoldfastError` of a failed read. */
+export class Resolver {
+  /** Every text that a reference has resolved to, for masking. */
+  readonly revealed = new Set<string>();
+  /** The IDs that were requested and the names that they belong to. */
+  readonly secretIds = new Set<string>();
+  readonly #source: SecretSource;
+  readonly #reads = new Map<string, Promise<GetSecretValueResponse>>();
+  readonly #values = new Map<string, Buffer>();
+  #bytes = 0;
+
+  constructor(source: SecretSource) {
+    this.#source = source;
+  }
+
+  render(template: Template): Promise<Buffer> {
+    return this.#render(template, []);
+  }
+
+  /** Starts the reads concurrently. A failure is reported when its value is needed. */
+  prefetch(template: Template): void {
+    for (const part of template) {
+      if (typeof part !== "string") this.read(part).catch(() => undefined);
+    }
+  }
+
+  /** The version as it is stored. */
+  read({ secretId, versionId, versionStage }: Reference): Promise<GetSecretValueResponse> {
+    const key = nameOf({ secretId, versionId, versionStage });
+    const known = this.#reads.get(key);
+    if (known !== undefined) return known;
+    if (this.#reads.size >= limits.secrets) {
+      return Promise.reject(new ResolveError(`Cannot read more than ${limits.secrets} secrets`));
+    }
+    this.secretIds.add(secretId);
+    const read = this.#source.getSecretValue({ secretId, versionId, versionStage });
+    this.#reads.set(key, read);
+    return read;
+  }
+
+  /** The keys of a secret that is a JSON object. */
+  async keysOf(reference: Reference): Promise<readonly string[] | undefined> {
+    const fields = jsonFields((await this.#stored(reference, [nameOf(reference)])).toString());
+    return fields && [...fields.keys()];
+  }
+
+  async #render(template: Template, chain: Chain): Promise<Buffer> {
+    this.prefetch(template);
+    const parts: Buffer[] = [];
+    for (const part of template) {
+      const bytes = typeof part === "string" ? Buffer.from(part) : await this.#insert(part, chain);
+      this.#bytes += bytes.length;
+      if (this.#bytes > limits.bytes) {
+        throw new ResolveError(`The references expand to more than ${limits.bytes} bytes`);
+      }
+      parts.push(bytes);
+    }
+    return Buffer.concat(parts);
+  }
+
+  async #insert(reference: Reference, outer: Chain): Promise<Buffer> {
+    const name = nameOf(reference);
+    const chain = [...outer, name];
+    if (outer.includes(name)) throw failure(chain, "the references form a cycle");
+    if (outer.length > limits.depth) {
+      throw failure(chain, `references are nested more than ${limits.depth} deep`);
+    }
+    // With the depth in the key, the limit holds whichever path reaches a value first.
+    const key = `${outer.length} ${name}`;
+    const value = this.#values.get(key) ?? (await this.#resolve(reference, chain));
+    this.#values.set(key, value);
+    const { filter } = reference;
+    if (filter === undefined) return value;
+    const filtered =
+      filter === "base64" ? value.toString("base64") : textFilters[filter](textIn(value, chain));
+    this.revealed.add(filtered);
+    return Buffer.from(filtered);
+  }
+
+  async #resolve(reference: Reference, chain: Chain): Promise<Buffer> {
+    const stored = await this.#stored(reference, chain);
+    const { key } = reference;
+    if (key === undefined && !isUtf8(stored)) return stored;
+    const text = key === undefined ? stored.toString() : fieldOf(stored, key, chain);
+    const value = await this.#expand(text, chain);
+    this.revealed.add(value.toString());
+    return value;
+  }
+
+  /** Inside a JSON object, substitutions are escaped and everything else stays as written. */
+  async #expand(text: string, chain: Chain): Promise<Buffer> {
+    const source = `the value of ${chain.at(-1) ?? ""}`;
+    if (jsonFields(text) === undefined) return this.#render(parseTemplate(text, source), chain);
+    let result = "";
+    let end = 0;
+    for (const { 0: literal, index } of text.matchAll(jsonString)) {
+      const before = wellFormed(plainValue(literal));
+      if (!before.includes("{{")) continue;
+      const after = textIn(await this.#render(parseTemplate(before, source), chain), chain);
+      result += text.slice(end, index) + (after === before ? literal : JSON.stringify(after));
+      end = index + literal.length;
+    }
+    return Buffer.from(result + text.slice(end));
+  }
+
+  async #stored(reference: Reference, chain: Chain): Promise<Buffer> {
+    try {
+      const { name = "", secretString = "", secretBinary } = await this.read(reference);
+      this.secretIds.add(name);
+      return secretBinary === undefined ? Buffer.from(secretString) : Buffer.from(secretBinary);
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      throw new HoldfastError(failure(chain, error.message).message, error, { cause: error });
+    }
+  }
+}
+
+/** A version with the references in its string resolved: those under `key`, or all of them. */
+export async function resolvedVersion(
+  source: SecretSource,
+  version: Reference,
+  key: string | undefined,
+): Promise<GetSecretValueResponse> {
+  const resolver = new Resolver(source);
+  const found = await resolver.read(version);
+  const { secretString: stored } = found;
+  if (stored === undefined) return found;
+  const resolved = async (): Promise<string> =>
+    textIn(await resolver.render([{ ...version, key }]), [nameOf(version)]);
+  if (key === undefined) return { ...found, secretString: await resolved() };
+  const field = jsonFields(stored)?.get(key);
+  if (field === undefined) return found;
+  const json = field.startsWith('"') ? JSON.stringify(await resolved()) : await resolved();
+  return { ...found, secretString: withField(stored, key, json) };
+}
+
+function fieldOf(stored: Buffer, key: string, chain: Chain): string {
+  const fields = jsonFields(textIn(stored, chain));
+  if (fields === undefined) throw failure(chain, "the value is not a JSON object");
+  const field = fields.get(key);
+  if (field === undefined) throw failure(chain, "the value has no such key");
+  return plainValue(field);
+}
+
+function textIn(value: Buffer, chain: Chain): string {
+  if (isUtf8(value)) return value.toString();
+  throw failure(chain, "a binary value is used as text; add the filter base64");
+}
+
+function failure(chain: Chain, reason: string): ResolveError {
+  return new ResolveError(`Cannot resolve ${chain.join(" -> ")}: ${reason}`);
+}
