@@ -14,12 +14,17 @@ const completion = () => import("./commands/completion.ts");
 const login: Loader = () => import("./commands/login.ts");
 const transfer: Loader = () => import("./commands/transfer.ts");
 const run: Loader = () => import("./commands/run.ts");
+const changes: Loader = () => import("./commands/changes.ts");
 const seal: Loader = () => import("./commands/seal.ts");
 
 /** By help heading: each top-level command's summary, and the file that declares it. */
 const topLevel: Record<string, Record<string, readonly [summary: string, load: Loader]>> = {
   "Work with secrets:": {
     secret: ["create, read, update and delete secrets", secret],
+    apply: ["apply a file of changes atomically", changes],
+    copy: ["copy secrets to another prefix or region", changes],
+    diff: ["compare secrets between prefixes or regions", changes],
+    restore: ["return secrets to their values at an earlier time", changes],
     rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
     import: ["import secrets from a file, Vault, OpenBao or AWS", transfer],
     export: ["export secrets to a file, Vault, OpenBao or AWS", transfer],

@@ -61,6 +61,8 @@ export interface WaitOptions {
 export interface ProposalOptions extends WaitOptions {
   /** Refused as `no_leader` if this node has lost the lead since, though it may have it again. */
   readonly inTerm?: Term | undefined;
+  /** Who asked for the command, for the history of the secrets that it changes. */
+  readonly principal?: { readonly arn: string } | undefined;
 }
 
 export interface BarrierOptions extends WaitOptions {

@@ -227,6 +227,21 @@ export const publicRows: {
     audit: ["clientRequestToken", "dryRun"],
     retry: "token",
   },
+  GetSecretHistory: {
+    kind: "read",
+    on: "secret",
+    rate: "describeSecret",
+    audit: ["secretId"],
+    action: "secretsmanager:DescribeSecret",
+    also: { "secretsmanager:ListSecretVersionIds": "always" },
+  },
+  ListPurgedSecrets: {
+    kind: "read",
+    on: "*",
+    rate: "listSecrets",
+    audit: ["prefix"],
+    action: "secretsmanager:ListSecrets",
+  },
 
   // Keys
   CreateKey: {

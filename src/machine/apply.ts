@@ -8,6 +8,7 @@ import { applyToSecret, changeSecrets } from "./change-secrets.ts";
 import { changedRows, countersAfter } from "./changed-rows.ts";
 import type { Command, Envelope } from "./command.ts";
 import { dataKeyRows, mayReplace } from "./data-keys.ts";
+import { recordHistory } from "./history.ts";
 import { applyToKeys, isOfKeys } from "./keyring-commands.ts";
 import { applyToMembers, isOfMembers } from "./membership.ts";
 import { placeSecrets } from "./place-secrets.ts";
@@ -24,11 +25,13 @@ import type { SecretChange, SecretRecord, SecretTarget } from "../secrets/secret
  * command makes this throw. An unknown *kind* does, which halts the node: it must never skip what
  * others apply.
  */
-export function applyCommand(view: StateView, { at, command }: Envelope): Applied {
+export function applyCommand(view: StateView, { at, command, author }: Envelope): Applied {
   const before = view.counters();
   const now = { ...before, lastAt: at > before.lastAt ? at : before.lastAt };
   const { changes, outcome, counters } = applyAt(view, command, now);
-  return { changes: changes.concat(countersRow(before, counters)), outcome };
+  const history =
+    author === undefined ? [] : recordHistory(view, changes, { at: now.lastAt, by: author });
+  return { changes: changes.concat(history, countersRow(before, counters)), outcome };
 }
 
 /** `counters` are those before the command, with the time that it is applied at. */

@@ -89,6 +89,8 @@ export interface Envelope {
   /** The proposing leader's wall clock. Applied time never goes back: see apply.ts. */
   readonly at: EpochMs;
   readonly command: Command;
+  /** If present, apply records the changes to secrets under this name: see history.ts. */
+  readonly author?: string | undefined;
 }
 
 /** What a command came to: the reply, or the refusal. The rows it wrote are not told here. */

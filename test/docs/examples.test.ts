@@ -27,6 +27,8 @@ const pages = {
   "docs/command-line.md": 15,
   "docs/run.md": 14,
   "docs/agent.md": 9,
+  "docs/batches.md": 8,
+  "docs/undo.md": 8,
   "docs/access-control.md": 15,
   "docs/encryption.md": 7,
 };

@@ -9,12 +9,14 @@ import type {
   ForwardedAnswer,
   ForwardedRequest,
   Leadership,
+  ProposalOptions,
   RaftGroup,
   ReceivedRequest,
 } from "../../src/consensus/raft-group.ts";
 import { StateClock } from "../../src/consensus/runtime/region-clock.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command, ReplyTo } from "../../src/machine/command.ts";
+import { authorOf } from "../../src/machine/history.ts";
 import { MemoryState } from "./memory-state.ts";
 
 export type Leader = (request: ReceivedRequest) => Promise<ForwardedAnswer>;
@@ -71,13 +73,17 @@ export class SoloRaftGroup implements RaftGroup {
     return { kind: "follower", leader: this.#leader && nodeId("leader") };
   }
 
-  async propose<C extends Command>(command: C): Promise<AppliedOutcome<ReplyTo<C>>> {
+  async propose<C extends Command>(
+    command: C,
+    options?: ProposalOptions,
+  ): Promise<AppliedOutcome<ReplyTo<C>>> {
     if (!this.#leads) throw refuseCall("no_leader", {});
     this.proposed.push(command);
     const happening = this.#beforeApply;
     this.#beforeApply = undefined;
     happening?.();
-    const applied = applyCommand(this.view, { at: this.#clock.now(), command });
+    const author = authorOf(this.view, command, options?.principal);
+    const applied = applyCommand(this.view, { at: this.#clock.now(), command, author });
     this.view.absorb(applied.changes);
     this.#onApplied.tell();
     return { ...applied.outcome, index: logIndex(this.proposed.length) };

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, before, describe, it } from "mocha";
+import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import { forGrpc, token, type AwsRequest } from "./aws-names.ts";
 import { awsTypeOf, type PlainClient } from "./plain-client.ts";
 import { sdkFor, type Sdk } from "./sdk-client.ts";
-import { TestRegion } from "./test-region.ts";
+import { TestRegion, until } from "./test-region.ts";
 
 describe("any node of a region", function () {
   this.timeout(60_000);
@@ -126,6 +127,53 @@ describe("any node of a region", function () {
 
       assert.deepEqual(withIt, [[name], [name]]);
       assert.deepEqual(withoutIt, [[], []]);
+    }
+  });
+
+  it("takes a batch of full size, of which one of three concurrent ones wins", async function () {
+    this.timeout(180_000);
+    const options = { ...optionsFromEnvironment(region.environment), deadlineMs: 30_000 };
+    const each = region
+      .nodes()
+      .map(({ grpc }) => new HoldfastClient({ ...options, endpoints: [grpc] }));
+    const send = (client: HoldfastClient, action: string, expectedVersionId: string) =>
+      client.changeSecrets({
+        changes: Array.from({ length: 500 }, (_, at) => ({
+          name: `batch/${at}`,
+          action,
+          expectedVersionId,
+          versions: [{ secretString: "x".repeat(4_195) }],
+        })),
+      });
+    try {
+      let versionId = "";
+      for (const client of each) {
+        versionId = (await send(client, "put", versionId)).results[0]?.versionId ?? "";
+      }
+
+      const outcomes = await Promise.all(
+        each.map((client) =>
+          send(client, "update", versionId).then(
+            () => "applied",
+            (error: unknown) => (error as { code: string }).code,
+          ),
+        ),
+      );
+
+      assert.deepEqual(outcomes.sort(), ["applied", "version_conflict", "version_conflict"]);
+      for (const client of each) {
+        const { entries } = await client.getSecretHistory({ secretId: "batch/499" });
+        assert.deepEqual(
+          entries.map(({ principal }) => principal?.includes(":user/")),
+          [true, true, true, true],
+        );
+      }
+      await until("the nodes have one state", async () => {
+        const states = await Promise.all(each.map((client) => client.status()));
+        return new Set(states.map(({ stateDigest }) => stateDigest ?? randomUUID())).size === 1;
+      });
+    } finally {
+      for (const client of each) client.close();
     }
   });
 });

@@ -33,7 +33,9 @@ function stepFrom(text: string): Step {
 
 /** Whether the shell would carry it out, and not wait for another line. */
 function isWhole(command: string): boolean {
-  return !command.endsWith("\\") && spawnSync("bash", ["-n", "-c", command]).status === 0;
+  const { status, stderr } = spawnSync("bash", ["-n", "-c", command]);
+  // An unfinished here-document is only a warning.
+  return !command.endsWith("\\") && status === 0 && stderr.length === 0;
 }
 
 /** Whether something was printed that the document shows, however it was wrapped. */

@@ -18,6 +18,7 @@ import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
 import { isStructured, reply, type Output } from "../core/output.ts";
 import { editCommands } from "./secret-edit.ts";
+import { historyCommands } from "./changes.ts";
 import { searchCommands } from "./secret-search.ts";
 import { collectReplica, settingsCommands, tokenOption } from "./secret-settings.ts";
 
@@ -225,6 +226,7 @@ export const commands = [
       reply("RestoreSecretResponse", await client.restoreSecret({ secretId })),
     ),
 
+  ...historyCommands,
   ...settingsCommands,
 
   command("random-password", "generate a random password; nothing is stored", "--length 24")

@@ -218,12 +218,13 @@ export class Proposer {
   propose<C extends Command>(
     command: C,
     { deadlineMs, inTerm }: ProposalOptions,
+    author?: string,
   ): Promise<AppliedOutcome<ReplyTo<C>>> {
     return new Promise((resolve, reject) => {
       this.#needLead();
       const objection = this.#deps.objectionTo(command);
       if (objection !== undefined) throw objection;
-      const payload = encodeEnvelope({ at: this.#deps.clock.now(), command });
+      const payload = encodeEnvelope({ at: this.#deps.clock.now(), command, author });
       this.#deps.proposals.add({
         payload,
         inTerm,

@@ -6,6 +6,7 @@ import type { Entropy } from "../../base/entropy.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { EpochMs, LogIndex, NodeId } from "../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
+import { authorOf } from "../../machine/history.ts";
 import { ownFeatureLevel } from "../../machine/feature-level.ts";
 import type { Entry } from "../../raft/input.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
@@ -240,7 +241,11 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     command: C,
     options: ProposalOptions,
   ): Promise<AppliedOutcome<ReplyTo<C>>> {
-    return this.#proposer.propose(command, options);
+    return this.#proposer.propose(
+      command,
+      options,
+      authorOf(this.view, command, options.principal),
+    );
   }
 
   readBarrier(options: BarrierOptions): Promise<LogIndex> {

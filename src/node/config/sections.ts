@@ -31,11 +31,11 @@ function rate(group: RateGroup): z.ZodDefault<z.ZodNumber> {
 /** Of one principal, on one node; a second's worth may come at once. */
 const requestsPerSecond = z.strictObject({
   getSecretValue: rate("getSecretValue").describe("GetSecretValue."),
-  describeSecret: rate("describeSecret").describe("DescribeSecret."),
+  describeSecret: rate("describeSecret").describe("DescribeSecret and GetSecretHistory."),
   batchGetSecretValue: rate("batchGetSecretValue").describe(
     "BatchGetSecretValue, counted per call.",
   ),
-  listSecrets: rate("listSecrets").describe("ListSecrets."),
+  listSecrets: rate("listSecrets").describe("ListSecrets and ListPurgedSecrets."),
   listSecretVersionIds: rate("listSecretVersionIds").describe("ListSecretVersionIds."),
   getRandomPassword: rate("getRandomPassword").describe("GetRandomPassword."),
   createSecret: rate("createSecret").describe("CreateSecret."),

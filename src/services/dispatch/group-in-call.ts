@@ -150,12 +150,12 @@ class ProvingGroup extends GroupInCall {
 
   override async propose<C extends Command>(
     command: C,
-    { deadlineMs }: ProposalOptions,
+    { deadlineMs, principal }: ProposalOptions,
   ): Promise<AppliedOutcome<ReplyTo<C>>> {
     const inTerm = this.#readIn;
     this.#readIn = undefined;
     this.#hasProposed = true;
-    const outcome = await super.propose(command, { deadlineMs, inTerm });
+    const outcome = await super.propose(command, { deadlineMs, inTerm, principal });
     if (outcome.ok) this.changes += 1;
     return outcome;
   }

@@ -25,6 +25,7 @@ import * as listSecrets from "../secrets/list-secrets.ts";
 import * as readSecret from "../secrets/read-secret.ts";
 import * as replication from "../secrets/replication.ts";
 import * as resourcePolicy from "../secrets/resource-policy.ts";
+import * as secretHistory from "../secrets/secret-history.ts";
 import * as writeSecret from "../secrets/write-secret.ts";
 import type { Handler, Handlers } from "../operation-call.ts";
 
@@ -54,6 +55,7 @@ const exported: Exports = {
   ...readSecret,
   ...replication,
   ...resourcePolicy,
+  ...secretHistory,
   ...writeSecret,
 };
 

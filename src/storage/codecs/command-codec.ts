@@ -51,7 +51,8 @@ export class UnknownCommandError extends Error {
 }
 
 export function encodeEnvelope(envelope: Envelope): Uint8Array {
-  const body = encodeAs(internal.Envelope, { atMs: envelope.at, ...commandTo(envelope.command) });
+  const { at, command, author } = envelope;
+  const body = encodeAs(internal.Envelope, { atMs: at, author, ...commandTo(command) });
   const payload = shortLivedBytes(1 + body.length);
   payload[0] = commandFormat;
   payload.set(body, 1);
@@ -67,7 +68,9 @@ export function decodeEnvelope(payload: Uint8Array): Envelope {
   }
   const message = decodeAs(internal.Envelope, payload.subarray(1), "a command");
   const command = commandFrom(message);
-  return { at: epochMs(counterOf(message.atMs, "a command's time")), command };
+  const at = epochMs(counterOf(message.atMs, "a command's time"));
+  const author = optionalText(message.author);
+  return author === undefined ? { at, command } : { at, command, author };
 }
 
 function commandTo(command: Command): Fields<"Envelope"> {

@@ -16,6 +16,8 @@ type Row = readonly [action: string, about: "anybody" | "nothing" | "secret"];
 const exceptions: Partial<Record<CallName, Row>> = {
   AssumeRole: ["sts:AssumeRole", "nothing"],
   ChangeSecrets: ["holdfast:ChangeSecrets", "anybody"],
+  GetSecretHistory: ["secretsmanager:DescribeSecret", "secret"],
+  ListPurgedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   LintPolicy: ["holdfast:LintPolicy", "anybody"],
   Status: ["holdfast:Status", "anybody"],
   TagKey: ["kms:TagResource", "nothing"],
@@ -39,5 +41,6 @@ export const askedActions = Object.fromEntries(
 
 /** What else has to be allowed before an operation is done. */
 export const furtherActions: Partial<Record<AskedName, string>> = {
+  GetSecretHistory: "secretsmanager:ListSecretVersionIds",
   ValidateResourcePolicy: "secretsmanager:PutResourcePolicy",
 };

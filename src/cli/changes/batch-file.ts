@@ -1,0 +1,133 @@
+// `holdfast apply`: a batch from a YAML or JSON file. No error quotes the file, which has values.
+import type { Command } from "commander";
+import { z } from "zod";
+import { lineOfField, parseYaml } from "../../base/structured-text.ts";
+import { TextError } from "../../base/text-file.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import type { Change } from "../core/batches.ts";
+import { UsageError } from "../core/errors.ts";
+import { inFile, readText } from "../core/input.ts";
+import type { Output } from "../core/output.ts";
+import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
+
+const input = { what: "the changes", limitBytes: 16 * 1024 * 1024 };
+
+/** Half a surrogate pair would be replaced on its way to the server. */
+const isText = (value: unknown): value is string =>
+  typeof value === "string" && !/\p{Surrogate}/u.test(value);
+const isMapping = (value: unknown): value is object =>
+  typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+const isTextMap = (value: unknown): value is Record<string, string> =>
+  isMapping(value) && Object.entries(value).flat().every(isText);
+
+// YAML reads 0123 as 123 and 1.10 as 1.1, so no number is accepted in place of a string.
+const text = z.custom<string>(isText, "must be a string; put it in quotes");
+const flag = z.boolean("must be true or false");
+const texts = z.array(text, "must be a list of strings");
+
+const fileChange = z.strictObject(
+  {
+    name: text,
+    action: z
+      .enum(["put", "create", "update", "delete"], "must be put, create, update or delete")
+      .default("put"),
+    expectedVersionId: text.optional(),
+    value: z
+      .custom<string | Record<string, string>>(
+        (value) => isText(value) || isTextMap(value),
+        "must be a string or a mapping of strings; put numbers and other JSON in quotes",
+      )
+      .optional(),
+    binaryValue: z.base64("must be base64").optional(),
+    stages: texts.optional(),
+    labels: z
+      .record(z.string(), text.nullable(), "must map labels to version IDs or null")
+      .optional(),
+    description: text.optional(),
+    kmsKeyId: text.optional(),
+    tags: z
+      .custom<Record<string, string>>(
+        isTextMap,
+        "must be a mapping of strings; put numbers in quotes",
+      )
+      .optional(),
+    removeTags: texts.optional(),
+    resourcePolicy: z
+      .custom<string | object>((value) => isText(value) || isMapping(value), "must be a policy")
+      .optional(),
+    restore: flag.optional(),
+    recoveryWindowInDays: z.int("must be a whole number").optional(),
+    forceDeleteWithoutRecovery: flag.optional(),
+  },
+  "must be a mapping with only the fields that --help lists",
+);
+
+type FileChange = z.infer<typeof fileChange>;
+
+const batchFile = z.array(
+  fileChange.refine(
+    ({ stages, value, binaryValue }) =>
+      stages === undefined || (value ?? binaryValue) !== undefined,
+    "has stages but no value; use labels to move labels",
+  ),
+  "must be a list of changes",
+);
+
+export async function applyFile(
+  client: HoldfastClient,
+  file: string,
+  options: ApplyPlanOptions,
+  self: Command,
+): Promise<Output> {
+  if (file === "-" && (options.yes ?? options.dryRun) === undefined) {
+    throw new UsageError(
+      "Cannot prompt while the changes come from standard input: use --yes or --dry-run",
+    );
+  }
+  const content = await readText(file, input);
+  const items = inFile(file, input, () => parseBatchFile(content));
+  return applyPlan(client, items, options, self);
+}
+
+/** Throws `TextError`. */
+export function parseBatchFile(content: string): readonly PlanItem[] {
+  const problem = (path: readonly PropertyKey[], message: string): TextError => {
+    const line = lineOfField(content, path);
+    const [index, field = "the change"] = path;
+    const subject = index === undefined ? "the file" : String(field);
+    return new TextError(`${subject}${line === undefined ? "" : ` at line ${line}`} ${message}`);
+  };
+  const parsed = batchFile.safeParse(parseYaml(content));
+  if (!parsed.success) {
+    const [issue] = parsed.error.issues;
+    throw problem(issue?.path ?? [], issue?.message ?? "is invalid");
+  }
+  const names = new Set<string>();
+  return parsed.data.map((each, at) => {
+    const { name, action, ...fields } = each;
+    if (names.has(name)) throw problem([at, "name"], "occurs twice; combine the two changes");
+    names.add(name);
+    return { name, action, detail: Object.keys(fields).join(", "), change: changeOf(each) };
+  });
+}
+
+function changeOf(each: FileChange): Change {
+  const { value, binaryValue, stages, labels, tags, removeTags, resourcePolicy, ...same } = each;
+  const asText = (content: string | object | undefined): string | undefined =>
+    typeof content === "object" ? JSON.stringify(content) : content;
+  const version = {
+    secretString: asText(value),
+    secretBinary: binaryValue === undefined ? undefined : Buffer.from(binaryValue, "base64"),
+    versionStages: stages,
+  };
+  return {
+    ...same,
+    versions: (value ?? binaryValue) === undefined ? undefined : [version],
+    labels:
+      labels &&
+      Object.entries(labels).map(([label, id]) => ({ label, versionId: id ?? undefined })),
+    tags: tags && Object.entries(tags).map(([key, content]) => ({ key, value: content })),
+    removeTagKeys: removeTags,
+    resourcePolicy: asText(resourcePolicy),
+  };
+}

@@ -1,0 +1,331 @@
+// `holdfast diff` and `holdfast copy`: both pair the secrets of two locations by name.
+import type { Command } from "commander";
+import { compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
+import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
+import { optionsFromEnvironment } from "../../client/environment.ts";
+import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
+import type { Output } from "../core/output.ts";
+import { readProfiles } from "../core/profiles.ts";
+import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
+import {
+  forEachSecret,
+  isSameValue,
+  labelsOf,
+  readProblem,
+  readValue,
+  secretsUnder,
+  type ListedSecret,
+  type Value,
+} from "./read-secrets.ts";
+
+export interface DiffOptions {
+  readonly showValues?: true;
+  readonly exitCode?: true;
+}
+
+export interface CopyOptions extends ApplyPlanOptions {
+  readonly overwrite?: true;
+  readonly withTags?: true;
+  readonly kmsKey?: string;
+}
+
+interface Location extends Disposable {
+  readonly client: HoldfastClient;
+  readonly clusterId: string | undefined;
+  readonly region: string | undefined;
+  /** A prefix, or the name of one secret. */
+  readonly name: string;
+  readonly isPrefix: boolean;
+}
+
+function parseLocation(text: string): {
+  readonly place: string | undefined;
+  readonly path: string;
+} {
+  const [, place, path = ""] = /^(?:([^:]+):)?([^:]*)$/.exec(text) ?? [];
+  if (place === undefined && path === "") {
+    throw new UsageError("Invalid location: expected [REGION:]NAME, such as prod/ or eu:prod/");
+  }
+  return { place, path };
+}
+
+async function open(text: string, self: Command): Promise<Location> {
+  const { place, path } = parseLocation(text);
+  const known = place === undefined ? undefined : accessTo(place, self);
+  // No fallback to another region: it would be compared or written in this one's place.
+  const client = await connect({
+    ...(known ?? clientOptionsOf(self)),
+    otherRegions: [],
+    deadlineMs: 30_000,
+  });
+  try {
+    const { clusterId, region } = await client.status();
+    if (known === undefined && (place ?? region) !== region) {
+      throw new UsageError(
+        `Unknown region "${place}": create a profile for it with "holdfast login --profile ${place}", or add it to HOLDFAST_OTHER_REGIONS`,
+      );
+    }
+    const close = (): void => {
+      client.close();
+    };
+    const [name, isPrefix] = [path.replace(/\*$/, ""), /(^|[/*])$/.test(path)];
+    return { client, clusterId, region, name, isPrefix, [Symbol.dispose]: close };
+  } catch (error) {
+    client.close();
+    throw error;
+  }
+}
+
+/** A profile is used whole: variables and flags describe the default region, not this one. */
+function accessTo(place: string, self: Command): ClientOptions | undefined {
+  const profile = readProfiles().byName.get(place);
+  if (profile === undefined) {
+    return clientOptionsOf(self).otherRegions?.find(({ region }) => region === place);
+  }
+  if (profile.token !== undefined) return optionsFromEnvironment(settingsOf(profile));
+  throw new UsageError(
+    `The profile "${place}" is logged out: run "holdfast login --profile ${place}"`,
+  );
+}
+
+/** By the part of the name after the location's. */
+async function secretsAt({ client, name, isPrefix }: Location): Promise<Map<string, ListedSecret>> {
+  const secrets = isPrefix ? await secretsUnder(client, name) : await described(client, name);
+  return new Map(secrets.map((secret) => [secret.name.slice(name.length), secret]));
+}
+
+async function described(client: HoldfastClient, name: string): Promise<ListedSecret[]> {
+  try {
+    const secret = await client.describeSecret({ secretId: name });
+    return [{ ...secret, name, secretVersionsToStages: secret.versionIdsToStages }];
+  } catch (error) {
+    if ((error as { code?: unknown }).code === "secret_not_found") return [];
+    throw error;
+  }
+}
+
+interface Pair {
+  /** The common end of the two names. */
+  readonly suffix: string;
+  readonly left: ListedSecret | undefined;
+  readonly right: ListedSecret | undefined;
+}
+
+async function pairsOf(left: Location, right: Location): Promise<readonly Pair[]> {
+  if (left.isPrefix !== right.isPrefix) {
+    throw new UsageError(
+      "One location is a prefix and the other is a name: end both with / or *, or neither",
+    );
+  }
+  const [lefts, rights] = await Promise.all([secretsAt(left), secretsAt(right)]);
+  return [...new Set([...lefts.keys(), ...rights.keys()])]
+    .sort()
+    .map((suffix) => ({ suffix, left: lefts.get(suffix), right: rights.get(suffix) }));
+}
+
+function live(secret: ListedSecret | undefined): ListedSecret | undefined {
+  return secret?.deletedDate === undefined ? secret : undefined;
+}
+
+function currentOf(secret: ListedSecret | undefined): string | undefined {
+  return labelsOf(secret?.secretVersionsToStages).get("AWSCURRENT");
+}
+
+/** The version that was listed. Empty for a secret without a value. */
+async function valueOf({ client }: Location, secret: ListedSecret | undefined): Promise<Value> {
+  const versionId = currentOf(secret);
+  return versionId === undefined ? {} : await readValue(client, secret?.arn ?? "", versionId);
+}
+
+function nothingAt(text: string): CommandFailure {
+  return new CommandFailure(
+    "secret_not_found",
+    `There is no secret at ${text}`,
+    "End a location with / or * to make it a prefix.",
+  );
+}
+
+interface Difference {
+  readonly Key?: string;
+  readonly Difference: string;
+  readonly Left?: string | undefined;
+  readonly Right?: string | undefined;
+  readonly Error?: string;
+}
+
+export async function diff(
+  texts: readonly [string, string],
+  { showValues, exitCode }: DiffOptions,
+  self: Command,
+): Promise<Output> {
+  using left = await open(texts[0], self);
+  using right = await open(texts[1], self);
+  const pairs = (await pairsOf(left, right)).filter((pair) => live(pair.left) ?? live(pair.right));
+  if (pairs.length === 0) throw nothingAt(texts.join(" or "));
+  const compare = async (one?: ListedSecret, other?: ListedSecret): Promise<Difference[]> => {
+    const side = sideOf(one, other);
+    if (side !== "changed" && showValues !== true) return [{ Difference: side }];
+    const values = await Promise.all([valueOf(left, one), valueOf(right, other)]);
+    return side === "changed" ? differences(...values) : [wholeValues(side, ...values)];
+  };
+  const found = await forEachSecret(pairs, async (pair) => {
+    const rows = await compare(live(pair.left), live(pair.right)).catch(
+      (error: unknown): Difference[] => [{ Difference: "unreadable", Error: readProblem(error) }],
+    );
+    const Name = left.isPrefix ? pair.suffix : left.name;
+    return rows.map(({ Left, Right, ...row }) => ({
+      Name,
+      ...row,
+      ...(showValues && { Left, Right }),
+    }));
+  });
+  const rows = found.flat();
+  const hasErrors = rows.some((row) => row.Error !== undefined);
+  const more = [...(showValues ? ["Left", "Right"] : []), ...(hasErrors ? ["Error"] : [])];
+  return {
+    json: { Differences: rows },
+    columns: ["Differences", "Name", "Key", "Difference", ...more],
+    ...(rows.length === 0 && { text: "No differences." }),
+    isFailure: hasErrors || (exitCode === true && rows.length > 0),
+  };
+}
+
+function sideOf(left: unknown, right: unknown): string {
+  if (left === undefined) return "only right";
+  return right === undefined ? "only left" : "changed";
+}
+
+/** A row for each top-level key that differs if both values are JSON objects; otherwise one row. */
+function differences(left: Value, right: Value): Difference[] {
+  if (isSameValue(left, right)) return [];
+  const [lefts, rights] = [left, right].map(({ secretString = "" }) => jsonFields(secretString));
+  if (lefts === undefined || rights === undefined) return [wholeValues("changed", left, right)];
+  const rows = [...new Set([...lefts.keys(), ...rights.keys()])].sort().flatMap((Key) => {
+    const [one, other] = [lefts.get(Key), rights.get(Key)];
+    if (canonical(one) === canonical(other)) return [];
+    // 5432 and "5432" must not look alike.
+    const show =
+      one?.startsWith('"') === false || other?.startsWith('"') === false ? compactJson : plainValue;
+    return [
+      { Key, Difference: sideOf(one, other), Left: one && show(one), Right: other && show(other) },
+    ];
+  });
+  return rows.length === 0 ? [wholeValues("formatting", left, right)] : rows;
+}
+
+function canonical(json: string | undefined): string | undefined {
+  return json?.startsWith('"') === true
+    ? JSON.stringify(plainValue(json))
+    : json && compactJson(json);
+}
+
+function wholeValues(Difference: string, left: Value, right: Value): Difference {
+  const [Left, Right] = [left, right].map(
+    ({ secretString, secretBinary }) =>
+      secretString ?? (secretBinary && Buffer.from(secretBinary).toString("base64")),
+  );
+  return { Difference, Left, Right };
+}
+
+export async function copy(
+  texts: readonly [string, string],
+  options: CopyOptions,
+  self: Command,
+): Promise<Output> {
+  using from = await open(texts[0], self);
+  using to = await open(texts[1], self);
+  // A second run would copy the copies.
+  const isNested = from.isPrefix ? to.name.startsWith(from.name) : to.name === from.name;
+  if (from.clusterId === to.clusterId && from.region === to.region && isNested) {
+    throw new UsageError("Cannot copy: the destination is the source, or lies inside it");
+  }
+  const pairs = (await pairsOf(from, to)).flatMap(({ left, ...rest }) =>
+    left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
+  );
+  if (pairs.length === 0) throw nothingAt(texts[0]);
+  const items = await forEachSecret(pairs, async ({ suffix, left, right }) => {
+    const name = to.name + suffix;
+    const route = { from, to, name, options };
+    return planCopy(route, left, right).catch((error: unknown): PlanItem[] => [
+      { name, action: "cannot", detail: readProblem(error) },
+    ]);
+  });
+  return await applyPlan(to.client, items.flat(), options, self);
+}
+
+interface Route {
+  readonly from: Location;
+  readonly to: Location;
+  /** At the destination. */
+  readonly name: string;
+  readonly options: CopyOptions;
+}
+
+async function planCopy(
+  route: Route,
+  source: ListedSecret,
+  target: ListedSecret | undefined,
+): Promise<PlanItem[]> {
+  const { from, to, name, options } = route;
+  const cannot = (detail: string): PlanItem[] => [{ name, action: "cannot", detail }];
+  if (target?.deletedDate !== undefined) return cannot("it is scheduled for deletion");
+  const value = await valueOf(from, source);
+  if (target === undefined) return [creation(route, source, value)];
+  const changed = differences(value, await valueOf(to, target));
+  if (changed.length === 0 || currentOf(source) === undefined) return [];
+  if ((target.primaryRegion ?? to.region) !== to.region) return cannot("it is a replica");
+  if (options.overwrite !== true) return cannot("it exists with another value; use --overwrite");
+  return [overwriting(route, { source, target, value }, changed)];
+}
+
+function creation(
+  { from, to, name, options }: Route,
+  source: ListedSecret,
+  value: Value,
+): PlanItem {
+  const isLocal = from.clusterId === to.clusterId && from.region === to.region;
+  // The default key is open to everyone who may read the secret, so it is never chosen silently.
+  if (source.kmsKeyId !== undefined && options.kmsKey === undefined && !isLocal) {
+    return {
+      name,
+      action: "cannot",
+      detail: "the source has its own key; choose one with --kms-key",
+    };
+  }
+  const change = {
+    name,
+    action: "create",
+    description: source.description,
+    kmsKeyId: options.kmsKey ?? source.kmsKeyId,
+    tags: options.withTags && source.tags,
+    versions: currentOf(source) === undefined ? [] : [value],
+  };
+  return { name, action: "create", detail: `from ${source.name}`, change };
+}
+
+function overwriting(
+  { name, options }: Route,
+  { source, target, value }: Record<"source" | "target", ListedSecret> & { readonly value: Value },
+  changed: readonly Difference[],
+): PlanItem {
+  const keys = changed.flatMap(({ Key, Difference }) =>
+    Key === undefined ? [] : [Difference === "only right" ? `${Key} (removed)` : Key],
+  );
+  return {
+    name,
+    action: "update",
+    detail: `from ${source.name}${keys.length === 0 ? "" : `: ${keys.join(", ")}`}`,
+    warning:
+      target.rotationEnabled === true
+        ? `${name} is rotated. Its database or service will not accept the copied password.`
+        : undefined,
+    change: {
+      name,
+      action: "update",
+      expectedVersionId: currentOf(target) ?? "",
+      tags: options.withTags && source.tags,
+      versions: [value],
+    },
+  };
+}

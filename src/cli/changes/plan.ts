@@ -1,0 +1,94 @@
+// What `apply`, `copy`, `restore` and `secret rollback` share: show a plan, confirm it, apply it.
+import type { Command } from "commander";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { applyChanges, splitIntoBatches, type Change } from "../core/batches.ts";
+import { UsageError } from "../core/errors.ts";
+import { confirm, type PlanOptions } from "../core/input.ts";
+import { printWarning, showProgress, type Output } from "../core/output.ts";
+
+export interface ApplyPlanOptions extends PlanOptions {
+  readonly atomic?: true;
+}
+
+/** One line of a plan. Only `change` may hold a value. */
+export interface PlanItem {
+  readonly name: string;
+  /** `keep` leaves a secret alone on purpose. `cannot` makes the exit code 1. */
+  readonly action: "create" | "update" | "put" | "delete" | "restore" | "keep" | "cannot";
+  readonly detail: string;
+  readonly change?: Change;
+  readonly warning?: string | undefined;
+}
+
+/** Warnings and errors of authorization come before the prompt, and before any change. */
+export async function applyPlan(
+  client: HoldfastClient,
+  items: readonly PlanItem[],
+  options: ApplyPlanOptions,
+  self: Command,
+): Promise<Output> {
+  const changes = items.flatMap(({ change }) => change ?? []);
+  const batches = await check(client, changes, options);
+  const lines = planLines(items);
+  const isDryRun = options.dryRun === true;
+  const prompts = !isDryRun && options.yes !== true && batches > 0;
+  if (prompts) printErr(`${[...lines, summary("Would change", changes, batches)].join("\n")}\n`);
+  warn(items, self);
+  if (prompts) await confirm(options, "yes");
+  using progress = showProgress("Applying", changes.length);
+  const onProgress = (done: number): void => {
+    progress.update(done);
+  };
+  const results = isDryRun ? [] : await applyChanges(client, changes, { onProgress });
+  const versions = new Map(results.map(({ name, versionId }) => [name, versionId]));
+  const Plan = items.map(({ name, action, detail, change, warning }) => ({
+    Name: name,
+    Action: action,
+    Detail: detail,
+    Warning: warning,
+    VersionId: change && versions.get(name),
+  }));
+  const outcome = summary(isDryRun ? "Would change" : "Changed", changes, batches);
+  return {
+    json: { Plan, Batches: batches, DryRun: isDryRun },
+    text: (prompts ? [outcome] : [...lines, outcome]).join("\n"),
+    isFailure: items.some(({ action }) => action === "cannot"),
+  };
+}
+
+function warn(items: readonly PlanItem[], self: Command): void {
+  for (const { warning } of items) if (warning !== undefined) printWarning(warning, self);
+}
+
+/** Returns the number of batches. */
+async function check(
+  client: HoldfastClient,
+  changes: readonly Change[],
+  { atomic, dryRun, yes }: ApplyPlanOptions,
+): Promise<number> {
+  const { length } = splitIntoBatches(changes);
+  if (length > 1 && atomic === true) {
+    throw new UsageError(
+      `Nothing was changed: the changes need ${length} batches, and --atomic allows one`,
+    );
+  }
+  // One batch that is applied without a prompt is its own check.
+  if (length > 1 || dryRun === true || yes !== true) {
+    await applyChanges(client, changes, { dryRun: true });
+  }
+  return length;
+}
+
+function planLines(items: readonly PlanItem[]): readonly string[] {
+  const width = items.reduce((widest, { name }) => Math.max(widest, Math.min(name.length, 60)), 0);
+  return items.map(({ action, name, detail }) =>
+    oneLine(`${action.padEnd(7)}  ${name.padEnd(width)}  ${detail}`).trimEnd(),
+  );
+}
+
+function summary(verb: string, { length }: readonly Change[], batches: number): string {
+  if (length === 0) return "Nothing to change.";
+  const how = batches === 1 ? "one atomic batch" : `${batches} batches, each atomic`;
+  return `${verb} ${length} ${length === 1 ? "secret" : "secrets"} in ${how}.`;
+}

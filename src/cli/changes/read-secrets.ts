@@ -1,0 +1,88 @@
+// Reading many secrets, for the commands that plan changes to them.
+import { hasSameBytes } from "../../base/bytes.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { isOutage } from "../../client/call-errors.ts";
+import type { SecretListEntry } from "../../generated/public-contract.ts";
+import { allPages } from "../core/connection.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
+import { showProgress } from "../core/output.ts";
+
+export interface Value {
+  readonly secretString?: string | undefined;
+  readonly secretBinary?: Uint8Array | undefined;
+}
+
+export type ListedSecret = SecretListEntry & { readonly name: string };
+
+/** By name, including those scheduled for deletion. Throws `UsageError` for an invalid prefix. */
+export async function secretsUnder(
+  client: HoldfastClient,
+  prefix: string,
+): Promise<ListedSecret[]> {
+  // A filter would read a leading "!" as a negation.
+  if (!/^(?!!)[\w/+=.@!-]{0,512}$/.test(prefix)) {
+    throw new UsageError(
+      'Invalid prefix: expected the start of a name, such as prod/, without a leading "!"',
+    );
+  }
+  const filters = prefix === "" ? undefined : [{ key: "name", values: [prefix] }];
+  const { secretList } = await allPages("secretList", (nextToken) =>
+    client.listSecrets({ filters, includePlannedDeletion: true, maxResults: 100, nextToken }),
+  );
+  return secretList
+    .filter((secret): secret is ListedSecret => secret.name?.startsWith(prefix) === true)
+    .sort(byName);
+}
+
+export function byName(one: { readonly name: string }, other: { readonly name: string }): number {
+  return Number(one.name > other.name) - Number(one.name < other.name);
+}
+
+/** The version of each label. */
+export function labelsOf(
+  stages: Readonly<Record<string, readonly string[]>> = {},
+): ReadonlyMap<string, string> {
+  return new Map(
+    Object.entries(stages).flatMap(([id, labels]) => labels.map((label) => [label, id])),
+  );
+}
+
+export async function readValue(
+  client: HoldfastClient,
+  secretId: string,
+  versionId: string,
+): Promise<Value> {
+  const { secretString, secretBinary } = await client.getSecretValue({ secretId, versionId });
+  return { secretString, secretBinary };
+}
+
+export function isSameValue(one: Value, other: Value): boolean {
+  if (one.secretBinary === undefined || other.secretBinary === undefined) {
+    return one.secretString === other.secretString && one.secretBinary === other.secretBinary;
+  }
+  return hasSameBytes(one.secretBinary, other.secretBinary);
+}
+
+/** Why one secret cannot be read. Rethrows an error that is not about that secret. */
+export function readProblem(error: unknown): string {
+  const isOfCaller =
+    isCallError(error) && ["credentials_expired", "unrecognized_client"].includes(error.code);
+  if (!isCallError(error) || isOutage(error.code) || isOfCaller) throw error;
+  return error.message;
+}
+
+const concurrency = 16;
+
+/** Like `Promise.all` of a map, with a bound on concurrent calls and a progress line. */
+export async function forEachSecret<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  using progress = showProgress("Reading secrets", items.length);
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += concurrency) {
+    results.push(...(await Promise.all(items.slice(at, at + concurrency).map(work))));
+    progress.update(results.length);
+  }
+  return results;
+}

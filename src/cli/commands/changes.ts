@@ -1,0 +1,131 @@
+// `holdfast apply`, `copy`, `diff` and `restore`, and `secret history` and `rollback`. The work is
+// in ../changes, which loads only when one of them runs.
+import { InvalidArgumentError, Option, type Command } from "commander";
+import type { CopyOptions, DiffOptions } from "../changes/compare.ts";
+import type { ApplyPlanOptions } from "../changes/plan.ts";
+import type { RestoreOptions, RollbackOptions } from "../changes/undo.ts";
+import { command, secretArgument } from "../core/command.ts";
+import { planOptions } from "../core/input.ts";
+
+const batchOptions = [
+  ...planOptions,
+  new Option(
+    "--atomic",
+    "fail if the changes do not fit into one batch, instead of splitting them",
+  ),
+];
+/** A plan and its batch must come from the same region. */
+const oneRegion = { deadlineMs: 30_000, otherRegions: [] };
+const times = "such as 2026-01-31T12:00:00Z, or 15m, 2h or 3d for that long ago";
+const locations = `A location is [REGION:]NAME. It is a prefix if it ends with / or *, or if NAME is empty.
+REGION is the name of a profile, or a region in HOLDFAST_OTHER_REGIONS.`;
+
+export const commands = [
+  command("apply", "apply a file of changes to secrets, all or none", "changes.yaml --dry-run")
+    .argument("<file>", "a list of changes in YAML or JSON; - for standard input")
+    .addOptions(batchOptions)
+    .details(
+      `Each change has a name and may have: action (put, create, update or delete), expectedVersionId,
+value, binaryValue, stages, labels, description, kmsKeyId, tags, removeTags, resourcePolicy,
+restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
+    )
+    .call(async (client, file: string, options: ApplyPlanOptions, self: Command) => {
+      const { applyFile } = await import("../changes/batch-file.ts");
+      return applyFile(client, file, options, self);
+    }, oneRegion),
+
+  command(
+    "copy",
+    "copy secrets to another prefix or region",
+    "staging/ prod/",
+    "prod/ eu:prod/ --overwrite",
+  )
+    .argument("<source>", "the location to read")
+    .argument("<destination>", "the location to write")
+    .option("--overwrite", "add a version to existing secrets whose value differs")
+    .option("--with-tags", "copy tags too; access policies may depend on them")
+    .option("--kms-key <id>", "the key of new secrets; the source's by default")
+    .addOptions(batchOptions)
+    .details(locations)
+    .run(async (source: string, destination: string, options: CopyOptions, self: Command) => {
+      const { copy } = await import("../changes/compare.ts");
+      return copy([source, destination], options, self);
+    }),
+
+  command(
+    "diff",
+    "compare secrets between prefixes or regions",
+    "staging/ prod/",
+    "us:prod/ eu:prod/",
+  )
+    .argument("<left>", "a location")
+    .argument("<right>", "another location")
+    .option("--show-values", "print the values that differ")
+    .option("--exit-code", "exit with 1 if there are differences")
+    .details(locations)
+    .run(async (left: string, right: string, options: DiffOptions, self: Command) => {
+      const { diff } = await import("../changes/compare.ts");
+      return diff([left, right], options, self);
+    }),
+
+  command(
+    "restore",
+    "return secrets to their values and labels at an earlier time",
+    "--prefix prod/ --at 15m --dry-run",
+    "--prefix prod/ --at 2026-01-31T12:00:00Z",
+  )
+    .requiredOption("--prefix <name>", "the secrets whose names start with this; * for all")
+    .requiredOption("--at <time>", times, pastTime)
+    .option("--skip-rotated", "leave secrets that are rotated as they are")
+    .option("--delete-new", "schedule the deletion of secrets that did not exist then")
+    .addOptions(batchOptions)
+    .details("Exits with 1 if something cannot be brought back; the rest is restored.")
+    .call(async (client, options: RestoreOptions, self: Command) => {
+      const { restore } = await import("../changes/undo.ts");
+      return restore(client, options, self);
+    }, oneRegion),
+];
+
+export const historyCommands = [
+  command("secret history", "show who changed a secret, and when", "prod/db")
+    .argument(...secretArgument)
+    .call(async (client, secretId: string, _options: object, self: Command) => {
+      const { history } = await import("../changes/undo.ts");
+      return history(client, secretId, self);
+    }),
+
+  command(
+    "secret rollback",
+    "make an earlier value current, as a new version",
+    "prod/db",
+    "prod/db --at 2h",
+  )
+    .argument(...secretArgument)
+    .addOption(
+      new Option(
+        "--to <version>",
+        "a version ID; by default the value before the current one",
+      ).conflicts("at"),
+    )
+    .option("--at <time>", `the value at a time, ${times}`, pastTime)
+    .addOptions(planOptions)
+    .details("Prompts only for a secret that is rotated.")
+    .call(async (client, secretId: string, options: RollbackOptions, self: Command) => {
+      const { rollback } = await import("../changes/undo.ts");
+      return rollback(client, secretId, options, self);
+    }, oneRegion),
+];
+
+const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 };
+
+/** A time of day needs its zone: a guess could restore the wrong hour. */
+function pastTime(text: string): number {
+  const [, count, unit = ""] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
+  const [, day = ""] = /^(\d{4}-\d\d-\d\d)(?:[T ][\d:.]+(?:Z|[+-]\d\d:?\d\d))?$/.exec(text) ?? [];
+  // `Date.parse` turns 30 February into 2 March.
+  const isDay = (new Date(day).toJSON() as string | null)?.startsWith(day) === true;
+  const time = isDay ? Date.parse(text) : Date.now() - Number(count) * (unitMs[unit] ?? NaN);
+  if (!(time >= 0)) throw new InvalidArgumentError(`Expected a time with its zone, ${times}.`);
+  if (time > Date.now()) throw new InvalidArgumentError("Expected a time in the past.");
+  return time;
+}

@@ -1,0 +1,250 @@
+// The history of each secret: who changed what, and when. It holds no values, descriptions or tag
+// values. Apply records it for commands that name their author, which they do from feature level
+// 13. It is local to a region: replication does not carry it.
+//
+// A secret's newest entries are in one record, so most writes cost one more row. Full chunks move
+// to a ring. All of this is part of apply: changing a format or a figure needs a feature level.
+import { utf8 } from "../base/bytes.ts";
+import { isEmptied } from "../secrets/commands/delete-secret.ts";
+import { isReplica } from "../secrets/placement.ts";
+import type { SecretRecord, Tag } from "../secrets/secret.ts";
+import type { Command } from "./command.ts";
+import { batchFeatureLevel, dataFeatureLevel } from "./feature-level.ts";
+import { enqueue, journalRow, jsonAt, jsonRow, type QueuedRecord } from "./journal.ts";
+import type { RecordPlace } from "./record-place.ts";
+import type { RowChange, StateView } from "./state-view.ts";
+
+/** The empty string stands for no version. */
+type LabelChange = readonly [label: string, from: string, to: string];
+
+export interface HistoryEntry {
+  readonly at: number;
+  /** A principal's ARN; empty if unknown. */
+  readonly by: string;
+  /** The words that changes.proto lists for `HistoryEntry.changes`. */
+  readonly changes: readonly string[];
+  readonly versions?: readonly string[] | undefined;
+  readonly labels?: readonly LabelChange[] | undefined;
+  readonly tagKeys?: readonly string[] | undefined;
+}
+
+interface HistoryHead {
+  /** No change after this time is missing. */
+  readonly since: number;
+  /** The secret's `changedAt` when this was written. Another one reveals an unrecorded change. */
+  readonly changedAt: number;
+  /** How many chunks were ever moved to the ring. */
+  readonly chunks: number;
+  readonly entries: readonly HistoryEntry[];
+}
+
+/** What is remembered of a secret that was deleted permanently. */
+export interface PurgedSecret {
+  readonly name: string;
+  readonly arn: string;
+  readonly createdAt: number;
+  readonly deletedAt: number;
+  readonly by: string;
+}
+
+export const purgedTable = "journal-purged";
+const chunkEntries = 4;
+const ringChunks = 25;
+
+const headPlace = (name: string): RecordPlace => ({ table: "journal-history", id: name });
+const chunkPlace = (name: string, chunk: number) => headPlace(`${name} ${chunk % ringChunks}`);
+
+const onManySecrets: ReadonlySet<Command["kind"]> = new Set([
+  "change_secrets",
+  "place_secrets",
+  "purge_secrets",
+]);
+
+/** What a proposer puts into `Envelope.author`. */
+export function authorOf(
+  view: Pick<StateView, "configuration" | "member">,
+  command: Command,
+  principal: { readonly arn: string } | undefined,
+): string | undefined {
+  const changesSecrets = "arn" in command || onManySecrets.has(command.kind);
+  if (!changesSecrets || dataFeatureLevel(view) < batchFeatureLevel) return undefined;
+  return principal?.arn ?? "";
+}
+
+/** The rows that record `changes`, which are not in `view` yet. */
+export function recordHistory(
+  view: StateView,
+  changes: readonly RowChange[],
+  stamp: Pick<HistoryEntry, "at" | "by">,
+): readonly RowChange[] {
+  const rows: RowChange[] = [];
+  const purged: QueuedRecord[] = [];
+  const policies = new Map(
+    changes.flatMap((row) => (row.row === "policy" ? [[row.name, row.policy]] : [])),
+  );
+  for (const change of changes) {
+    if (change.row !== "secret") continue;
+    const { name } = change;
+    const [found, after] = [existing(view.secret(name)), existing(change.record)];
+    const before = found?.arn === after?.arn ? found : undefined;
+    if (found !== undefined && before === undefined) {
+      purged.push(...purgedRecord(view, found, stamp));
+      rows.push(...removalRows(view, name));
+    }
+    if (after === undefined) continue;
+    const hasNewPolicy = policies.has(name) && policies.get(name) !== view.resourcePolicy(name);
+    rows.push(...entryRows(view, { before, after, hasNewPolicy }, stamp));
+  }
+  return rows.concat(enqueue(view, purgedTable, purged));
+}
+
+/** A tombstone counts as gone. */
+function existing(secret: SecretRecord | undefined): SecretRecord | undefined {
+  return secret === undefined || isEmptied(secret) ? undefined : secret;
+}
+
+function headOf(view: Pick<StateView, "record">, { name, changedAt }: SecretRecord): HistoryHead {
+  const head = jsonAt(view, headPlace(name)) as HistoryHead | undefined;
+  if (head === undefined) return { since: changedAt, changedAt, chunks: 0, entries: [] };
+  return head.changedAt === changedAt ? head : { ...head, since: changedAt };
+}
+
+/** Oldest first. No change after `since` is missing from `entries`. */
+export function historyOf(
+  view: Pick<StateView, "record">,
+  secret: SecretRecord,
+): { readonly since: number; readonly entries: readonly HistoryEntry[] } {
+  const { since, chunks, entries: newest } = headOf(view, secret);
+  const entries: HistoryEntry[] = [];
+  for (let chunk = Math.max(0, chunks - ringChunks); chunk < chunks; chunk += 1) {
+    entries.push(...(jsonAt(view, chunkPlace(secret.name, chunk)) as HistoryEntry[]));
+  }
+  entries.push(...newest);
+  // What the ring dropped may be as recent as the oldest entry that it kept.
+  const kept = chunks > ringChunks ? (entries[0]?.at ?? 0) : 0;
+  return { since: Math.max(since, kept), entries };
+}
+
+interface Transition {
+  readonly before: SecretRecord | undefined;
+  readonly after: SecretRecord;
+  readonly hasNewPolicy: boolean;
+}
+
+function entryRows(
+  view: StateView,
+  transition: Transition,
+  stamp: Pick<HistoryEntry, "at" | "by">,
+): readonly RowChange[] {
+  const { before, after } = transition;
+  const { name, changedAt } = after;
+  const entry = entryOf(transition, stamp);
+  if (entry.changes.length === 0 && before?.changedAt === changedAt) return [];
+  const { since, chunks, entries } =
+    before === undefined ? { since: 0, chunks: 0, entries: [] } : headOf(view, before);
+  const head = (more: Pick<HistoryHead, "chunks" | "entries">): RowChange =>
+    jsonRow(headPlace(name), { since, changedAt, chunks: more.chunks, entries: more.entries });
+  if (entry.changes.length === 0) return [head({ chunks, entries })];
+  if (entries.length < chunkEntries) return [head({ chunks, entries: [...entries, entry] })];
+  return [
+    jsonRow(chunkPlace(name, chunks), entries),
+    head({ chunks: chunks + 1, entries: [entry] }),
+  ];
+}
+
+function entryOf(
+  transition: Transition,
+  { at, by }: Pick<HistoryEntry, "at" | "by">,
+): HistoryEntry {
+  const { before, after, hasNewPolicy } = transition;
+  const versions = [...after.versions.keys()].filter((id) => before?.versions.has(id) !== true);
+  const labels = differences(before?.labels ?? new Map<string, string>(), after.labels).map(
+    (label): LabelChange => [label, before?.labels.get(label) ?? "", after.labels.get(label) ?? ""],
+  );
+  const tagKeys = differences(tagMap(before?.tags), tagMap(after.tags));
+  const has = {
+    value: versions.length > 0,
+    labels: versions.length === 0 && labels.length > 0,
+    tags: tagKeys.length > 0,
+    policy: hasNewPolicy,
+  };
+  const changes =
+    before === undefined ? ["created"] : wordsOf({ ...has, ...settingsChanged(before, after) });
+  return {
+    at,
+    by,
+    changes,
+    versions: unlessEmpty(versions),
+    labels: unlessEmpty(labels),
+    tagKeys: unlessEmpty(tagKeys),
+  };
+}
+
+function settingsChanged(before: SecretRecord, after: SecretRecord): Record<string, boolean> {
+  const rotationOf = ({ rotation }: SecretRecord): string =>
+    JSON.stringify(
+      rotation && [rotation.isEnabled, rotation.functionArn, ruleValues(rotation.rules)],
+    );
+  return {
+    description: before.description !== after.description,
+    type: before.type !== after.type,
+    key: before.kmsKeyId !== after.kmsKeyId,
+    rotation: rotationOf(before) !== rotationOf(after),
+    rotated: before.rotation?.rotatedAt !== after.rotation?.rotatedAt,
+    deleted: before.deletion === undefined && after.deletion !== undefined,
+    undeleted: before.deletion !== undefined && after.deletion === undefined,
+  };
+}
+
+/** In a fixed order: a record that was just applied and one read from disk must compare alike. */
+function ruleValues(rules: NonNullable<SecretRecord["rotation"]>["rules"]): readonly unknown[] {
+  return [rules?.automaticallyAfterDays, rules?.duration, rules?.scheduleExpression];
+}
+
+function wordsOf(has: Readonly<Record<string, boolean>>): readonly string[] {
+  return Object.keys(has).filter((word) => has[word]);
+}
+
+function unlessEmpty<Item>(items: readonly Item[]): readonly Item[] | undefined {
+  return items.length === 0 ? undefined : items;
+}
+
+function tagMap(tags: readonly Tag[] = []): ReadonlyMap<string, string> {
+  return new Map(tags.map(({ key, value }) => [key, value]));
+}
+
+/** The keys whose values differ, sorted. */
+function differences(
+  one: ReadonlyMap<string, string>,
+  other: ReadonlyMap<string, string>,
+): string[] {
+  const keys = new Set([...one.keys(), ...other.keys()]);
+  return [...keys].filter((key) => one.get(key) !== other.get(key)).sort();
+}
+
+function removalRows(view: StateView, name: string): readonly RowChange[] {
+  const head = jsonAt(view, headPlace(name)) as HistoryHead | undefined;
+  if (head === undefined) return [];
+  const ring = Array.from({ length: Math.min(head.chunks, ringChunks) }, (_, at) =>
+    chunkPlace(name, at),
+  );
+  return [headPlace(name), ...ring].map((place) => journalRow(place, undefined));
+}
+
+/** None for a replica: the secret may live on in its primary region. */
+function purgedRecord(
+  view: StateView,
+  secret: SecretRecord,
+  { at, by }: Pick<HistoryEntry, "at" | "by">,
+): readonly QueuedRecord[] {
+  if (isReplica(secret)) return [];
+  const { name, arn, createdAt, deletion } = secret;
+  const scheduled = historyOf(view, secret).entries.findLast(({ changes }) =>
+    changes.includes("deleted"),
+  );
+  const purged: PurgedSecret =
+    deletion === undefined
+      ? { name, arn, createdAt, deletedAt: at, by }
+      : { name, arn, createdAt, deletedAt: deletion.requestedAt, by: scheduled?.by ?? "" };
+  return [{ id: `${name} ${at} ${secret.order}`, content: utf8(JSON.stringify(purged)) }];
+}
