@@ -191,8 +191,8 @@ export class NodeProcess {
 }
 
 /**
- * LevelDB's syncs share libuv's pool with file access and key derivation: four threads are too few
- * (libraries.md 0, fact 3), and the number counts only if it is there when the process starts.
+ * LevelDB's syncs share libuv's pool with file access and key derivation: four threads are too few,
+ * and the number counts only if it is there when the process starts.
  */
 function nodeEnvironment(): NodeJS.ProcessEnv {
   const known = passedOn.map((name) => [name, process.env[name]] as const);

@@ -1,4 +1,4 @@
-// What one row of semantics.md says, as data: a state, a call, and what is answered. How a table is
+// One case of AWS's behaviour, as data: a state, a call, and what is answered. How a table is
 // written stands in README.md beside this file.
 import type { AwsRequest } from "../system/aws-names.ts";
 
@@ -20,7 +20,7 @@ export type Expected =
   | { readonly lists: readonly string[] };
 
 export interface ConformanceCase {
-  /** Section of semantics.md, and what tells the row in its tables: `3.3.1 #4`, `5.9 window`. */
+  /** The ID of the table and of the row in it: `3.3.1 #4`, `5.9 window`. */
   readonly row: string;
   readonly says: string;
   /** Calls that must succeed before. */

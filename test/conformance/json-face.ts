@@ -75,7 +75,7 @@ function answerOf(
   const { __type: exception, Message: modelled, message } = json;
   return {
     kind: "refused",
-    // AWS answers every mistake of a caller with 400 (semantics.md 0.2, fact 1).
+    // AWS answers every mistake of a caller with 400.
     exception: failure === "mistake" ? String(exception) : `${String(exception)} (${statusCode})`,
     message: textIn(modelled) ?? textIn(message) ?? "",
   };

@@ -1,6 +1,6 @@
 // Where moto (5.2) answers otherwise than the tables, and why the tables are right. Every place of
 // an answer that differs needs a rule that fits it, in the words of difference.ts; the first one
-// explains it. Numbers are sections of semantics.md; `16 #n` are traps that moto was seen in.
+// explains it. Numbers are the IDs of tables; `16 #n` are traps that moto was seen in.
 import type { ConformanceCase } from "./conformance-case.ts";
 
 export type Rule = readonly [

@@ -157,7 +157,7 @@ const matchers = new Map<string, (value: unknown) => boolean>([
   ["<any>", (value) => value !== undefined],
   ["<absent>", (value) => value === undefined],
   ["<arn>", (value) => typeof value === "string" && suffixedArn.test(value)],
-  // Three decimals at most: milliseconds (semantics.md 1).
+  // Three decimals at most: milliseconds.
   [
     "<date>",
     (value) => typeof value === "number" && Number.isInteger(Math.round(value * 1e6) / 1e3),

@@ -4,7 +4,7 @@ import { operations, secretOperationNames } from "../../src/contract/operations.
 import { allCases } from "./all-cases.ts";
 import { toldElsewhere } from "./told-elsewhere.ts";
 
-/** Every table of semantics.md §2 to §8, and every row of those whose rows are cases. */
+/** The ID of every table, and of every row that is a case. */
 const numbered = (prefix: string, count: number): readonly string[] =>
   Array.from({ length: count }, (_, at) => `${prefix} #${at + 1}`);
 const tables = [

@@ -1,4 +1,4 @@
-// Rows of semantics.md that no table can have: why not, and what shows them instead.
+// Rows of AWS's behaviour that no table can have: why not, and what shows them instead.
 
 /** By the row's name in the tables. */
 export const toldElsewhere: Readonly<Record<string, string>> = {

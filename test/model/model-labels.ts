@@ -1,4 +1,4 @@
-// The rules of semantics.md 3.3.1, one after the other.
+// AWS's rules for staging labels, one after the other.
 import { dayMs, type ModelLimits, type ModelSecret, type ModelVersion } from "./model-state.ts";
 import { refusals } from "./model-texts.ts";
 

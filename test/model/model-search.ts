@@ -1,4 +1,4 @@
-// The filters of semantics.md 5.8, and the order of a list.
+// The filters of ListSecrets, and the order of a list.
 import type { ModelSecret } from "./model-state.ts";
 
 export interface ModelFilter {

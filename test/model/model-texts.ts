@@ -1,5 +1,5 @@
-// How the model refuses: an exception and its sentence, as semantics.md has them. Where the page
-// calls a wording uncertain the sentence is left open.
+// The model's errors: AWS's exception and message. Where AWS's wording is uncertain, the message
+// is left open.
 
 export class ModelRefusal extends Error {
   readonly exception: string;
@@ -71,7 +71,7 @@ export const refusals = {
       parameter,
       `The parameter RemoveFromVersionId can't be empty. Staging label ${label} is currently attached to version ${id}, so you must explicitly reference that version in RemoveFromVersionId.`,
     ),
-  /** semantics.md 5.11 leaves open which of two types it is; ours is this one. */
+  /** AWS's documentation leaves open which of two types it is; ours is this one. */
   stageVersion: (id: string) => refusals.noVersion(id),
   limit: () => new ModelRefusal("LimitExceededException"),
   /** The tag calls declare no LimitExceededException. */

@@ -1,4 +1,4 @@
-// Secrets Manager as semantics.md tells it, with maps and loops and nothing of ours: what the
+// Secrets Manager as AWS documents it, with maps and loops and nothing of ours: what the
 // operations answer, said a second time and as plainly as can be.
 import { inOrder, isFound, type ModelFilter } from "./model-search.ts";
 import { addVersion, hasVersion, labelsOn, moveLabel } from "./model-labels.ts";

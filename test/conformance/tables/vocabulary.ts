@@ -1,5 +1,5 @@
 // The words the tables are written in: tokens, states that many cases begin from, and the fixed
-// texts of semantics.md §5 under the keys they have there.
+// error messages of AWS.
 import type { AwsRequest, Expected, Refused, Step } from "../conformance-case.ts";
 
 /** Version ids are the tokens that made them. */
@@ -81,14 +81,14 @@ export const T = {
   DEC: fixed("DecryptionFailure", "Secrets Manager can't decrypt the protected secret text using the provided KMS key."),
 } as const;
 
-/** A violation of the service model, alone (semantics.md 1.2). */
+/** A violation of the service model, alone. */
 export const violates = (where: string, constraint: string): Refused => [invalid, `<like 1 validation error detected: Value.* at '${where}' failed to satisfy constraint: Member must ${constraint}>`];
 export const tooLong = (where: string, most: number): Refused => violates(where, `have length less than or equal to ${most}`);
 export const tooShort = (where: string, least: number): Refused => violates(where, `have length greater than or equal to ${least}`);
 export const tooMuch = (where: string, most: number): Refused => violates(where, `have value less than or equal to ${most}`);
 export const tooLittle = (where: string, least: number): Refused => violates(where, `have value greater than or equal to ${least}`);
 export const missing = (where: string): Refused => violates(where, "not be null");
-/** The type is what clients match on; semantics.md calls the wording uncertain. */
+/** The type is what clients match on; AWS's wording is uncertain. */
 export const some = (exception: string): Refused => [exception, "<any>"];
 
 /** Of a rotation function that holdfast brings along. */
