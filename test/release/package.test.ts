@@ -102,7 +102,7 @@ describe("the package, installed from its tarball", function () {
     // The bundler names each module in a comment.
     const modules = readFileSync(own[0] ?? "", "utf8").matchAll(/^\/\/ dist\/src\/(\w+)\//gm);
     const folders = new Set(Array.from(modules, ([, folder]) => folder));
-    assert.deepEqual([...folders].sort(), ["base", "client", "generated"]);
+    assert.deepEqual([...folders].sort(), ["base", "client", "contract", "generated"]);
   });
 
   for (const [module, moduleResolution] of [

@@ -256,7 +256,7 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   return {
     facts: [
       ["heads", "With the region", compared],
-      ["publicKey", "Signed by", publicKey ?? "not checked: the region's key is not known"],
+      ["publicKey", "Signed by", publicKey ?? "not looked at: the region's key is not known"],
       ...elsewhere(verified, heads),
       ...verified.flatMap(factsOf),
     ],

@@ -113,7 +113,7 @@ describe("audit verify", () => {
 
     assert.deepEqual(facts, [
       ["heads", "With the region", "as committed"],
-      ["publicKey", "Signed by", "not checked: the region's key is not known"],
+      ["publicKey", "Signed by", "not looked at: the region's key is not known"],
       ["n1", "n1", "3 records in 1 files"],
     ]);
     const heads = [head, { ...head, nodeId: "n2" }];
