@@ -5,7 +5,7 @@ import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
 import type { CliCommand } from "./core/command.ts";
 import { exitCodes, reportFailure, reportUsage } from "./core/errors.ts";
-import { formats } from "./core/output.ts";
+import { formatOf, formats } from "./core/output.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
 
@@ -94,6 +94,9 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     return exitCodes.success;
   } catch (error) {
     if (!(error instanceof CommanderError)) return reportFailure(error, current);
+    if (error.code === "commander.help" && error.exitCode !== 0 && formatOf(program) === "json") {
+      reportUsage("No command was given", program);
+    }
     // Commander has printed the message. It also throws after --help and --version.
     return error.exitCode === 0 ? exitCodes.success : exitCodes.usage;
   }

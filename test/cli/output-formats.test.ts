@@ -87,6 +87,13 @@ describe("output formats", function () {
     });
   }
 
+  it("ends the help for a missing command with an error in JSON", async () => {
+    const { stderr, exitCode } = await bench.holdfast("secret -o json");
+
+    assert.match(stderr, /^Usage: [^]*\n\{"Error":\{"Code":"usage",.*\}\n$/);
+    assert.equal(exitCode, 2);
+  });
+
   it("does not mistake an option's value for -o", async () => {
     await bench.holdfast("random-password --exclude-characters -oO0");
 

@@ -53,7 +53,9 @@ if [[ $funcstack[1] == _holdfast ]]; then _holdfast "$@"; else compdef _holdfast
   fish: `function __holdfast_complete
     set -l lines (commandline -cp | command holdfast __complete 2>/dev/null)
     if string match -q 'files*' -- $lines[1]
-        __fish_complete_path (commandline -ct)
+        set -l flag (commandline -ct | string match -r -- '^--[^=]*=')
+        set -l path (commandline -ct | string replace -r -- '^--[^=]*=' '')
+        string join \\n -- "$flag"(__fish_complete_path "$path")
     else
         string join \\n -- $lines[2..-1]
     end
