@@ -62,6 +62,15 @@ describe("login and profiles", function () {
     assert.equal((await holdfast(get)).stdout, "prod");
   });
 
+  it("gives the profile to run, and not its token to the program", async () => {
+    await login("prod", prod);
+
+    const { stdout } = await holdfast("run --no-mask --env VALUE=db -- env");
+
+    assert.match(stdout, /^VALUE=prod$/m);
+    assert.ok(!stdout.includes(token));
+  });
+
   it("stores nothing for a token that the server rejects", async () => {
     const run = await holdfast(`login ${flagsOf(prod)}`, {}, "hft_wrong\n");
 

@@ -185,10 +185,13 @@ async function valuesOf(
   if (parameter.argChoices !== undefined) return parameter.argChoices.map((choice) => [choice]);
   const name = parameter instanceof Argument ? parameter.name() : parameter.flags;
   if (/\b(file|dir|path|backup|template)\b(>|$|\.)/.test(name)) return "files";
+  if (parameter.description.startsWith("FILE")) return "files";
   if (name.includes("profile")) return [...readProfiles().byName.keys()].map((each) => [each]);
   const isSecret =
     /prefix|\bsecret\b/.test(name) ||
-    /secret's name|names or ARNs|ARN of the secret|a JSON secret/.test(parameter.description);
+    /secret's name|names or ARNs|ARN of the secret|(a JSON|one) secret|prefix|location/.test(
+      parameter.description,
+    );
   return isSecret ? await secretNames(word, program) : [];
 }
 
