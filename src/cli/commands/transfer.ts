@@ -1,4 +1,5 @@
-// `holdfast import` and `holdfast export`. The formats and stores are in ../transfer/.
+// `holdfast import` and `holdfast export`. The formats and stores are in ../transfer/, and load on
+// first use: --help needs neither the YAML parser nor the AWS SDK.
 import { lstatSync } from "node:fs";
 import { InvalidArgumentError, Option } from "commander";
 import { dialects, type Dialect } from "../../base/dotenv.ts";
@@ -41,11 +42,6 @@ interface ExportOptions extends Options {
 }
 
 const input = { what: "the source", limitBytes: 32 * 1024 * 1024 };
-// These load the YAML parser, the AWS SDK, TLS and the codecs, which --help does not need.
-const files = () => import("../transfer/files.ts");
-const aws = () => import("../transfer/aws.ts");
-const vault = () => import("../transfer/vault.ts");
-const region = () => import("../transfer/region.ts");
 
 const sharedOptions = [
   new Option("--format <format>", "the file's format; default: by its name").choices([
@@ -116,7 +112,8 @@ function storeOf(location: string): { store: string | undefined; path: string } 
 }
 
 async function fileOptions(file: string, options: Options): Promise<FileOptions> {
-  const format = options.format ?? (await files()).formatOfFile(file);
+  const { formatOfFile } = await import("../transfer/files.ts");
+  const format = options.format ?? formatOfFile(file);
   if (format !== undefined) return { ...options, format };
   throw new UsageError(
     `Cannot tell the format of "${file}": use --format, or name a store as vault:MOUNT/PATH or aws:`,
@@ -134,7 +131,7 @@ async function importSecrets(
     source,
     options,
   );
-  const { RegionDestination } = await region();
+  const { RegionDestination } = await import("../transfer/region.ts");
   return transfer(contents, new RegionDestination(client, options.kmsKey), options);
 }
 
@@ -146,7 +143,8 @@ async function readFile(file: string, options: ImportOptions): Promise<Contents>
   if (file === "-" && (options.yes ?? options.dryRun) === undefined) {
     throw new UsageError("Standard input cannot also confirm the plan: use --dry-run, then --yes");
   }
-  const [text, { parseFile }] = await Promise.all([readText(file, input), files()]);
+  const text = await readText(file, input);
+  const { parseFile } = await import("../transfer/files.ts");
   return inFile(file, input, () => parseFile(text, own));
 }
 
@@ -156,10 +154,12 @@ async function readStore(source: string, options: ImportOptions): Promise<Conten
   const history = options.currentOnly === undefined;
   let contents: Contents;
   if (store === "aws") {
-    using from = new (await aws()).Aws(options.rate);
+    const { Aws } = await import("../transfer/aws.ts");
+    using from = new Aws(options.rate);
     contents = await from.read(path, prefix, { history, policies });
   } else {
-    using from = await (await vault()).Vault.open(path, options.rate);
+    const { Vault } = await import("../transfer/vault.ts");
+    using from = await Vault.open(path, options.rate);
     contents = await from.read(prefix, history ? "all" : "none");
   }
   if (contents.secrets.length + contents.entries.length === 0) {
@@ -170,7 +170,7 @@ async function readStore(source: string, options: ImportOptions): Promise<Conten
   }
   if (!history) contents.secrets.forEach(keepCurrentOnly);
   if (into === undefined) return contents;
-  const { renamed } = await files();
+  const { renamed } = await import("../transfer/files.ts");
   return inFile(source, input, () => renamed(contents, into));
 }
 
@@ -191,7 +191,8 @@ async function exportSecrets(
     throw new UsageError('Secrets keep their names at AWS: write "aws:", and select with --prefix');
   }
   const own = store === undefined ? await fileOptions(destination, options) : undefined;
-  const contents = await (await region()).readRegion(client, options);
+  const { readRegion } = await import("../transfer/region.ts");
+  const contents = await readRegion(client, options);
   if (contents.secrets.length + contents.entries.length === 0) {
     throw new TransferError(
       "There is no secret to export",
@@ -199,12 +200,14 @@ async function exportSecrets(
     );
   }
   if (store === "aws") {
-    using to = new (await aws()).Aws(options.rate);
+    const { Aws } = await import("../transfer/aws.ts");
+    using to = new Aws(options.rate);
     return await transfer(contents, to, options);
   }
   const relative = withoutPrefix(contents, options);
   if (own !== undefined) return exportFile(relative, destination, { ...options, ...own });
-  using to = await (await vault()).Vault.open(path, options.rate);
+  const { Vault } = await import("../transfer/vault.ts");
+  using to = await Vault.open(path, options.rate);
   return await transfer(relative, to, options);
 }
 
@@ -240,7 +243,7 @@ async function exportFile(
 }
 
 async function render(contents: Contents, options: ExportOptions & FileOptions): Promise<string> {
-  const { renderFields, renderSecrets } = await files();
+  const { renderFields, renderSecrets } = await import("../transfer/files.ts");
   const [secret] = contents.secrets;
   try {
     if (secret === undefined || options.from === undefined || options.format === "kubernetes") {

@@ -3,8 +3,8 @@ import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { showProgress } from "../../base/progress.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
+import { byName, secretsUnder } from "../changes/read-secrets.ts";
 import { applyChanges, splitIntoBatches, type Change } from "../core/batches.ts";
-import { allPages } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 import { forEach } from "./pacer.ts";
 import {
@@ -237,7 +237,7 @@ export async function readRegion(
 ): Promise<Contents> {
   const listed: readonly Metadata[] =
     from === undefined
-      ? await withPrefix(client, prefix)
+      ? (await secretsUnder(client, prefix)).filter((each) => each.deletedDate === undefined)
       : [await client.describeSecret({ secretId: from })];
   using progress = showProgress("Reading", listed.length);
   const contents = new Contents();
@@ -253,15 +253,6 @@ export async function readRegion(
     }
     progress.advance();
   });
-  contents.secrets.sort((one, other) => (one.name < other.name ? -1 : 1));
+  contents.secrets.sort(byName);
   return contents;
-}
-
-async function withPrefix(client: HoldfastClient, prefix: string): Promise<readonly Metadata[]> {
-  // A leading "!" would negate the filter.
-  const filters = /^[^!]/.test(prefix) ? [{ key: "name", values: [prefix] }] : undefined;
-  const { secretList } = await allPages("secretList", (nextToken) =>
-    client.listSecrets({ filters, maxResults: 100, nextToken }),
-  );
-  return secretList.filter(({ name = "" }) => name.startsWith(prefix));
 }
