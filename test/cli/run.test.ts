@@ -212,7 +212,9 @@ describe("giving secrets to a program", function () {
         let count = 0;
         process.on("SIGINT", () => console.log("interrupt", ++count));
         process.on("SIGUSR2", () => process.exit(10 + count));
-        process.stdin.on("data", () => process.kill(process.ppid, "SIGUSR2"));
+        // The wrapper is paused, so that a second SIGINT from it could not merge with the first.
+        process.kill(process.ppid, "SIGSTOP");
+        process.stdin.on("data", () => ["SIGCONT", "SIGUSR2"].map((s) => process.kill(process.ppid, s)));
         fs.openSync("/dev/tty");
         console.log([0, 1, 2].every(tty.isatty), process.env.password);`;
       const words = [...holdfast, "run", "--from", "db", "--", process.execPath, "-e", program];
