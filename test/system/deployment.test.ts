@@ -75,7 +75,7 @@ describe("docs/deployment.md", function () {
 
   async function untilVoters(numbers: readonly number[]): Promise<string> {
     using holdfast = client();
-    const expected = numbers.map((number) => `eu-west-1-n${number} voter true`).join();
+    const expected = numbers.map((number) => `us-east-1-n${number} voter true`).join();
     let found = "";
     let leader = "";
     await eventually(
@@ -101,7 +101,7 @@ describe("docs/deployment.md", function () {
 
     await untilVoters([1, 2, 3]);
 
-    assert.match(await next(/cluster members/), /eu-west-1-n3 .* voter/);
+    assert.match(await next(/cluster members/), /us-east-1-n3 .* voter/);
     assert.deepEqual(rest, [""]);
     assert.match(printed, /does not protect against anyone who can read this whole directory/);
     assert.doesNotMatch(printed, /hf[jt]_/);
@@ -141,7 +141,7 @@ describe("docs/deployment.md", function () {
   });
 
   it("restarts a killed leader, and a node that joined, with the same command lines", async () => {
-    assert.equal(await untilVoters([1, 2, 3]), "eu-west-1-n1");
+    assert.equal(await untilVoters([1, 2, 3]), "us-east-1-n1");
     const credentials = machine("11").read("admin.env");
     for (const host of ["11", "12"]) {
       const { line = "", server } = running.get(host) ?? {};

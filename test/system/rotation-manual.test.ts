@@ -26,10 +26,10 @@ describe("the rotation manual", function () {
 
   /** Everything that the command printed, whatever its exit code. */
   function typed(command: string, environment: object): Promise<string> {
-    const npx = `npx() { shift; '${process.execPath}' '${holdfastProgram}' "$@"; }`;
+    const holdfast = `holdfast() { '${process.execPath}' '${holdfastProgram}' "$@"; }`;
     const env = { PATH: process.env["PATH"], ...region.environment, ...environment };
     return new Promise((resolve) => {
-      execFile("bash", ["-c", `${npx}\nexec 2>&1\n${command}`], { env }, (_error, printed) => {
+      execFile("bash", ["-c", `${holdfast}\nexec 2>&1\n${command}`], { env }, (_error, printed) => {
         resolve(printed);
       });
     });

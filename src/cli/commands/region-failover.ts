@@ -140,7 +140,7 @@ function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
 function riskText({ from = "", heardAt }: FailOverResponse): string {
   const last = heardAt === undefined ? "never" : new Date(heardAt).toISOString();
   return (
-    `Last contact with ${from}: ${last}. Later writes, and those listed as announced, are missing ` +
+    `Last contact with ${from}: ${last}. Writes that it had not replicated by then are missing ` +
     "here. If it is still running, it accepts writes until it learns of the failover; they become orphans.\n"
   );
 }

@@ -106,8 +106,10 @@ export const commands = [
   )
     .argument("<region>", "the region that may follow this one")
     .call(async (client, region: string) => {
-      const text = `${region} may follow. Run there: holdfast region identities follow <this region>`;
-      return reply("ShareIdentitiesResponse", await client.shareIdentities({ region }), text);
+      const response = await client.shareIdentities({ region });
+      const { region: own } = await client.clusterStatus();
+      const text = `${region} may follow. Run there: holdfast region identities follow ${own ?? "REGION"}`;
+      return reply("ShareIdentitiesResponse", response, text);
     }),
 
   command(
