@@ -71,13 +71,14 @@ export class Reference {
     this.applied = entry.index;
     if (entry.kind === "leave_joint") this.#absorb(entry.index, leaveJointChanges(this.#state));
     if (entry.kind === "leave_joint" || entry.kind === "empty") return;
-    const { at, command } = decodeEnvelope(entry.payload);
+    const envelope = decodeEnvelope(entry.payload);
+    const { command } = envelope;
     const plan = planOf(command);
     if (plan !== undefined) {
       must(!this.#refused.has(plan), "a write that was refused for certain is in the log");
       this.#plans.add(plan);
     }
-    const applied = applyCommand(this.#state, { at, command });
+    const applied = applyCommand(this.#state, envelope);
     must(
       isSameOutcome(applied.outcome, outcome),
       `the command at ${String(entry.index)} comes to something else on a node`,
