@@ -22,6 +22,7 @@ const isTextMap = (value: unknown): value is Record<string, string> =>
 
 // YAML reads 0123 as 123 and 1.10 as 1.1, so no number is accepted in place of a string.
 const text = z.custom<string>(isText, "must be a string; put it in quotes");
+const anAction = "must be put, create, update or delete";
 const flag = z.boolean("must be true or false");
 const texts = z.array(text, "must be a list of strings");
 
@@ -29,7 +30,9 @@ const fileChange = z.strictObject(
   {
     name: text,
     action: z
-      .enum(["put", "create", "update", "delete"], "must be put, create, update or delete")
+      .string(anAction)
+      .toLowerCase()
+      .pipe(z.enum(["put", "create", "update", "delete"], anAction))
       .default("put"),
     expectedVersionId: text.optional(),
     value: z
