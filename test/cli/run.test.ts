@@ -211,7 +211,9 @@ describe("giving secrets to a program", function () {
       const program = `
         let count = 0;
         process.on("SIGINT", () => console.log("interrupt", ++count));
-        process.on("SIGUSR2", () => process.exit(10 + count));
+        // Pending signals arrive in any order, so it exits only after a second round trip.
+        process.on("SIGUSR2", () => process.kill(process.ppid, "SIGHUP"));
+        process.on("SIGHUP", () => process.exit(10 + count));
         // The wrapper is paused, so that a second SIGINT from it could not merge with the first.
         process.kill(process.ppid, "SIGSTOP");
         process.stdin.on("data", () => ["SIGCONT", "SIGUSR2"].map((s) => process.kill(process.ppid, s)));
