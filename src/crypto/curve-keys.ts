@@ -37,7 +37,7 @@ function derivedSeed(seed: SecretKey, purpose: Purpose): Uint8Array {
 }
 
 /** The seed is wiped. */
-export function privateKey(curve: Curve, seed: Uint8Array): KeyObject {
+function privateKey(curve: Curve, seed: Uint8Array): KeyObject {
   const prefix = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, curves[curve], 4, 0x22, 4, 0x20];
   const der = concat([Uint8Array.from(prefix), seed]);
   // A view: a copy would lie in the pool that all short buffers share, and stay there.
@@ -47,7 +47,7 @@ export function privateKey(curve: Curve, seed: Uint8Array): KeyObject {
   return key;
 }
 
-export function publicKey(curve: Curve, bytes: Uint8Array): KeyObject {
+function publicKey(curve: Curve, bytes: Uint8Array): KeyObject {
   // RFC 8037. OpenSSL takes ten times as long to read the same from DER, and each parcel has three.
   const crv = curve === "x25519" ? "X25519" : "Ed25519";
   const x = Buffer.from(bytes).toString("base64url");

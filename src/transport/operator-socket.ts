@@ -164,7 +164,7 @@ const nodeOrder = z.discriminatedUnion("kind", [
 ]);
 
 /** Nothing when it is no order. What is wrong with it is not told: it may hold a passphrase. */
-export function parseOrder(line: string): NodeOrder | undefined {
+function parseOrder(line: string): NodeOrder | undefined {
   let value: unknown;
   try {
     value = JSON.parse(line);

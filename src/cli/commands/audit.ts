@@ -78,10 +78,9 @@ async function committedHeads(self: Command): Promise<KnownHeads> {
     const { heads, publicKey } = await client.listAuditHeads();
     return { heads: heads.map(headFact), publicKey };
   } catch (error) {
-    if (isCallError(error) || isSettingsError(error)) {
-      return { notAsked: error.message };
-    }
-    throw error;
+    if (!isCallError(error) && !isSettingsError(error)) throw error;
+    // The reason is part of the JSON output, so it leaves out the advice that an error adds.
+    return { notAsked: (isSettingsError(error.cause) ? error.cause : error).message };
   }
 }
 

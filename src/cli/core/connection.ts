@@ -63,7 +63,8 @@ function explained(settings: Settings, advice: string): ClientOptions {
   try {
     return optionsFromEnvironment(settings);
   } catch (error) {
-    throw isSettingsError(error) ? new SettingsError(`${error.message}; ${advice}`) : error;
+    if (!isSettingsError(error)) throw error;
+    throw new SettingsError(`${error.message}; ${advice}`, { cause: error });
   }
 }
 

@@ -15,7 +15,7 @@ export interface RegionClockDeps {
 }
 
 /** Clocks that differ by no more than this agree. */
-export const toleratedSkewMs = 10_000;
+const toleratedSkewMs = 10_000;
 
 /** Skew is announced after so many checks in a row: a paused process reads stale reports once. */
 const checksBeforeWarning = 3;

@@ -14,7 +14,7 @@ import type { Entropy } from "../../base/entropy.ts";
 import { internalError, wireStatus } from "../../api/wire-status.ts";
 import type { ApiRequest } from "../../api/pipeline.ts";
 
-export const detailsTrailer = "grpc-status-details-bin";
+const detailsTrailer = "grpc-status-details-bin";
 
 export interface FailedStatus {
   readonly code: status;
@@ -52,7 +52,7 @@ const { Status, ErrorInfo, BadRequest, RetryInfo } = google.rpc;
  * The message for both `grpc-message` and the details: Python's `rpc_status` rejects a status in
  * which they differ. A long one loses its middle, which is the echoed input; the cause comes last.
  */
-export function statusMessage(message: string): string {
+function statusMessage(message: string): string {
   // Percent-encoding throws at half a surrogate pair.
   const whole = wellFormed(message);
   if (encodeURI(whole).length <= maxMessageLength) return whole;

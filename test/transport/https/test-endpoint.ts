@@ -60,7 +60,7 @@ export const healthy: NodeHealth = {
 export const stoppedClock: Clock = { now: () => now, monotonicMs: () => 1000 };
 
 /** Answers whoever fails to sign in at once, however often. */
-export function patientSignIns(): LoginThrottle {
+function patientSignIns(): LoginThrottle {
   return new LoginThrottle({
     clock: stoppedClock,
     settings: { perMinute: 1_000_000, delayMs: 0, waiting: 256 },
