@@ -188,8 +188,9 @@ async function newestIn(store: BackupStore): Promise<string> {
   }
   const names = [...newest.values()].map(({ name }) => name).sort();
   const [only] = names;
-  if (only === undefined)
+  if (only === undefined) {
     throw new BackupError("it is not a file, and holds no scheduled backup. Name the backup file");
+  }
   if (names.length === 1) return only;
   const lines = names.map((name) => `\n  ${store.locationOf(name)}`).join("");
   throw new BackupError(`it holds backups of several clusters. Name one; the newest are:${lines}`);
