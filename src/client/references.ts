@@ -102,6 +102,18 @@ export function parseTemplate(text: string, source: string): Template {
   return [...parts, text.slice(end)].filter((part) => part !== "");
 }
 
+/** The names of the secrets that a text refers to, also by ARN. None if it is malformed. */
+export function secretIdsIn(text: string): readonly string[] {
+  try {
+    return parseTemplate(text, "").flatMap((part) =>
+      typeof part === "string" ? [] : [part.secretId.replace(/^arn:.*:secret:/, "")],
+    );
+  } catch (error) {
+    if (error instanceof ResolveError) return [];
+    throw error;
+  }
+}
+
 function parseFiltered(text: string): Reference {
   const [reference = "", filter, ...more] = text.split("|").map((part) => part.trim());
   if (filter === undefined) return parseReference(reference);

@@ -218,6 +218,17 @@ describe("the commands that change many secrets", function () {
     );
   });
 
+  it("warn when a copy still refers to the prefix that it came from", async () => {
+    await create("dev/url", { secretString: "pg://{{holdfast:dev/db#password}}@h" });
+    await create("dev/other", { secretString: "{{ holdfast:shared/ca }} dev/db" });
+
+    const { printed } = await holdfast("copy dev/ stage/ --yes");
+
+    assert.deepEqual(printed.match(/^Warning: \S+ refers to \S+/gm), [
+      "Warning: stage/url refers to dev/db,",
+    ]);
+  });
+
   it("check all of a large file first, and say that it takes several batches", async () => {
     const changes = Array.from({ length: 501 }, (_, at) => ({
       name: `many/${at}`,

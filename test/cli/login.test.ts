@@ -115,6 +115,14 @@ describe("login and profiles", function () {
     assert.deepEqual([unnamed.exitCode, flags.stdout], [2, "staging"]);
   });
 
+  it("warns when a variable replaces the token of a profile that was named", async () => {
+    await login("prod", prod);
+
+    const { stderr } = await holdfast(`${get} --profile prod`, { HOLDFAST_TOKEN: "hft_other" });
+
+    assert.match(stderr, /^Warning: HOLDFAST_TOKEN overrides the token of the profile "prod"/);
+  });
+
   it("forgets the token at logout, and needs only a token to log in again", async () => {
     await login("prod", prod);
 

@@ -94,7 +94,7 @@ describe("giving secrets to a program", function () {
     });
 
     for (const [flags, message] of [
-      ["--env A=missing", /Cannot resolve missing: .*can't find/],
+      ["--env A=missing", /Cannot resolve missing: .*can't find[^]*--env takes a reference/],
       ["--from app --from twin", /Both app#db-url and twin#db_url would set db_url/],
       ["--from loader", /would set NODE_PATH.*--env 'NODE_PATH=loader#NODE_PATH'/],
       ["--from nul", /Cannot set NUL from nul: the value is binary/],
@@ -316,6 +316,14 @@ describe("giving secrets to a program", function () {
       assert.equal(statSync(path("out")).mode & 0o777, 0o600);
       assert.notEqual(statSync(path("out")).ino, before);
       assert.deepEqual(readdirSync(folder).sort(), ["bad", "good", "out"]);
+    });
+
+    it("warns of a template without references, and of a misspelled one", async () => {
+      const inject = (text: string) => inShell(`echo '${text}' | "$@" inject -`);
+
+      assert.match((await inject("{{ db#password }}")).stderr, /has no reference/);
+      const { stderr } = await inject("{{ holdfast:db#password }} {{ holdfast db#password }}");
+      assert.match(stderr, /lacks the colon/);
     });
 
     it("writes a binary secret byte for byte", async () => {

@@ -6,7 +6,8 @@ import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
-import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
+import { without } from "../../src/base/objects.ts";
+import { ampleLimits, giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
@@ -43,7 +44,9 @@ describe("a rolling upgrade from release 0.1.0", function () {
     current = { server: join(folder, "dist/src/server/main.js"), cli: command };
     home = await temporaryFolder();
     cleanUp.push(() => home[Symbol.asyncDispose]());
-    giveAmpleLimits(home.path);
+    // The release rejects a rate group that it does not know.
+    const requestsPerSecond = without(ampleLimits.requestsPerSecond ?? {}, "batchChange");
+    giveAmpleLimits(home.path, { limits: { ...ampleLimits, requestsPerSecond } });
     const shape = { regions: [primaryRegion, replicaRegion], nodesPerRegion: 3 };
     fleet = await released.LocalFleet.launch({
       home: home.path,

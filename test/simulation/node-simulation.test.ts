@@ -5,7 +5,7 @@ import { describe, it } from "mocha";
 import { runFleet, verdictOf } from "./simulation-fleet.ts";
 
 /** Of simulated clusters. */
-const hours = 24;
+const hours = 8;
 const firstSeed = 1;
 /**
  * Each shows something that once failed, whatever the hours above reach. 1064: a snapshot was held

@@ -215,7 +215,7 @@ describe("a region that is sent what it cannot take", function () {
     ["a message that is cut off", getPlain.subarray(0, 4), grpc.status.INVALID_ARGUMENT],
     ["a message that is noise", Buffer.alloc(64, 0xff), grpc.status.INVALID_ARGUMENT],
     ["a text that is not UTF-8", Buffer.of(0x0a, 2, 0xc3, 0x28), grpc.status.INVALID_ARGUMENT],
-    ["a message of two mebibytes", Buffer.alloc(2 ** 21), grpc.status.RESOURCE_EXHAUSTED],
+    ["a message of three mebibytes", Buffer.alloc(3 * 2 ** 20), grpc.status.RESOURCE_EXHAUSTED],
   ];
   for (const [what, message, code] of brokenMessages) {
     it(`answers ${what} with ${grpc.status[code]}, and serves on over the same connection`, async () => {

@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment } from "../../client/environment.ts";
+import { secretIdsIn } from "../../client/references.ts";
 import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
@@ -271,12 +272,27 @@ async function planCopy(
   const cannot = (detail: string): PlanItem[] => [{ name, action: "cannot", detail }];
   if (target?.deletedDate !== undefined) return cannot("it is scheduled for deletion");
   const value = await valueOf(from, source);
-  if (target === undefined) return [creation(route, source, value)];
+  const warned = (item: PlanItem): PlanItem[] => [
+    { ...item, warning: item.warning ?? sourceReference(route, value) },
+  ];
+  if (target === undefined) return warned(creation(route, source, value));
   const changed = differences(value, await valueOf(to, target));
   if (changed.length === 0 || currentOf(source) === undefined) return [];
   if ((target.primaryRegion ?? to.region) !== to.region) return cannot("it is a replica");
   if (options.overwrite !== true) return cannot("it exists with another value; use --overwrite");
-  return [overwriting(route, { source, target, value }, changed)];
+  return warned(overwriting(route, { source, target, value }, changed));
+}
+
+/** References are copied as they are, so the copy would go on reading the source's secrets. */
+function sourceReference(
+  { from, to, name }: Route,
+  { secretString = "" }: Value,
+): string | undefined {
+  if (!from.isPrefix || from.name === to.name) return undefined;
+  const id = secretIdsIn(secretString).find((each) => each.startsWith(from.name));
+  return (
+    id && `${name} refers to ${id}, as its source does. Edit it if it should refer to the copy.`
+  );
 }
 
 function creation(

@@ -3,9 +3,11 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { dialects, parseDotenv, type Dialect } from "../../base/dotenv.ts";
 import { printErr } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
+import type { Template } from "../../client/references.ts";
 import { collect, command, keyValue, wholeNumber, type KeyValue } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { inFile, readBytes, readText } from "../core/input.ts";
+import { printWarning } from "../core/output.ts";
 
 interface RunOptions {
   readonly from?: readonly string[];
@@ -67,12 +69,14 @@ export const commands = [
       "replace this file atomically, with mode 0600; default: standard output",
     )
     .details(references)
-    .call(async (client, source: string, { out: destination }: { out?: string }) => {
+    .call(async (client, source: string, { out: destination }: { out?: string }, self: Command) => {
       const { maxTemplateBytes, templateIn, writeRendered } =
         await import("../../client/template-file.ts");
       const { Resolver } = await import("../../client/resolver.ts");
       const bytes = await readBytes(source, { what: "the template", limitBytes: maxTemplateBytes });
-      const content = await new Resolver(client).render(templateIn(bytes, source));
+      const template = templateIn(bytes, source);
+      warnOfMistakes(template, self);
+      const content = await new Resolver(client).render(template);
       if (destination === undefined) return { raw: content };
       writeRendered(content, { source, destination });
       return undefined;
@@ -97,6 +101,20 @@ export const commands = [
       });
     }),
 ];
+
+/** Other braces are literal text, so a misspelled reference would be copied silently. */
+function warnOfMistakes(template: Template, self: Command): void {
+  const literals = template.filter((part) => typeof part === "string");
+  const form = "Write {{ holdfast:NAME#KEY }}.";
+  if (literals.some((text) => /\{\{[ \t]*holdfast[ \t]/i.test(text))) {
+    printWarning(
+      `A "{{ holdfast" in the template lacks the colon, and stays as it is. ${form}`,
+      self,
+    );
+  } else if (literals.length === template.length) {
+    printWarning(`The template has no reference to a secret. ${form}`, self);
+  }
+}
 
 async function run(argv: readonly string[], options: RunOptions, self: Command): Promise<void> {
   const { from = [], fromPrefix: prefixes = [], env: explicit = [], envFile = [] } = options;

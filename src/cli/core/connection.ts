@@ -1,5 +1,6 @@
 // How a command reaches a region. The client, and grpc-js with it, loads on first use.
 import type { Command } from "commander";
+import { isSameSecret } from "../../base/same-secret.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
@@ -30,6 +31,7 @@ export function clientOptionsOf(
   if (name === undefined) return explained(given, 'or run "holdfast login"');
   const profile = requireProfile(profiles, name);
   if (endpoint === undefined || hasEndpoints(profile, endpoint)) {
+    if (named !== undefined) warnOfOtherToken(command, environment, { name, profile });
     return withProfile(given, name, profile);
   }
   if (named === undefined) {
@@ -41,6 +43,18 @@ export function clientOptionsOf(
     printWarning(`HOLDFAST_ENDPOINT (${endpoint}) overrides the profile "${name}".`, command);
   }
   return withProfile(given, name, profile);
+}
+
+/** Variables win, but who names a profile expects to act as its principal. */
+function warnOfOtherToken(
+  command: Command,
+  { HOLDFAST_TOKEN: token = "" }: NodeJS.ProcessEnv,
+  { name, profile }: { readonly name: string; readonly profile: Profile },
+): void {
+  if (token === "" || command.optsWithGlobals()["tokenFile"] !== undefined) return;
+  if (isSameSecret(Buffer.from(token), Buffer.from(profile.token ?? ""))) return;
+  const warning = `HOLDFAST_TOKEN overrides the token of the profile "${name}". Unset it to use the profile.`;
+  printWarning(warning, command);
 }
 
 function isComplete(settings: Settings): boolean {

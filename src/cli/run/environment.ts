@@ -1,5 +1,6 @@
 // The environment of the program that `holdfast run` starts.
 import { isUtf8 } from "node:buffer";
+import { HoldfastError } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
 import {
@@ -80,7 +81,19 @@ export async function buildEnvironment(
   for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
     if (!chosen.has(entry[0])) choose(chosen, embedded(entry, "the environment"));
   }
+  await requireSecrets(sources.explicit, resolver);
   return render([...chosen.values()], resolver);
+}
+
+/** Docker's `--env` takes a value, and here that reads as the name of a secret. */
+async function requireSecrets(flags: readonly KeyValue[], resolver: Resolver): Promise<void> {
+  for (const { name, template } of flags.map(explicit)) {
+    await resolver.render(template).catch((error: unknown) => {
+      if (!(error instanceof HoldfastError) || error.code !== "secret_not_found") throw error;
+      const advice = `--env takes a reference, not a value: set a plain ${name} in the environment.`;
+      throw new HoldfastError(`${error.message} ${advice}`, error, { cause: error });
+    });
+  }
 }
 
 function choose(chosen: Map<string, Variable>, variable: Variable): void {

@@ -39,16 +39,14 @@ export function formatOfFile(file: string): FileFormat | undefined {
   return /(^|\.)env(\.|$)/.test(name) ? "env" : undefined;
 }
 
+/** An unquoted value with a # that follows no space: more likely a password than a comment. */
+const cutAtHash = /^[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*=[ \t]*[^\s'"`#]*#/gm;
+
 export function parseFile(text: string, options: FileOptions): Contents {
   const { format, dialect, into, prefix = "" } = options;
   const contents = new Contents();
   if (format === "env") {
-    const { variables, ignoredLines } = parseDotenv(text, dialect);
-    for (const line of ignoredLines) {
-      contents.report("skip", `line ${line}`, "the dialect ignores it");
-    }
-    const fields = Array.from(variables, ([key, value]) => [key, JSON.stringify(value)] as const);
-    addFields(new Map(fields), options, contents);
+    addFields(envFields(text, dialect, contents), options, contents);
     return contents;
   }
   const documents = documentsIn(text, format);
@@ -60,6 +58,17 @@ export function parseFile(text: string, options: FileOptions): Contents {
   }
   addFields(onlyMapping(documents), options, contents);
   return contents;
+}
+
+function envFields(text: string, dialect: Dialect | undefined, contents: Contents): Fields {
+  const { variables, ignoredLines } = parseDotenv(text, dialect);
+  for (const line of ignoredLines) {
+    contents.report("skip", `line ${line}`, "the dialect ignores it");
+  }
+  for (const [, key = ""] of dialect === "dotenv" ? text.matchAll(cutAtHash) : []) {
+    if (variables.has(key)) contents.report("note", key, "the dialect drops its text from # on");
+  }
+  return new Map(Array.from(variables, ([key, value]) => [key, JSON.stringify(value)]));
 }
 
 function documentsIn(text: string, format: FileFormat): readonly string[] {

@@ -22,6 +22,15 @@ describe("files of secrets", () => {
     });
   });
 
+  it("notes a value that the dotenv dialect cuts at a #", () => {
+    const text = "A=pass#word\nB=x # comment\nC='a#b'\n";
+
+    assert.deepEqual(parsed(text, { format: "env", dialect: "dotenv", into: "e" }), {
+      e: '{"A":"pass","B":"x","C":"a#b"}',
+      A: ["note"],
+    });
+  });
+
   it("makes a secret of each key, and names an empty one", () => {
     const text = "a: &a {port: 1e3}\nb: {<<: *a, user: x}\nc: !!binary AP8=\nd:\ne: |\n  x\n";
 
