@@ -15,8 +15,10 @@ const staticChecks = {
 };
 
 const suites = JSON.parse(readFileSync("test/suites.json", "utf8"));
-const compiled = (patterns) => patterns.map((pattern) => `dist/test/${pattern}.test.js`);
-const ignoring = (patterns) => compiled(patterns).flatMap((pattern) => ["--ignore", pattern]);
+/** The position of the first prefix in a list of test/suites.json that a compiled file has. */
+const rankIn = (prefixes, file) =>
+  prefixes.findIndex((prefix) => file.startsWith(`dist/test/${prefix}`));
+const isIn = (prefixes) => (file) => rankIn(prefixes, file) >= 0;
 const inParallel = (jobs) => ["--parallel", "--jobs", String(jobs)];
 
 /** `npm test`: everything. With arguments for mocha, only the tests that they select. */
@@ -25,7 +27,7 @@ export function testAll(args) {
   if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   const withCoverage = args.join() === "--coverage";
   if (args.length > 0 && !withCoverage) {
-    const files = args.some((arg) => arg.endsWith(".js")) ? [] : compiled(["**/*"]);
+    const files = args.some((arg) => arg.endsWith(".js")) ? [] : allFiles();
     return conclude([runMocha("tests", [...args, ...files])]);
   }
   const results = Object.entries(staticChecks).map(([name, program]) =>
@@ -36,10 +38,11 @@ export function testAll(args) {
     process.env.NODE_V8_COVERAGE = `${process.cwd()}/coverage/tmp`;
   }
   // One job more than cores, because many tests wait for a process, a disk or a timeout.
-  const shared = [...inParallel(availableParallelism() + 1), ...ignoring(suites.exclusive)];
+  const parallel = inParallel(availableParallelism() + 1);
+  const shared = allFiles().filter((file) => !isIn(suites.exclusive)(file));
   results.push(
-    runMocha("tests", [...shared, ...compiled([...suites.longest, "**/*"])]),
-    runMocha("exclusive tests", compiled(suites.exclusive)),
+    runMocha("tests", [...parallel, ...shared]),
+    runMocha("exclusive tests", allFiles().filter(isIn(suites.exclusive))),
   );
   if (withCoverage) runNode(["node_modules/c8/bin/c8.js", "report"]);
   return conclude(results);
@@ -48,7 +51,7 @@ export function testAll(args) {
 /** `npm run test:fast`: the unit tests. */
 export function testFast(args) {
   if (setUp() !== 0) return 1;
-  const files = [...ignoring(suites.notFast), ...compiled(suites.fast)];
+  const files = allFiles().filter((file) => isIn(suites.fast)(file) && !isIn(suites.notFast)(file));
   const options = [...inParallel(availableParallelism()), "--reporter", "dot"];
   return runNode([mocha, ...options, ...files, ...args]);
 }
@@ -66,11 +69,18 @@ export function testFiles(args) {
   return buildFor(mochaArgs) || runNode([mocha, ...mochaArgs]);
 }
 
+/** Each compiled test file once. The longest come first, so that no core idles at the end. */
+export function allFiles() {
+  const rank = (file) => rankIn([...suites.longest, ""], file);
+  return readdirSync("dist/test", { recursive: true })
+    .filter((name) => name.endsWith(".test.js"))
+    .map((name) => `dist/test/${name}`)
+    .sort((one, other) => rank(one) - rank(other) || one.localeCompare(other));
+}
+
 /** Unit tests import the compiled sources. Other tests may start the bundled programs too. */
 function buildFor(mochaArgs) {
-  const folders = suites.fast.map((pattern) => `dist/test/${pattern.split("*")[0]}`);
-  const isUnit = (file) => folders.some((folder) => file.startsWith(folder));
-  const areUnits = mochaArgs.filter((arg) => arg.endsWith(".js")).every(isUnit);
+  const areUnits = mochaArgs.filter((arg) => arg.endsWith(".js")).every(isIn(suites.fast));
   const changedAt = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
   const generatedAt = changedAt("src/generated/public-contract.ts");
   const hasNewProto = readdirSync("proto", { recursive: true }).some(

@@ -172,7 +172,21 @@ describe("the build", function () {
   }
 });
 
-describe("the end of npm test", () => {
+describe("npm test", () => {
+  it("runs each file once, the longest first", () => {
+    const program = `import { allFiles } from "./scripts/check.mjs"; console.log(allFiles().join());`;
+
+    const { stdout } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
+      cwd: packageFolder(),
+      encoding: "utf8",
+    });
+
+    const files = stdout.trim().split(",");
+    assert.equal(files[0], "dist/test/system/server-command.test.js");
+    assert.ok(files.includes("dist/test/scripts/setup.test.js"));
+    assert.equal(new Set(files).size, files.length);
+  });
+
   it("repeats what failed, then counts", () => {
     const results = [
       { name: "lint", passes: 1 },
