@@ -216,7 +216,7 @@ describe("run.mjs", () => {
       stderr,
       'There is no command "begin". There are: ' +
         "setup, start, stop, status, test, fast, file, bench, docs, conformance, policies, model, simulate, fuzz, " +
-        "rotation, regions, nemesis, check-history.\n",
+        "rotation, regions, import, nemesis, check-history.\n",
     );
   });
 

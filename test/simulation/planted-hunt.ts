@@ -94,10 +94,9 @@ function plant(bug: PlantedBug): string {
   const folder = join(projectRoot, ".setup/planted", bug.name.replaceAll(/[^a-z]+/g, "-"));
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  cpSync(join(compiledRoot, "src"), join(folder, "src"), { recursive: true });
-  cpSync(join(compiledRoot, "test/simulation"), join(folder, "test/simulation"), {
-    recursive: true,
-  });
+  for (const part of ["src", "test/simulation", "test/support"]) {
+    cpSync(join(compiledRoot, part), join(folder, part), { recursive: true });
+  }
   for (const edit of editsOf(bug)) {
     const { outputText } = ts.transpileModule(sourceWith(edit), {
       compilerOptions,

@@ -21,12 +21,21 @@ const canary = "canary-7c1f0b9e";
 
 type AnyCall = (operation: string, caller: Caller, draft: object) => Promise<object>;
 
+/** The trail names a change's secret and versions, as it does for the single operations. */
+const batchedChange = {
+  name: "db",
+  versions: [{ versionId: token(3), secretString: canary }],
+  description: canary,
+  tags: [{ key: "team", value: canary }],
+};
+
 /** A request with the canary wherever the trail is to tell nothing, and `db` elsewhere. */
 function draftOf(operation: PublicOperationName): object {
   const input: Members = operations[operation].input;
   const audited: readonly string[] = operations[operation].audit;
   const members = Object.entries(input).map(([name, { shape }]) => {
     if (name === "clientRequestToken") return [name, token(1)];
+    if (name === "changes") return [name, [batchedChange]];
     if (name === "tags") return [name, [{ key: "team", value: canary }]];
     return [name, valueOf(shape, audited.includes(name) ? "db" : canary)];
   });

@@ -60,14 +60,14 @@ describe("the trail of a node that was stopped, and runs again", function () {
   it("gives away where it was cut", async () => {
     await assert.rejects(
       verifyAfter((lines) => lines.slice(0, 2)),
-      /00001\.jsonl, line 3: records 3 to \d+, which the region had committed, were cut/,
+      /00001\.jsonl, line 3: records 3 to \d+, which the region had committed, were removed/,
     );
   });
 
   it("gives away where it was edited, though the node took that for the work of a crash", async () => {
     await assert.rejects(
       verifyAfter((lines) => lines.with(2, lines[2]?.replace("us-east-1", "us-east-2") ?? "")),
-      /00001\.jsonl, line 3: records 3 to \d+, which the region had committed, were cut/,
+      /00001\.jsonl, line 3: records 3 to \d+, which the region had committed, were removed/,
     );
   });
 

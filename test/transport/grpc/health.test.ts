@@ -15,6 +15,7 @@ const services = [
   "holdfast.v1.Regions",
   "holdfast.v1.Rotation",
   "holdfast.v1.Backup",
+  "holdfast.v1.Changes",
   "holdfast.v1.Watch",
 ];
 
