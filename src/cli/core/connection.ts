@@ -31,7 +31,7 @@ export function clientOptionsOf(
   if (name === undefined) return explained(given, 'or run "holdfast login"');
   const profile = requireProfile(profiles, name);
   if (endpoint === undefined || hasEndpoints(profile, endpoint)) {
-    if (named !== undefined) warnOfOtherToken(command, environment, { name, profile });
+    warnOfOtherToken(command, environment, { name, profile });
     return withProfile(given, name, profile);
   }
   if (named === undefined) {
@@ -48,9 +48,11 @@ export function clientOptionsOf(
 /** Variables win, but who names a profile expects to act as its principal. */
 function warnOfOtherToken(
   command: Command,
-  { HOLDFAST_TOKEN: token = "" }: NodeJS.ProcessEnv,
+  environment: NodeJS.ProcessEnv,
   { name, profile }: { readonly name: string; readonly profile: Profile },
 ): void {
+  const token = environment["HOLDFAST_TOKEN"] ?? "";
+  if (namedProfile(command, environment) === undefined) return;
   if (token === "" || command.optsWithGlobals()["tokenFile"] !== undefined) return;
   if (isSameSecret(Buffer.from(token), Buffer.from(profile.token ?? ""))) return;
   const warning = `HOLDFAST_TOKEN overrides the token of the profile "${name}". Unset it to use the profile.`;
