@@ -145,7 +145,7 @@ function failureOf(error: unknown, command: Command): Failure {
 
 function hintFor({ code, decisionId }: HoldfastError, command: Command): string {
   if (decisionId !== undefined) {
-    return `To see why, run "holdfast access explain ${decisionId}" as an administrator.`;
+    return `Run "holdfast access explain ${decisionId}" as an administrator to see why.`;
   }
   if (code === "policy_malformed" && command.parent?.parent?.name() === "access") {
     return 'Run "holdfast access policy lint FILE" for details.';
