@@ -92,6 +92,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   malformed_request: "SerializationException",
   unknown_operation: "UnknownOperationException",
   operation_unimplemented: "UnknownOperationException",
+  aws_call_unsupported: "UnknownOperationException",
   no_leader: ["ServiceUnavailableException", 503],
   low_space: ["InternalServiceError", 500],
   audit_unavailable: ["ServiceUnavailableException", 503],

@@ -70,6 +70,13 @@ export const requestErrors = {
     unimplemented,
     ({ operation }) => `${operation} is not available in this release.`,
   ),
+  /** `call`: an AWS service, or `service:Action`. */
+  aws_call_unsupported: error<{ call: string }>(
+    unimplemented,
+    ({ call }) =>
+      `${call} is not supported by Holdfast, which serves Secrets Manager and parts of STS, IAM ` +
+      "and KMS. See docs/aws-compatibility.md for the supported calls.",
+  ),
   request_too_large: error<{
     limitBytes: number;
     of: "metadata_bytes" | "body_bytes" | "change_bytes";

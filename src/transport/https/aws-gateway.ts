@@ -1,6 +1,6 @@
 // The AWS-compatible endpoint, `POST /`: turns an HTTP request into a pipeline call and back. The
 // checks run cheapest first: size, headers, signature, and only then the contents of the body.
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { originOf, type TrustedProxies } from "../../api/auth/client-address.ts";
 import { malformedHead, readHeaders, type SignatureClaim } from "../../api/auth/sigv4.ts";
 import type { PendingRequest, Pipeline, SignedRequest } from "../../api/pipeline.ts";
@@ -14,6 +14,7 @@ import {
   type AwsResponse,
   type DecodedCall,
 } from "./aws-json.ts";
+import { signedService, unsupportedCall, unsupportedResponse } from "./aws-unsupported.ts";
 import { expectsContinue } from "./listen.ts";
 import {
   BodyBudget,
@@ -37,8 +38,29 @@ export interface AwsGatewayDeps {
   readonly bodiesBytes?: number;
 }
 
-/** The other AWS APIs on this endpoint. A request that none matches is for Secrets Manager. */
-const otherProtocols = [stsProtocol];
+/** The AWS APIs on this endpoint. The first that matches serves a request; the last matches all. */
+const protocols = [stsProtocol, secretsManagerProtocol];
+
+function protocolFor(headers: IncomingHttpHeaders): AwsProtocol {
+  const service = signedService(headers);
+  if (service !== undefined && !protocols.some((each) => each.service === service)) {
+    return unsupportedProtocol(service, headers);
+  }
+  return protocols.find((each) => each.matches(headers, service)) ?? secretsManagerProtocol;
+}
+
+/** Rejects a request before its signature is checked, so that the error names the real cause. */
+function unsupportedProtocol(service: string, headers: IncomingHttpHeaders): AwsProtocol {
+  return {
+    service,
+    matches: () => false,
+    operationOf: () => undefined,
+    decoderFor() {
+      throw unsupportedCall(service);
+    },
+    encodeError: (_refusal, requestId) => unsupportedResponse(service, headers, requestId),
+  };
+}
 
 /** A 64 KiB secret with every byte written as a six-byte JSON escape, and space for the rest. */
 export const bodyLimitBytes: number = 512 * 1024;
@@ -74,7 +96,7 @@ export class AwsGateway {
   readonly handle = async (http: IncomingMessage, response: ServerResponse): Promise<void> => {
     const { pipeline, proxies } = this.#deps;
     const { headers } = http;
-    const protocol = otherProtocols.find((each) => each.matches(headers)) ?? secretsManagerProtocol;
+    const protocol = protocolFor(headers);
     const origin = originOf(proxies.clientOf(http), headers["user-agent"]);
     const request = pipeline.open({
       operation: protocol.operationOf(headers),
@@ -112,14 +134,14 @@ export class AwsGateway {
     const verified = verify(request, claim, await readBody(http, limits), decode);
     if (verified instanceof Promise) return verified;
 
-    const { signed, operation, draft } = verified;
+    const { signed, operation, draft, encode } = verified;
     const signal = hangUp(response);
     const result = await withinDeadline(signed.call(operation, draft, { deadlineMs, signal }), {
       operation,
       leftMs: deadlineMs - clock.monotonicMs(),
       onLateError: (error) => request.fail(error),
     });
-    return protocol.encode(operation, result, request.requestId);
+    return encode(result, request.requestId);
   }
 }
 
@@ -133,8 +155,8 @@ function verify(
   using held = body;
   const signed = request.verifySignature(claim, held.bytes);
   if (signed instanceof Promise) return signed;
-  const { operation, draft } = decode(held.bytes);
-  return { signed, operation, draft };
+  const { operation, draft, encode } = decode(held.bytes);
+  return { signed, operation, draft, encode };
 }
 
 /** The name without its port, brackets and final dot: `[::1]:8443` is `::1`. */

@@ -15,26 +15,29 @@ import { secretOperationNamed, type PublicOperationName } from "../../contract/o
 export interface DecodedCall {
   readonly operation: PublicOperationName;
   readonly draft: object;
+  /** Writes the operation's response as that of the AWS call. */
+  readonly encode: (response: object, requestId: string) => AwsResponse;
 }
 
 export interface AwsResponse {
   readonly http: number;
   /** A string leaves in one write with the headers. */
-  readonly body: string;
+  readonly body: string | Buffer;
   /** Default: AWS JSON 1.1. */
   readonly contentType?: string;
+  readonly headers?: OutgoingHttpHeaders;
 }
 
 /** The encoding of one AWS API. Signatures and limits are the gateway's job. */
 export interface AwsProtocol {
   /** The service name in a signature's scope. */
   readonly service: string;
-  matches(headers: IncomingHttpHeaders): boolean;
+  /** `signedFor` is the service that the signature names, if there is one. */
+  matches(headers: IncomingHttpHeaders, signedFor: string | undefined): boolean;
   /** The operation, if the headers name a known one. */
   operationOf(headers: IncomingHttpHeaders): PublicOperationName | undefined;
   /** Checks the headers and returns the decoder of the body. Both throw `RefusedError`. */
   decoderFor(headers: IncomingHttpHeaders): (body: Uint8Array) => DecodedCall;
-  encode(operation: PublicOperationName, response: object, requestId: string): AwsResponse;
   /** Without a refusal: an internal error, which reveals nothing. */
   encodeError(refusal: Refusal | undefined, requestId: string): AwsResponse;
 }
@@ -57,9 +60,12 @@ export const secretsManagerProtocol: AwsProtocol = {
     }
     const operation = this.operationOf(headers);
     if (operation === undefined) throw refuseCall("unknown_operation", {});
-    return (body) => ({ operation, draft: decodeRequest(operation, body) });
+    return (body) => ({
+      operation,
+      draft: decodeRequest(operation, body),
+      encode: (response) => ({ http: 200, body: responseText(operation, response) }),
+    });
   },
-  encode: (operation, response) => ({ http: 200, body: responseText(operation, response) }),
   encodeError: errorResponse,
 };
 
@@ -89,7 +95,7 @@ const lingerBytes = 1024 * 1024;
 export function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
-  { http, body, contentType = awsJson }: AwsResponse,
+  { http, body, contentType = awsJson, headers: own }: AwsResponse,
   { requestId, index, denials }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
 ): void {
   const headers: OutgoingHttpHeaders = {
@@ -98,6 +104,7 @@ export function sendResponse(
     "content-length": Buffer.byteLength(body),
     "cache-control": "no-store",
   };
+  if (own !== undefined) Object.assign(headers, own);
   if (index !== undefined) headers["x-holdfast-index"] = String(index);
   if (denials !== undefined) headers["x-holdfast-decision-id"] = denials.join(", ");
   const mayLinger = Number(request.headers["content-length"] ?? Infinity) <= lingerBytes;

@@ -13,6 +13,7 @@ import {
 } from "../tls-connections.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { errorResponse, sendResponse, unroutedResponse, type AwsResponse } from "./aws-json.ts";
+import { signedService, unsupportedResponse } from "./aws-unsupported.ts";
 
 /** A promise that rejects stops the process: a route answers its own failures. */
 export type RouteHandler = (
@@ -170,13 +171,16 @@ function closeServer(server: Server, graceMs: number): Promise<void> {
 // What no route takes: other methods and paths, a signature in the query, an unknown expectation.
 // The answers look as those of the AWS endpoint, so that a client of AWS can tell what they say.
 
+const servedServices = new Set(["secretsmanager", "sts", "iam", "kms"]);
+
 export function unrouted(entropy: Pick<Entropy, "uuid">): RouteHandler {
   return (request, response) => {
-    sendResponse(request, response, responseTo(request), { requestId: entropy.uuid() });
+    const requestId = entropy.uuid();
+    sendResponse(request, response, responseTo(request, requestId), { requestId });
   };
 }
 
-function responseTo(request: IncomingMessage): AwsResponse {
+function responseTo(request: IncomingMessage, requestId: string): AwsResponse {
   if (!isSupportedVersion(request)) {
     const reason = "Only HTTP/1.1 and HTTP/1.0 are supported.";
     return errorResponse({ code: "malformed_request", facts: { reason } });
@@ -189,6 +193,11 @@ function responseTo(request: IncomingMessage): AwsResponse {
   if (pathname === "/" && /(?:^|&)x-amz-(?:signature|credential|algorithm)=/i.test(query)) {
     const reason = "A signature in the query is not accepted. Sign the Authorization header.";
     return errorResponse({ code: "incomplete_signature", facts: { reason } });
+  }
+  // The REST APIs, such as Lambda's and S3's, use other methods and paths.
+  const service = signedService(request.headers);
+  if (service !== undefined && !servedServices.has(service)) {
+    return unsupportedResponse(service, request.headers, requestId);
   }
   return unroutedResponse(404, "There is nothing at this path.");
 }

@@ -1,139 +1,65 @@
-// The two operations of AWS STS that there are here, in its Query protocol: so that the role
-// providers of AWS SDKs and the AWS CLI work with an endpoint setting (`AWS_ENDPOINT_URL_STS`).
-import type { IncomingHttpHeaders } from "node:http";
-import { textOf } from "../../base/bytes.ts";
-import { describeRefusal, refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
+// AWS STS, so that the role providers of AWS SDKs and the AWS CLI work with an endpoint setting
+// (`AWS_ENDPOINT_URL_STS`).
 import type { DraftOf, ResponseOf } from "../../contract/operations.ts";
-import { wireStatus } from "../../api/wire-status.ts";
-import {
-  internalErrorMessage,
-  type AwsProtocol,
-  type AwsResponse,
-  type DecodedCall,
-} from "./aws-json.ts";
+import type { AwsProtocol, DecodedCall } from "./aws-json.ts";
+import { isQuery, Query, QueryResponses, xmlDate, type XmlElements } from "./aws-query.ts";
+import { unsupportedCall } from "./aws-unsupported.ts";
 
-const namespace = "https://sts.amazonaws.com/doc/2011-06-15/";
-const maxParameters = 200;
+const responses = new QueryResponses("https://sts.amazonaws.com/doc/2011-06-15/");
 
 export const stsProtocol: AwsProtocol = {
   service: "sts",
-  matches: isForSts,
+  matches: isQuery,
   // The body names it.
   operationOf: () => undefined,
-  decoderFor: () => readQuery,
-  encode: (operation, response, requestId) =>
-    operation === "AssumeRole"
-      ? resultOf("AssumeRole", assumedRole(response), requestId)
-      : resultOf("GetCallerIdentity", callerIdentity(response), requestId),
-  encodeError: (refusal, requestId) => {
-    if (refusal === undefined) {
-      return xmlError({ code: "InternalFailure", http: 500, requestId }, internalErrorMessage);
-    }
-    const { awsType, http } = wireStatus[refusal.code];
-    const { code, http: ownHttp = http } = errorsOfSts.get(awsType) ?? {
-      code: awsType.replace(/Exception$/, ""),
-    };
-    return xmlError({ code, http: ownHttp, requestId }, describeRefusal(refusal));
-  },
+  decoderFor: () => decode,
+  encodeError: (refusal, requestId) => responses.error(refusal, requestId),
 };
 
-/** A request with a target header is for a JSON service. */
-function isForSts(headers: IncomingHttpHeaders): boolean {
-  const { "content-type": contentType = "", "x-amz-target": target } = headers;
-  const isForm = /^application\/x-www-form-urlencoded(?:; ?charset=utf-8)?$/i.test(contentType);
-  return isForm && target === undefined;
-}
-
-/** Where STS says it otherwise than the services that speak JSON. */
-const errorsOfSts: ReadonlyMap<string, { readonly code: string; readonly http?: number }> = new Map(
-  [
-    ["AccessDeniedException", { code: "AccessDenied", http: 403 }],
-    ["ExpiredTokenException", { code: "ExpiredToken", http: 403 }],
-    ["InvalidSignatureException", { code: "SignatureDoesNotMatch", http: 403 }],
-    ["MalformedPolicyDocumentException", { code: "MalformedPolicyDocument" }],
-    ["UnknownOperationException", { code: "InvalidAction" }],
-    ["UnrecognizedClientException", { code: "InvalidClientTokenId", http: 403 }],
-    ["ValidationException", { code: "ValidationError" }],
-  ],
-);
-
-function readQuery(body: Uint8Array): DecodedCall {
-  const text = textOf(body);
-  if (text === undefined) throw invalid("The body is not UTF-8.");
-  const pairs = [...new URLSearchParams(text)];
-  const parameters = new Map(pairs);
-  // Whoever reads the first and whoever reads the last would see two requests.
-  if (parameters.size !== pairs.length) throw invalid("A parameter is repeated.");
-  if (pairs.length > maxParameters) throw invalid("There are too many parameters.");
-  const action = parameters.get("Action");
-  for (const name of ["Action", "Version"]) parameters.delete(name);
-  if (action === "AssumeRole") return { operation: action, draft: assumeRoleDraft(parameters) };
-  if (action !== "GetCallerIdentity") throw refuseCall("unknown_operation", {});
-  requireNoneLeft(parameters);
-  return { operation: "WhoAmI", draft: {} };
-}
-
-/** Takes what it knows out of the parameters: one that is left over might have been a limit. */
-function assumeRoleDraft(parameters: Map<string, string>): DraftOf<"AssumeRole"> {
-  const take = (name: string): string | undefined => {
-    const value = parameters.get(name);
-    parameters.delete(name);
-    return value;
-  };
-  const duration = take("DurationSeconds");
-  if (duration !== undefined && !/^\d{1,9}$/.test(duration)) {
-    throw invalid("DurationSeconds must be a whole number.");
+function decode(body: Uint8Array): DecodedCall {
+  const query = new Query(body);
+  const { action } = query;
+  if (action === "AssumeRole") {
+    return {
+      operation: action,
+      draft: assumeRoleDraft(query),
+      encode: (response, requestId) => responses.result(action, assumedRole(response), requestId),
+    };
   }
+  if (action !== "GetCallerIdentity") throw unsupportedCall("sts", action);
+  query.requireNoneLeft();
+  return {
+    operation: "WhoAmI",
+    draft: {},
+    encode: (response, requestId) => responses.result(action, callerIdentity(response), requestId),
+  };
+}
+
+function assumeRoleDraft(query: Query): DraftOf<"AssumeRole"> {
   const draft = {
-    role: take("RoleArn"),
-    sessionName: take("RoleSessionName"),
-    durationSeconds: duration === undefined ? undefined : Number(duration),
-    policy: take("Policy"),
-    externalId: take("ExternalId"),
-    tags: takeTags(take),
+    role: query.text("RoleArn"),
+    sessionName: query.text("RoleSessionName"),
+    durationSeconds: query.integer("DurationSeconds"),
+    policy: query.text("Policy"),
+    externalId: query.text("ExternalId"),
+    tags: query.tags(),
   };
-  // The Query protocol writes an empty list as its name with an empty value.
-  for (const list of ["Tags", "PolicyArns", "TransitiveTagKeys", "ProvidedContexts"]) {
-    if (parameters.get(list) === "") take(list);
+  // Accepted only when empty.
+  for (const list of ["PolicyArns", "TransitiveTagKeys", "ProvidedContexts"]) {
+    query.list(list, () => undefined);
   }
-  requireNoneLeft(parameters);
+  query.requireNoneLeft();
   return draft;
 }
 
-function takeTags(take: (name: string) => string | undefined): DraftOf<"AssumeRole">["tags"] {
-  const tags: { readonly key: string; readonly value: string | undefined }[] = [];
-  for (;;) {
-    const place = `Tags.member.${tags.length + 1}`;
-    const key = take(`${place}.Key`);
-    if (key === undefined) return tags.length === 0 ? undefined : tags;
-    tags.push({ key, value: take(`${place}.Value`) });
-  }
-}
-
-function requireNoneLeft(parameters: ReadonlyMap<string, string>): void {
-  const [name] = parameters.keys();
-  if (name !== undefined) throw invalid(`The parameter ${name.slice(0, 100)} is not supported.`);
-}
-
-function invalid(violation: string): RefusedError {
-  return refuseCall("validation_failed", { violations: [violation] });
-}
-
-/** What is in an element: a text, or others in their order. */
-interface Elements {
-  readonly [name: string]: string | Elements;
-}
-
-function assumedRole(response: ResponseOf<"AssumeRole">): Elements {
+function assumedRole(response: ResponseOf<"AssumeRole">): XmlElements {
   const { accessKeyId = "", secretAccessKey = "", sessionToken = "", expiresDate = 0 } = response;
-  // To the second, as AWS has it, and never later than it is.
-  const expiration = new Date(Math.floor(expiresDate / 1_000) * 1_000).toISOString();
   return {
     Credentials: {
       AccessKeyId: accessKeyId,
       SecretAccessKey: secretAccessKey,
       SessionToken: sessionToken,
-      Expiration: expiration.replace(".000", ""),
+      Expiration: xmlDate(expiresDate),
     },
     AssumedRoleUser: {
       AssumedRoleId: response.assumedRoleId ?? "",
@@ -142,47 +68,7 @@ function assumedRole(response: ResponseOf<"AssumeRole">): Elements {
   };
 }
 
-function callerIdentity({ arn = "", account = "", userId }: ResponseOf<"WhoAmI">): Elements {
-  // As AWS says it of the root of an account, which has no id of its own either.
+function callerIdentity({ arn = "", account = "", userId }: ResponseOf<"WhoAmI">): XmlElements {
+  // As in AWS, an account's root has the account as its ID.
   return { Arn: arn, UserId: userId ?? account, Account: account };
-}
-
-function resultOf(action: string, result: Elements, requestId: string): AwsResponse {
-  const content = {
-    [`${action}Result`]: result,
-    ResponseMetadata: { RequestId: requestId },
-  };
-  return xmlResponse(200, `${action}Response`, content);
-}
-
-function xmlError(
-  { code, http, requestId }: { readonly code: string; readonly http: number; requestId: string },
-  message: string,
-): AwsResponse {
-  const type = http < 500 ? "Sender" : "Receiver";
-  const error = { Type: type, Code: code, Message: message };
-  return xmlResponse(http, "ErrorResponse", { Error: error, RequestId: requestId });
-}
-
-function xmlResponse(http: number, root: string, content: Elements): AwsResponse {
-  const text = `<${root} xmlns="${namespace}">${xmlOf(content)}</${root}>`;
-  return { http, body: text, contentType: "text/xml" };
-}
-
-function xmlOf(content: Elements): string {
-  return Object.entries(content)
-    .map(([name, inner]) => {
-      const text = typeof inner === "string" ? escaped(inner) : xmlOf(inner);
-      return `<${name}>${text}</${name}>`;
-    })
-    .join("");
-}
-
-/** XML cannot hold most control characters, and what a caller put into a message may have some. */
-function escaped(text: string): string {
-  return text
-    .replace(/[^\P{Cc}\t\n\r]|[\ufffe\uffff]/gu, "\ufffd")
-    .replaceAll("&", "&amp;")
-    .replaceAll("<", "&lt;")
-    .replaceAll(">", "&gt;");
 }

@@ -38,7 +38,15 @@ stranger = client("secretsmanager", aws_access_key_id="HFKA" + "B" * 16, aws_sec
 create = lambda: outcome(secrets.create_secret, Name="db", SecretString="a")
 tag = lambda: outcome(secrets.tag_resource, SecretId="db", Tags=[{"Key": "a", "Value": "b"}])
 delete = lambda: outcome(secrets.delete_secret, SecretId="db", ForceDeleteWithoutRecovery=True)
+def unsupported(service, call):
+    try:
+        getattr(client(service), call)()
+    except botocore.exceptions.ClientError as error:
+        return error.response["Error"]["Code"] + ": " + error.response["Error"]["Message"].split(",")[0]
 print(json.dumps({
+    "unsupported": [unsupported(*call) for call in [("lambda", "list_functions"),
+        ("s3", "list_buckets"), ("ec2", "describe_vpcs"), ("sns", "list_topics"),
+        ("route53", "list_hosted_zones"), ("dynamodb", "list_tables"), ("sts", "get_session_token")]],
     "repeated": [create(), tag(), tag(), delete(), create(), delete()],
     "afterwards": outcome(secrets.describe_secret, SecretId="db"),
     "stranger": outcome(stranger.list_secrets),
@@ -66,7 +74,7 @@ describe("clients that work against AWS", function () {
     await whole[Symbol.asyncDispose]();
   });
 
-  it("boto3: repeats writes within a second, and assumes a role with empty lists", async function () {
+  it("boto3: repeats writes, assumes a role with empty lists, and learns what is not supported", async function () {
     const python = requireProgram(this, {
       places: ["/usr/bin/python3"],
       install: "apt-get install python3-boto3",
@@ -91,6 +99,15 @@ describe("clients that work against AWS", function () {
     const { stdout } = await run(python, ["-c", boto3Calls, ...words], { env });
 
     assert.deepEqual(JSON.parse(stdout), {
+      unsupported: [
+        "UnknownOperationException: lambda",
+        "InvalidAction: s3",
+        "InvalidAction: ec2",
+        "InvalidAction: sns",
+        "InvalidAction: route53",
+        "UnknownOperationException: dynamodb",
+        "InvalidAction: sts:GetSessionToken",
+      ].map((start) => `${start} is not supported by Holdfast`),
       repeated: Array(6).fill("ok"),
       afterwards: "ResourceNotFoundException",
       stranger: "UnrecognizedClientException",
