@@ -53,6 +53,7 @@ export const serviceDefaults = {
   Changes: { prefix: "holdfast", rate: "batchChange" },
   Keys: { prefix: "kms", rate: "cluster" },
   Cluster: { prefix: "holdfast", rate: "cluster" },
+  Reports: { prefix: "holdfast", rate: "cluster" },
   Backup: { prefix: "holdfast", rate: "cluster" },
   Regions: { prefix: "holdfast", rate: "cluster" },
   Rotation: { prefix: "holdfast", rate: "cluster" },
@@ -282,6 +283,13 @@ export const publicRows: {
   TransferLeadership: { kind: "write", on: "*", audit: ["nodeId"] },
   ListAuditHeads: { kind: "read", on: "*", audit: [] },
   ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
+
+  // Reports
+  SearchAudit: {
+    kind: "read",
+    on: "*",
+    audit: ["principal", "secret", "secretName", "action", "outcome", "since", "until"],
+  },
 
   // Backup
   CreateBackup: { kind: "read", on: "*", audit: [] },

@@ -8,6 +8,7 @@ import { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
 import { Dispatcher } from "../services/dispatch/dispatcher.ts";
+import { MemberQueries } from "../services/reports/member-queries.ts";
 import { startUpkeep, type NodeUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-change.ts";
 import type { ServiceParts } from "../services/parts.ts";
@@ -54,6 +55,7 @@ export interface Components {
   readonly closeKeys: () => Promise<void>;
   readonly services: ServiceParts;
   readonly dispatcher: Dispatcher;
+  readonly queries: MemberQueries;
   readonly backups: BackupService;
   readonly schedule: ScheduledBackups | undefined;
   readonly upkeep: NodeUpkeep;
@@ -179,6 +181,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     closeKeys,
     services,
     dispatcher,
+    queries: new MemberQueries(nodeId, audit.directory),
     ...backupsOf(context, { node, services }),
     regions,
     audit,
@@ -203,7 +206,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
   return running;
 }
 
-/** A request that a member sent to this node as its leader. */
+/** A request that a member sent to this node: a query, or a call for the leader. */
 function answerForwarded(
   configuration: Configuration,
   running: Components | undefined,
@@ -213,7 +216,7 @@ function answerForwarded(
   if (isEnrollment(request)) return enrollNode(configuration, running.services, request);
   return isSealProposal(request)
     ? answerSealProposal(running.node, request)
-    : running.dispatcher.serveForwarded(request);
+    : (running.queries.serve(request) ?? running.dispatcher.serveForwarded(request));
 }
 
 // The part of a node that rotates secrets while it leads, with what the log and the audit trail

@@ -25,6 +25,8 @@ import { members, type Configuration as Membership } from "../raft/configuration
 
 export interface NodeAudit extends NodeTrail {
   readonly gate: AuditGate;
+  /** Nothing when there is no trail. */
+  readonly directory: string | undefined;
   /** Called when something has moved on: tells what the node did by itself. Cheap. */
   poll(node: AuditedNode, keys: Pick<KeyringHolder, "status">): void;
   /** Told of what the node's operator asked for, and whether it was done. */
@@ -69,6 +71,7 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const gate = new AuditGate({ region, account, clock, entropy, trail: trail ?? nowhere });
   return {
     gate,
+    directory: trail && directoryOf(configuration),
     poll: (node, keys) => {
       const { role, term } = node.status();
       events.poll({ role, term, isOpen: keys.status().kind === "open", view: node.view });
@@ -112,13 +115,17 @@ const nowhere = {
   miss: () => undefined,
 };
 
+function directoryOf({ audit, dataDir }: Configuration): string {
+  return audit.directory ?? `${dataDir}-audit`;
+}
+
 async function openTrail(
   deps: NodeAuditDeps,
   home: ServiceEventParts & Pick<NodeAuditDeps, "clock">,
 ): Promise<AuditTrail> {
   const { configuration, log } = deps;
-  const { audit, dataDir } = configuration;
-  const directory = audit.directory ?? `${dataDir}-audit`;
+  const { audit } = configuration;
+  const directory = directoryOf(configuration);
   const mebibyte = 1_048_576;
   try {
     return await AuditTrail.open({

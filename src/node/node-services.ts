@@ -26,6 +26,7 @@ export function servicesOn({ configuration, clock, node, keys, trail }: ServedNo
   return {
     group: node,
     membership: node.membership,
+    sendToMember: node.sendTo.bind(node),
     keys,
     accessNotes: new AccessNotes(clock),
     trail,

@@ -4,7 +4,8 @@ import type { RegionIdentity } from "../base/arn.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import type { RegionMembership } from "../consensus/membership/region-membership.ts";
-import type { RaftGroup } from "../consensus/raft-group.ts";
+import type { NodeId } from "../base/ids.ts";
+import type { ForwardedAnswer, ForwardedRequest, RaftGroup } from "../consensus/raft-group.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
@@ -17,6 +18,8 @@ import type { FunctionRules } from "./function-address.ts";
 export interface ServiceParts {
   readonly group: RaftGroup;
   readonly membership: RegionMembership;
+  /** Sends a request to one member, which may be this node. Throws `RefusedError`. */
+  readonly sendToMember: (node: NodeId, request: ForwardedRequest) => Promise<ForwardedAnswer>;
   readonly keys: KeyringHolder;
   readonly accessNotes: AccessNotes;
   readonly trail: NodeTrail;

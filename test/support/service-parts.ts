@@ -1,4 +1,5 @@
 // What services in tests are given besides the node that they serve on.
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { builtInFunctionNames } from "../../src/rotation/function-at.ts";
 import type { SecretLimits } from "../../src/secrets/secret.ts";
 import { AccessNotes } from "../../src/services/access-notes.ts";
@@ -28,6 +29,7 @@ export function servicePartsOf(
   const view = () => withReadingAdministrator(group.view);
   return {
     ...own,
+    sendToMember: () => Promise.reject(refuseCall("timed_out", {})),
     accessNotes: new AccessNotes(clock),
     trail: new ToldTrail(),
     functionRules: { builtIn: builtInFunctionNames, plainOnLoopback: true, hosts: undefined },

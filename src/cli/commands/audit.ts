@@ -1,11 +1,17 @@
-// `holdfast audit`: reads the audit log files of any node, running or not.
-import { InvalidArgumentError, type Command } from "commander";
+// `holdfast audit`: searches a running region's audit logs, or reads the files of any node.
+import { InvalidArgumentError, Option, type Command } from "commander";
+import {
+  auditOutcomes,
+  eventLine,
+  type AuditFilter,
+  type SearchedEvent,
+} from "../../contract/audit-search.ts";
 import type { AuditHeadFact } from "../../contract/local/offline-order.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError, UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
-import { reply } from "../core/output.ts";
+import { printWarning, reply, showProgress, type Output } from "../core/output.ts";
 import { runOffline } from "../local/subprocess.ts";
 
 const logs = "/var/lib/holdfast/audit";
@@ -15,18 +21,23 @@ export const commands = [
   command(
     "audit search",
     "find records by principal, secret, action and time",
-    `${logs} --secret prod/db --action GetSecretValue`,
+    "--secret prod/db --action GetSecretValue",
+    `${logs} --outcome denied`,
   )
-    .argument(...pathsArgument)
+    .argument("[path...]", "audit directories or files; without any, all nodes of the region")
     .option("--principal <text>", "part of the caller's ARN or access key ID")
     .option("--secret <text>", "part of the secret's name or ARN")
+    .option("--secret-name <name>", "the secret's whole name")
     .option("--action <name>", "the operation, such as GetSecretValue")
+    .addOption(new Option("--outcome <outcome>", "how the request ended").choices(auditOutcomes))
     .option("--since <time>", "start time, such as 2026-01-31 or 2026-01-31T12:00:00Z", isoTime)
     .option("--until <time>", "end time, exclusive", isoTime)
     .option("--limit <count>", "show the newest this many", wholeNumber, 1_000)
-    .run((paths: string[], options: { limit: number }, self: Command) =>
-      runOffline(self, { kind: "search_audit", paths, ...options }),
-    ),
+    .run(async (paths: string[], options: SearchOptions, self: Command) => {
+      if (paths.length === 0) return searchRegion(options, self);
+      await runOffline(self, { kind: "search_audit", paths, ...options });
+      return undefined;
+    }),
 
   command("audit tail", "show the newest records", `${logs} --follow`)
     .argument(...pathsArgument)
@@ -56,6 +67,40 @@ export const commands = [
       }),
   ),
 ];
+
+interface SearchOptions extends AuditFilter {
+  readonly limit: number;
+}
+
+/** Prints what a search of files prints, but stops at the limit instead of counting the rest. */
+async function searchRegion({ limit, ...filter }: SearchOptions, self: Command): Promise<Output> {
+  using client = await connect(clientOptionsOf(self));
+  using progress = showProgress("Searching records", limit);
+  const [since, until] = [filter.since, filter.until].map((time) =>
+    time === undefined ? undefined : Math.max(0, Date.parse(time)),
+  );
+  const records: SearchedEvent[] = [];
+  let page: Awaited<ReturnType<typeof client.searchAudit>> | undefined;
+  do {
+    const maxResults = Math.max(1, Math.min(1_000, limit - records.length));
+    const nextToken = page?.nextToken;
+    page = await client.searchAudit({ ...filter, since, until, maxResults, nextToken });
+    records.push(...page.records.map(({ json = "" }) => JSON.parse(json) as SearchedEvent));
+    progress.update(records.length);
+  } while (page.nextToken !== undefined && records.length < limit);
+
+  const { missingNodes } = page;
+  for (const { message } of missingNodes) printWarning(`Incomplete result. ${message}`, self);
+  const shown = records.slice(0, limit).reverse();
+  const more = page.nextToken !== undefined;
+  const count = shown.length.toLocaleString("en-US");
+  const head = `Found  ${count}${more ? " (the limit; older records may match)" : ""}\n`;
+  return {
+    json: { found: shown.length, more, missingNodes, records: shown },
+    text: shown.length === 0 ? head : `${head}\n${shown.map(eventLine).join("\n")}`,
+    isFailure: missingNodes.length > 0,
+  };
+}
 
 function isoTime(text: string): string {
   const time = /^\d{4}-\d\d-\d\d(T.+)?$/.test(text) ? new Date(text) : undefined;

@@ -73,6 +73,19 @@ async function tryOnce(
   return answer;
 }
 
+/** One attempt at a given member. Throws `RefusedError` if it does not respond. */
+export async function sendToMember(
+  deps: ForwardDeps,
+  member: NodeId,
+  request: ForwardedRequest,
+): Promise<ForwardedAnswer> {
+  if (member === deps.self) return deps.answerHere({ ...request, from: member });
+  const link = deps.linkTo(member);
+  const remainingMs = request.deadlineMs - deps.monotonicMs();
+  if (link?.isUp !== true || remainingMs <= 0) throw refuseCall("timed_out", {});
+  return answerFrom(await ask(deps, link, { request, remainingMs }));
+}
+
 async function ask(
   deps: ForwardDeps,
   link: ForwardLink,

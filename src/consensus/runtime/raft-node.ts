@@ -22,7 +22,7 @@ import { AppliedListeners } from "./applier.ts";
 import { DataUpkeep } from "./data-upkeep.ts";
 import { RaftDriver } from "./driver.ts";
 import { endForGood, SelfWatch, walkedAtStart, type WatchedNode } from "./self-watch.ts";
-import { LeaderNews, forwardToLeader, type ForwardDeps } from "../peers/forward.ts";
+import { LeaderNews, forwardToLeader, sendToMember, type ForwardDeps } from "../peers/forward.ts";
 import type { CompactionLimits } from "./compaction.ts";
 import { encodeMessage, type PeerReport } from "../peers/peer-codec.ts";
 import { furthestFollower, MembershipEngine, resign } from "../membership/membership-engine.ts";
@@ -261,19 +261,24 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   }
 
   forward(request: ForwardedRequest): Promise<ForwardedAnswer> {
-    return forwardToLeader(
-      {
-        clusterId: this.#parts.storage.identity.clusterId,
-        self: this.#parts.storage.identity.nodeId,
-        answerHere: this.#parts.onForwarded,
-        leader: () => knownLeader(this.#driver.state),
-        isStopping: () => this.#isStopping,
-        linkTo: (peer) => this.#engine.links.get(peer),
-        monotonicMs: () => this.#parts.clock.monotonicMs(),
-        pause: (ms, tried) => this.#leaderNews.pause(ms, tried),
-      },
-      request,
-    );
+    return forwardToLeader(this.#forwardDeps(), request);
+  }
+
+  sendTo(member: NodeId, request: ForwardedRequest): Promise<ForwardedAnswer> {
+    return sendToMember(this.#forwardDeps(), member, request);
+  }
+
+  #forwardDeps(): ForwardDeps {
+    return {
+      clusterId: this.#parts.storage.identity.clusterId,
+      self: this.#parts.storage.identity.nodeId,
+      answerHere: this.#parts.onForwarded,
+      leader: () => knownLeader(this.#driver.state),
+      isStopping: () => this.#isStopping,
+      linkTo: (peer) => this.#engine.links.get(peer),
+      monotonicMs: () => this.#parts.clock.monotonicMs(),
+      pause: (ms, tried) => this.#leaderNews.pause(ms, tried),
+    };
   }
 
   /** Fails whatever waits for a quorum, now and from now on. For a node that is stopping. */

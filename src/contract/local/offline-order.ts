@@ -1,6 +1,7 @@
 // What the command line asks of the program that works on files while no node uses them. It travels
 // as JSON in one argument: the command line knows nothing of how data is kept, and that program
 // nothing of how commands are typed.
+import type { AuditFilter } from "../audit-search.ts";
 
 export type OfflineOrder =
   | VerifyBackupOrder
@@ -146,20 +147,11 @@ export interface AuditHeadFact {
   readonly hash: string;
 }
 
-export interface SearchAuditOrder {
+export interface SearchAuditOrder extends AuditFilter {
   readonly kind: "search_audit";
   readonly paths: readonly string[];
   /** The newest of those that match. */
   readonly limit: number;
-  /** A part of the ARN of who asked, or of the access key id. */
-  readonly principal?: string | undefined;
-  /** A part of the name or ARN of a secret, as it was asked for or found. */
-  readonly secret?: string | undefined;
-  /** An event's whole name, such as `GetSecretValue`. */
-  readonly action?: string | undefined;
-  /** ISO 8601; inclusive, and exclusive. */
-  readonly since?: string | undefined;
-  readonly until?: string | undefined;
 }
 
 /** Shows the newest records, and goes on with each that is written from then on. */

@@ -51,7 +51,7 @@ const requestsPerSecond = z.strictObject({
     "PutResourcePolicy, GetResourcePolicy, DeleteResourcePolicy and ValidateResourcePolicy.",
   ),
   cluster: rate("cluster").describe(
-    "Operations on members, regions, keys, rotation, audit heads and backups.",
+    "Operations on members, regions, keys, rotation, audit, usage and backups.",
   ),
   access: rate("access").describe("Operations on principals, policies, credentials and sessions."),
   watch: rate("watch").describe("New Watch streams."),

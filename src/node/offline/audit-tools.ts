@@ -5,6 +5,7 @@ import { join, basename, dirname, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { AuditEvent } from "../../audit/audit-event.ts";
 import { recordLines } from "../../audit/chain.ts";
+import { auditMatcher, eventLine, plainAction } from "../../contract/audit-search.ts";
 import type {
   SearchAuditOrder,
   FollowAuditOrder,
@@ -29,7 +30,7 @@ type FoundEvent = Readonly<Record<string, unknown>> & AuditEvent;
 
 /** The newest that match, of all nodes together, in the order of their time. */
 export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
-  const isWanted = conditionOf(order);
+  const isWanted = auditMatcher(order);
   const files = findTrails(order.paths).flatMap((trail) => trail.files);
   let found: readonly FoundEvent[] = [];
   let count = 0;
@@ -51,13 +52,8 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
       ...(left === 0 ? [] : [["older", "Older records not shown", left] as const]),
     ],
     lists: { records: found },
-    ...(found.length === 0 ? {} : { text: found.map(lineOf).join("\n") }),
+    ...(found.length === 0 ? {} : { text: found.map(eventLine).join("\n") }),
   };
-}
-
-/** Policies write an action with its service, and in any letter case. */
-function plainAction(action: string): string {
-  return action.slice(action.indexOf(":") + 1).toLowerCase();
 }
 
 function warnIfAbsent(action: string, present: ReadonlySet<string>): void {
@@ -88,46 +84,6 @@ function compare(one: string, other: string): number {
   return one < other ? -1 : 1;
 }
 
-function conditionOf(order: SearchAuditOrder): (event: AuditEvent) => boolean {
-  const { principal = "", secret, action, since = "", until = "~" } = order;
-  return (event) => {
-    const { eventTime, eventName, userIdentity } = event;
-    const { arn = "", accessKeyId = "" } = userIdentity;
-    return (
-      eventTime >= since &&
-      eventTime < until &&
-      (action === undefined || eventName.toLowerCase() === plainAction(action)) &&
-      (arn.includes(principal) || accessKeyId.includes(principal)) &&
-      (secret === undefined || secretsOf(event).some((name) => name.includes(secret)))
-    );
-  };
-}
-
-function secretsOf(event: AuditEvent): readonly string[] {
-  const { requestParameters, additionalEventData, resources = [] } = event;
-  const { secretId, name, secretIdList } = requestParameters ?? {};
-  const asked = [secretId, name, secretIdList, additionalEventData?.["SecretId"]].flat();
-  return [...asked.filter((id) => typeof id === "string"), ...resources.map(({ ARN }) => ARN)];
-}
-
-/** A record for people. */
-function lineOf(event: AuditEvent): string {
-  const { eventTime, eventName, sourceIPAddress, errorCode = "" } = event;
-  const { arn, type } = event.userIdentity;
-  const who = arn ?? type;
-  const { decisionId = "" } = event.additionalEventData ?? {};
-  const why = `${errorCode} ${String(decisionId)}`.trimEnd();
-  return [eventTime, eventName, who, secretsOf(event)[0] ?? "-", sourceIPAddress, why]
-    .map(printable)
-    .join("  ")
-    .trimEnd();
-}
-
-/** What callers wrote goes to a terminal. */
-function printable(text: string): string {
-  return text.replace(/[^\x20-\x7e]/g, "?");
-}
-
 const lookMs = 250;
 /** Read at a time: a trail may have grown by much while nobody looked. */
 const readBytes = 1_048_576;
@@ -149,7 +105,7 @@ export async function followAudit(
   const parent = process.ppid;
   await follow({ paths, limit, isEnded: () => isEnded || process.ppid !== parent }, (event) => {
     if (form === "yaml") void printOut(`---\n${yamlText(event)}`);
-    else void printOut(`${form === "json" ? JSON.stringify(event) : lineOf(event)}\n`);
+    else void printOut(`${form === "json" ? JSON.stringify(event) : eventLine(event)}\n`);
   });
 }
 

@@ -15,6 +15,7 @@ import * as keyLife from "../keys/key-life.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
 import * as rotateKey from "../keys/rotate-key.ts";
 import * as recoveryHold from "../recovery-hold.ts";
+import * as searchAudit from "../reports/search-audit.ts";
 import * as rotationHandlers from "../rotation/rotation-handlers.ts";
 import * as rotationRegistry from "../rotation/rotation-registry.ts";
 import * as rotation from "../rotation/rotation.ts";
@@ -45,6 +46,7 @@ const exported: Exports = {
   ...manageKeys,
   ...rotateKey,
   ...recoveryHold,
+  ...searchAudit,
   ...rotationHandlers,
   ...rotationRegistry,
   ...rotation,

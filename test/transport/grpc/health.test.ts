@@ -13,6 +13,7 @@ const services = [
   "holdfast.v1.Keys",
   "holdfast.v1.Cluster",
   "holdfast.v1.Regions",
+  "holdfast.v1.Reports",
   "holdfast.v1.Rotation",
   "holdfast.v1.Backup",
   "holdfast.v1.Changes",

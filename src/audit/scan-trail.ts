@@ -1,0 +1,229 @@
+// Searches one node's audit files backwards, a chunk at a time, so that memory is constant and
+// other requests run between two reads. Files are in the order of time unless the clock was set
+// back, so a time range is found by bisection.
+import { open, readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { auditMatcher, plainAction, type AuditFilter } from "../contract/audit-search.ts";
+import type { AuditEvent } from "./audit-event.ts";
+import { recordLines } from "./chain.ts";
+import { filesOfNode, parseTrailFileName, trailFileName } from "./trail-files.ts";
+
+/** What is left to scan: the first `offset` bytes of a file, and all earlier files. */
+export type TrailCursor = readonly [file: number, offset: number];
+
+export interface TrailScan {
+  readonly filter: AuditFilter;
+  /** Absent: the end of the log. */
+  readonly from?: TrailCursor | undefined;
+  readonly maxRecords: number;
+  readonly maxScannedBytes: number;
+  readonly maxMs: number;
+}
+
+export interface FoundLine {
+  readonly time: string;
+  readonly text: string;
+  /** A scan from here finds this record first. */
+  readonly cursor: TrailCursor;
+}
+
+export interface ScannedTrail {
+  /** Newest first. */
+  readonly found: readonly FoundLine[];
+  /** Absent if the scan is complete. No record that is left is newer than `time`. */
+  readonly rest?:
+    | { readonly cursor: TrailCursor; readonly time: string; readonly why: "full" | "bound" }
+    | undefined;
+}
+
+/** The records of one page, and so the longest record that can be found. */
+export const maxPageBytes = 1_048_576;
+/** About a millisecond of parsing. */
+const chunkBytes = 131_072;
+/** A record is found although it is this far out of order. */
+const disorderMs = 5_000;
+const newline = 0x0a;
+
+/** Rejects if the directory or a file cannot be read. */
+export async function scanTrail(
+  directory: string,
+  nodeId: string,
+  scan: TrailScan,
+): Promise<ScannedTrail> {
+  const { filter, maxScannedBytes, maxMs } = scan;
+  const deadline = performance.now() + maxMs;
+  const files = new TrailFiles(directory, nodeId, await readdir(directory));
+  const page = new Page(scan);
+  const oldest = shifted(filter.since, -disorderMs) ?? "";
+  let cursor = scan.from ?? (await files.seek(shifted(filter.until, disorderMs)));
+  let time = "~";
+  for (let scanned = 0; ;) {
+    const chunk = await files.chunkBefore(cursor);
+    if (chunk === undefined) return { found: page.found };
+    for (const line of newestFirst(chunk)) {
+      ({ time } = line);
+      if (time < oldest) return { found: page.found };
+      if (page.offer(line) === "full") {
+        return { found: page.found, rest: { cursor: line.cursor, time, why: "full" } };
+      }
+    }
+    cursor = chunk.start;
+    scanned += chunk.readBytes;
+    if (scanned >= maxScannedBytes || performance.now() >= deadline) {
+      return { found: page.found, rest: { cursor, time, why: "bound" } };
+    }
+  }
+}
+
+function newestFirst({ bytes, start: [file, start] }: Chunk): readonly FoundLine[] {
+  const lines: FoundLine[] = [];
+  for (const { text, end, isEnded } of recordLines(bytes)) {
+    const time = isEnded ? timeOf(text) : undefined;
+    if (time !== undefined) lines.push({ time, text, cursor: [file, start + end] });
+  }
+  return lines.reverse();
+}
+
+function shifted(time: string | undefined, ms: number): string | undefined {
+  if (time === undefined) return undefined;
+  // After the year 9999 the text no longer sorts by time.
+  const result = new Date(Date.parse(time) + ms).toISOString();
+  return result.startsWith("+") ? time : result;
+}
+
+function timeOf(line: string): string | undefined {
+  return /^\{"eventVersion":"1","eventTime":"([\d:.TZ-]{24})"/.exec(line)?.[1];
+}
+
+class Page {
+  readonly found: FoundLine[] = [];
+  readonly #maxRecords: number;
+  readonly #matches: (event: AuditEvent) => boolean;
+  /** What the line of a matching record contains. Most lines then need no parsing. */
+  readonly #needles: readonly string[];
+  readonly #action: string | undefined;
+  #bytes = 0;
+
+  constructor({ filter, maxRecords }: TrailScan) {
+    const { principal, secret, secretName, action, outcome = "success" } = filter;
+    this.#maxRecords = maxRecords;
+    this.#matches = auditMatcher(filter);
+    this.#action = action && plainAction(action);
+    this.#needles = [principal, secret, secretName, outcome === "success" ? undefined : "errorCode"]
+      .filter((text) => text !== undefined)
+      .map((text) => JSON.stringify(text).slice(1, -1));
+  }
+
+  /** Keeps the line if it matches. `full`: it matches, and belongs to the next page. */
+  offer(line: FoundLine): "full" | undefined {
+    if (!this.#isMatch(line.text)) return undefined;
+    this.#bytes += Buffer.byteLength(line.text);
+    if (this.found.length === this.#maxRecords || this.#bytes > maxPageBytes) return "full";
+    this.found.push(line);
+    return undefined;
+  }
+
+  #isMatch(text: string): boolean {
+    if (!this.#needles.every((needle) => text.includes(needle))) return false;
+    if (this.#action !== undefined) {
+      const name = /"eventName":"(\w*)"/.exec(text)?.[1];
+      if (name?.toLowerCase() !== this.#action) return false;
+    }
+    try {
+      return this.#matches(JSON.parse(text) as AuditEvent);
+    } catch {
+      // A damaged record is for `audit verify` to report.
+      return false;
+    }
+  }
+}
+
+interface Chunk {
+  /** Begins with a whole line. */
+  readonly bytes: Buffer;
+  readonly start: TrailCursor;
+  readonly readBytes: number;
+}
+
+/** Retention may delete a file at any time. It then reads as empty. */
+class TrailFiles {
+  readonly #directory: string;
+  readonly #nodeId: string;
+  /** Ascending. */
+  readonly #numbers: readonly number[];
+  readonly #buffer = Buffer.allocUnsafe(chunkBytes);
+
+  constructor(directory: string, nodeId: string, names: readonly string[]) {
+    this.#directory = directory;
+    this.#nodeId = nodeId;
+    this.#numbers = filesOfNode(nodeId, names).map((name) => parseTrailFileName(name)?.number ?? 0);
+  }
+
+  /** A cursor behind every record that is older than `time`, and not far behind. */
+  async seek(time: string | undefined): Promise<TrailCursor> {
+    if (time === undefined) return this.#endOf(this.#numbers.at(-1) ?? 0);
+    const isNewer = async (file: number, offset: number): Promise<boolean> => {
+      const lines = [...recordLines(await this.#read(file, offset, this.#buffer))];
+      return (lines.map(({ text }) => timeOf(text)).find(Boolean) ?? "") >= time;
+    };
+    const older = await bisect(this.#numbers.length, (at) => isNewer(this.#numbers[at] ?? 0, 0));
+    const [file, size] = await this.#endOf(this.#numbers[older - 1] ?? 0);
+    const chunks = await bisect(Math.ceil(size / chunkBytes), (at) =>
+      isNewer(file, at * chunkBytes),
+    );
+    return [file, Math.min(size, (chunks + 1) * chunkBytes)];
+  }
+
+  /** Nothing at the start of the log. The bytes are valid until the next call. */
+  async chunkBefore(cursor: TrailCursor): Promise<Chunk | undefined> {
+    const earlier = this.#numbers.findLast((number) => number < cursor[0]);
+    if (cursor[1] > 0) {
+      const chunk = await this.#linesBefore(cursor, this.#buffer);
+      if (chunk.bytes.length > 0) return chunk;
+      return this.#linesBefore(cursor, Buffer.allocUnsafe(maxPageBytes));
+    }
+    return earlier === undefined ? undefined : this.chunkBefore(await this.#endOf(earlier));
+  }
+
+  async #linesBefore([file, end]: TrailCursor, buffer: Buffer): Promise<Chunk> {
+    const from = Math.max(0, end - buffer.length);
+    const read = await this.#read(file, from, buffer.subarray(0, end - from));
+    const bytes = read.subarray(from === 0 ? 0 : read.indexOf(newline) + 1 || read.length);
+    const start = bytes.length === 0 ? from : from + read.length - bytes.length;
+    return { bytes, start: [file, start], readBytes: end - from };
+  }
+
+  async #endOf(file: number): Promise<TrailCursor> {
+    return [file, (await stat(this.#pathOf(file)).catch(ignoreMissing))?.size ?? 0];
+  }
+
+  async #read(file: number, offset: number, buffer: Buffer): Promise<Buffer> {
+    const handle = await open(this.#pathOf(file)).catch(ignoreMissing);
+    try {
+      const result = await handle?.read(buffer, 0, buffer.length, offset);
+      return buffer.subarray(0, result?.bytesRead ?? 0);
+    } finally {
+      await handle?.close();
+    }
+  }
+
+  #pathOf(number: number): string {
+    return join(this.#directory, trailFileName({ nodeId: this.#nodeId, number }));
+  }
+}
+
+function ignoreMissing(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+  throw error;
+}
+
+/** The first index below `count` from which `holds` is true, or `count`. */
+async function bisect(count: number, holds: (index: number) => Promise<boolean>): Promise<number> {
+  let [low, high] = [0, count];
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    if (await holds(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

@@ -1,0 +1,110 @@
+// What the filters of an audit search mean, and how a record is summarized. The search of files and
+// the search of a region share it, so that they find and print the same.
+
+/** The fields of a record that a search reads. */
+export interface SearchedEvent {
+  readonly eventTime: string;
+  readonly eventName: string;
+  readonly sourceIPAddress: string;
+  readonly userIdentity: {
+    readonly type: string;
+    readonly arn?: string | undefined;
+    readonly accessKeyId?: string | undefined;
+  };
+  readonly requestParameters: Readonly<Record<string, unknown>> | null;
+  readonly additionalEventData?: Readonly<Record<string, unknown>> | undefined;
+  readonly errorCode?: string | undefined;
+  readonly resources?: readonly { readonly ARN: string }[] | undefined;
+}
+
+export const auditOutcomes = ["success", "denied", "error"] as const;
+export type AuditOutcome = (typeof auditOutcomes)[number];
+
+/** As in SearchAuditRequest, with times in ISO 8601. */
+export interface AuditFilter {
+  readonly principal?: string | undefined;
+  readonly secret?: string | undefined;
+  readonly secretName?: string | undefined;
+  readonly action?: string | undefined;
+  readonly outcome?: AuditOutcome | undefined;
+  readonly since?: string | undefined;
+  readonly until?: string | undefined;
+}
+
+export function auditMatcher(filter: AuditFilter): (event: SearchedEvent) => boolean {
+  const { principal = "", secret, secretName, action, outcome, since = "", until = "~" } = filter;
+  const conditions: readonly ((event: SearchedEvent) => boolean)[] = [
+    ({ eventTime }) => eventTime >= since && eventTime < until,
+    ({ eventName }) => action === undefined || eventName.toLowerCase() === plainAction(action),
+    ({ userIdentity: { arn = "", accessKeyId = "" } }) =>
+      arn.includes(principal) || accessKeyId.includes(principal),
+    (event) => outcome === undefined || outcomeOf(event) === outcome,
+    (event) => secret === undefined || secretsOf(event).some((id) => id.includes(secret)),
+    (event) => secretName === undefined || secretsOf(event).map(secretNameIn).includes(secretName),
+  ];
+  return (event) => conditions.every((holds) => holds(event));
+}
+
+/** Policies write an action with its service, and in any letter case. */
+export function plainAction(action: string): string {
+  return action.slice(action.indexOf(":") + 1).toLowerCase();
+}
+
+/** The name in a secret's ARN. Any other string is unchanged. */
+export function secretNameIn(secretId: string): string {
+  return (
+    /^arn:aws:secretsmanager:.*?:secret:(.+?)(-[A-Za-z0-9]{6})?$/.exec(secretId)?.[1] ?? secretId
+  );
+}
+
+function secretsOf(event: SearchedEvent): readonly string[] {
+  const { requestParameters, additionalEventData, resources = [] } = event;
+  const { secretId, name, secretIdList } = requestParameters ?? {};
+  const named = [secretId, name, secretIdList, additionalEventData?.["SecretId"]].flat();
+  return [...named.filter((id) => typeof id === "string"), ...resources.map(({ ARN }) => ARN)];
+}
+
+/** The exceptions of failed authentication and authorization. */
+const denial =
+  /^(AccessDenied|UnrecognizedClient|MissingAuthentication|ExpiredToken|(Invalid|Incomplete)Signature)/;
+
+function outcomeOf({ errorCode, additionalEventData }: SearchedEvent): AuditOutcome {
+  if (errorCode === undefined) return "success";
+  const isDenial = additionalEventData?.["decisionId"] !== undefined || denial.test(errorCode);
+  return isDenial ? "denied" : "error";
+}
+
+export interface EventSummary {
+  readonly eventName: string;
+  readonly principal: string;
+  readonly secret: string | undefined;
+  readonly sourceAddress: string;
+  readonly outcome: AuditOutcome;
+  readonly errorCode: string | undefined;
+  readonly decisionId: string | undefined;
+}
+
+export function summarizeEvent(event: SearchedEvent): EventSummary {
+  const { eventName, userIdentity, sourceIPAddress, errorCode } = event;
+  const decisionId = event.additionalEventData?.["decisionId"];
+  return {
+    eventName,
+    principal: userIdentity.arn ?? userIdentity.type,
+    secret: secretsOf(event)[0],
+    sourceAddress: sourceIPAddress,
+    outcome: outcomeOf(event),
+    errorCode,
+    decisionId: typeof decisionId === "string" ? decisionId : undefined,
+  };
+}
+
+/** One line for a terminal, in printable ASCII. */
+export function eventLine(event: SearchedEvent): string {
+  const summary = summarizeEvent(event);
+  const { eventName, principal, secret = "-", errorCode = "", decisionId = "" } = summary;
+  const why = `${errorCode} ${decisionId}`.trimEnd();
+  return [event.eventTime, eventName, principal, secret, summary.sourceAddress, why]
+    .map((text) => text.replace(/[^\x20-\x7e]/g, "?"))
+    .join("  ")
+    .trimEnd();
+}

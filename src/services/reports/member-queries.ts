@@ -1,0 +1,110 @@
+// Queries for what only one node has. They travel as JSON over the peer connection, which admits
+// only members. The node that serves the caller has authorized and audited the request.
+import { scanTrail, type ScannedTrail, type TrailScan } from "../../audit/scan-trail.ts";
+import { textOf, utf8 } from "../../base/bytes.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { ForwardedAnswer, ReceivedRequest } from "../../consensus/raft-group.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { OperationCall } from "../operation-call.ts";
+
+interface Queries {
+  readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };
+}
+
+const explanations = {
+  unreachable: 'did not respond: check it with "holdfast status"',
+  unsupported: "runs a release that cannot serve this report: upgrade it",
+  busy: "is running too many searches: retry",
+  disabled: "keeps no audit log: set audit.enabled",
+  unreadable: "cannot read its audit files: check its disk and audit.directory",
+} as const;
+
+export type MissingReason = keyof typeof explanations;
+
+export interface MissingNode {
+  readonly nodeId: string;
+  readonly reason: MissingReason;
+  readonly message: string;
+}
+
+export function missingNode(nodeId: string, reason: MissingReason): MissingNode {
+  return { nodeId, reason, message: `Node ${nodeId} ${explanations[reason]}` };
+}
+
+export function memberIds({ parts }: OperationCall): readonly NodeId[] {
+  return parts.membership
+    .members()
+    .members.map(({ nodeId }) => nodeId)
+    .sort();
+}
+
+const maxWaitMs = 4_000;
+
+/** How long a member may take. The rest of the caller's time is for a response without it. */
+export function memberWaitMs({ parts, caller }: OperationCall): number {
+  return Math.min(maxWaitMs, 0.75 * (caller.deadlineMs - parts.clock.monotonicMs()));
+}
+
+/** The result, or why there is none. `node` may be this node. */
+export async function queryMember<Name extends keyof Queries>(
+  call: OperationCall,
+  node: NodeId,
+  operation: Name,
+  query: Queries[Name]["query"],
+): Promise<Queries[Name]["result"] | MissingReason> {
+  const { parts, caller } = call;
+  try {
+    const response = await parts.sendToMember(node, {
+      operation,
+      body: utf8(JSON.stringify(query)),
+      principal: new Uint8Array(),
+      requestId: caller.requestId,
+      deadlineMs: parts.clock.monotonicMs() + memberWaitMs(call),
+      signal: caller.signal,
+    });
+    if (response.ok) return JSON.parse(textOf(response.body) ?? "") as Queries[Name]["result"];
+    return response.refusal.code === "unknown_operation" ? "unsupported" : "unreachable";
+  } catch (error) {
+    if (error instanceof RefusedError) return "unreachable";
+    throw error;
+  }
+}
+
+/** Each holds a chunk and a page in memory. */
+const maxScans = 8;
+
+/** This node's side of the queries. */
+export class MemberQueries {
+  readonly #nodeId: string;
+  readonly #auditDirectory: string | undefined;
+  #scans = 0;
+
+  constructor(nodeId: string, auditDirectory: string | undefined) {
+    this.#nodeId = nodeId;
+    this.#auditDirectory = auditDirectory;
+  }
+
+  /** Nothing if the request is not a query. */
+  serve({ operation, body }: ReceivedRequest): Promise<ForwardedAnswer> | undefined {
+    if (operation !== "ScanAudit") return undefined;
+    return this.#scan(JSON.parse(textOf(body) ?? "") as TrailScan).then(responseOf);
+  }
+
+  async #scan(scan: TrailScan): Promise<ScannedTrail | MissingReason> {
+    if (this.#auditDirectory === undefined) return "disabled";
+    if (this.#scans === maxScans) return "busy";
+    this.#scans += 1;
+    try {
+      return await scanTrail(this.#auditDirectory, this.#nodeId, scan);
+    } catch (error) {
+      if (error instanceof Error && "syscall" in error) return "unreadable";
+      throw error;
+    } finally {
+      this.#scans -= 1;
+    }
+  }
+}
+
+function responseOf(result: unknown): ForwardedAnswer {
+  return { ok: true, body: utf8(JSON.stringify(result)) };
+}

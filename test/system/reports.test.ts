@@ -1,0 +1,70 @@
+// Audit search and usage on three real nodes.
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "mocha";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { runHoldfast } from "../cli/run-holdfast.ts";
+import { TestRegion } from "./test-region.ts";
+
+describe("reports of a region", function () {
+  this.timeout(180_000);
+  let region: TestRegion;
+  let clients: readonly HoldfastClient[] = [];
+  const holdfast = (...args: string[]) => runHoldfast(args, { environment: region.environment });
+
+  before(async () => {
+    region = await TestRegion.open();
+    const token = region.environment["HOLDFAST_TOKEN"] ?? "";
+    const { ca } = region;
+    clients = region
+      .nodes()
+      .map(({ grpc }) => new HoldfastClient({ endpoints: [grpc], ca, token }));
+    const tags = [{ key: "team", value: "payments" }];
+    await clients[0]?.createSecret({ name: "db", secretString: "hunter2", tags });
+    for (const client of [...clients, ...clients]) await client.getSecretValue({ secretId: "db" });
+  });
+
+  after(async () => {
+    for (const client of clients) client.close();
+    await region[Symbol.asyncDispose]();
+  });
+
+  it("finds the reads of all nodes, on pages that different nodes serve", async () => {
+    const request = { secretName: "db", action: "GetSecretValue", maxResults: 4 };
+    const first = await clients[0]?.searchAudit(request);
+    const second = await clients[1]?.searchAudit({ ...request, nextToken: first?.nextToken });
+
+    const ids = region.nodes().map(({ id }) => id);
+    assert.deepEqual(
+      [first, second].flatMap((page) => page?.records.map(({ nodeId }) => nodeId)),
+      [...ids, ...ids].reverse(),
+    );
+    assert.deepEqual([second?.nextToken, second?.missingNodes], [undefined, []]);
+    const own = await clients[2]?.searchAudit({ action: "SearchAudit", maxResults: 1 });
+    assert.match(own?.records[0]?.json ?? "", /"secretName":"db"/);
+  });
+
+  it("prints what a search of the files prints", async () => {
+    const search = ["audit", "search", "--secret", "db", "--outcome", "success"];
+    const folders = region.nodes().map(({ dataDir }) => `${dataDir}-audit`);
+
+    const online = await holdfast(...search);
+
+    assert.match(online.stdout, /^Found {2}7\n\n\S+ {2}CreateSecret /);
+    assert.deepEqual(online, await holdfast(...search, ...folders));
+  });
+
+  it("names a node that is down, and returns the records of the others", async () => {
+    const down = region.nodes()[2]?.id ?? "";
+    await region.fleet.stop({ kind: "node", nodeId: down });
+
+    const { stdout, stderr, exitCode } = await holdfast(
+      "audit",
+      "search",
+      "--action=GetSecretValue",
+    );
+
+    assert.match(stdout, /^Found {2}4\n/);
+    assert.match(stderr, new RegExp(`Incomplete result. Node ${down} did not respond`));
+    assert.equal(exitCode, 1);
+  });
+});
