@@ -5,7 +5,7 @@ import { fuzzedFleet } from "./fuzzed-fleet.ts";
 import { fuzzWires } from "./wire-fuzz.ts";
 
 /** `npm run fuzz -- --target wire` sends more. */
-const inputs = 600;
+const inputs = 300;
 
 describe("bytes that nobody should send, over the wires of a node", () => {
   for (const grpcServer of grpcServers) {

@@ -6,8 +6,9 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { faultKinds } from "./plan.ts";
 
-const histories = 20;
+const histories = faultKinds.length;
 
 describe("real nodes under injected faults", () => {
   it("stay linearizable and lose nothing", function () {

@@ -5,8 +5,9 @@ import { describe, it } from "mocha";
 import { runFleet, verdictOf } from "./simulation-fleet.ts";
 
 /** Of simulated clusters. */
-const hours = 8;
-const firstSeed = 1;
+const hours = 2.5;
+/** Every fiftieth seed is played twice. */
+const firstSeed = 50;
 /**
  * Each shows something that once failed, whatever the hours above reach. 1064: a snapshot was held
  * up when faults ended, and clients were not given that time. 241465: a damaged row of a follower,

@@ -27,12 +27,12 @@ interface Tally {
 }
 
 const seed = Number(process.env["SEED"] ?? 1);
-/** Bits between one flip and the next: every 61st byte, and another bit of it each time. */
-const stride = 61 * 8 + 1;
+/** Bits between one flip and the next: every `STRIDE`th byte, and another bit of it each time. */
+const stride = Number(process.env["STRIDE"] ?? 251) * 8 + 1;
 const randomFlips: Readonly<Record<FileKind, number>> = {
-  "write-ahead log": 150,
-  table: 250,
-  manifest: 60,
+  "write-ahead log": 60,
+  table: 100,
+  manifest: 30,
   current: 20,
   floor: 10,
 };

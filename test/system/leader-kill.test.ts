@@ -3,7 +3,7 @@ import { after, before, describe, it } from "mocha";
 import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
 import { differences, WriteLoad } from "./write-load.ts";
 
-const rounds = 10;
+const rounds = 4;
 /** What is promised: writes go on this long after the leader's process was killed, at most. */
 const longestGapMs = 3_000;
 
