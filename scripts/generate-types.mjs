@@ -1,8 +1,8 @@
 // Makes src/generated/ from proto/. The build runs it when a .proto file has changed.
 //
-//   src/generated/public/               types of the raw messages, for grpc-js (proto-loader)
 //   src/generated/public-contract.ts    the messages as our code reads them, and their shapes
 //   src/generated/call-fields.ts        each RPC's service, fields and limits, for src/contract
+//   src/generated/public-descriptor.ts  messages and services as protobufjs JSON
 //   src/generated/internal.{js,d.ts}    codecs of what only nodes read (protobufjs, static)
 //   src/generated/record-types.ts       what the region's tables hold, as our code reads it
 //   src/generated/record-shapes.ts      how that is converted for the codecs
@@ -43,22 +43,10 @@ if (statusProtos.length > 0) generateCodecs("rpc-status", statusProtos, ["-r", "
 if (recordProtos.length > 0) generateRecords();
 
 function generatePublic() {
-  // Written elsewhere and moved into place: a compiler that runs meanwhile sees whole files only.
-  const fresh = freshFolder();
-  runTool("@grpc/proto-loader/build/bin/proto-loader-gen-types.js", [
-    // The options of loading at run time are those of src/contract/public-services.ts.
-    ...["--importFileExtension=.js", "--longs=String", "--enums=String", "--bytes=Buffer"],
-    ...["--oneofs", "--grpcLib=@grpc/grpc-js", "--includeDirs=proto", `--outDir=${fresh}`],
-    // A file without a service would only add an empty package that the compiler complains of.
-    ...publicProtos.filter((file) =>
-      /^service /m.test(readFileSync(join(root, "proto", file), "utf8")),
-    ),
-  ]);
-  rmSync(join(generated, "public"), { recursive: true, force: true });
-  renameSync(fresh, join(generated, "public"));
-  const { contract, fields } = contractSources(join(root, "proto"), publicProtos);
+  const { contract, fields, descriptor } = contractSources(join(root, "proto"), publicProtos);
   replace(join(generated, "public-contract.ts"), contract);
   replace(join(generated, "call-fields.ts"), fields);
+  replace(join(generated, "public-descriptor.ts"), descriptor);
 }
 
 function generateRecords() {

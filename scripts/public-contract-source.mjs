@@ -50,7 +50,16 @@ export function contractSources(includeFolder, files) {
     methodsSource(served),
     shapesSource(plain, roleOf),
   ].join("\n");
-  return { contract, fields: callFieldsSource(served) };
+  return { contract, fields: callFieldsSource(served), descriptor: descriptorSource(space) };
+}
+
+/** As text, which parses faster than an object literal. @param {protobuf.Namespace} space */
+function descriptorSource(space) {
+  const google = space.root.lookup("google")?.toJSON() ?? {};
+  const text = JSON.stringify({ google, members: space.toJSON().nested });
+  return `// Made from proto/holdfast/v1 by scripts/generate-types.mjs. Do not edit: edit the .proto.
+export const publicDescriptor: string = ${JSON.stringify(text)};
+`;
 }
 
 /**

@@ -1,7 +1,7 @@
 // The agent's TOML configuration: the keys of AWS's agent, nested or flat, and our additions.
 import { dirname, resolve } from "node:path";
 import { parse, TomlError } from "smol-toml";
-import { z } from "zod";
+import * as z from "zod";
 import { readSetting, SettingsError } from "../client/environment.ts";
 
 export const roleArnPattern = /^arn:[\w-]+:iam::\d{12}:role\/[\w+=,.@/-]+$/;

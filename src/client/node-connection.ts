@@ -10,10 +10,10 @@ import {
   type Metadata,
   type ServiceError,
 } from "@grpc/grpc-js";
-import type { ServiceDefinition } from "@grpc/proto-loader";
 import type { Clock } from "../base/clock.ts";
 import type { Message } from "../base/message-shape.ts";
 import { serverNameOf } from "../base/host-and-port.ts";
+import type { PublicMethod } from "../contract/public-services.ts";
 import { placeOf } from "./endpoints.ts";
 
 export interface Trust {
@@ -22,7 +22,7 @@ export interface Trust {
 }
 
 export interface EncodedCall {
-  readonly definition: ServiceDefinition[string];
+  readonly definition: PublicMethod;
   readonly request: Message;
   readonly metadata: Metadata;
 }

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { chmodSync, lstatSync, mkdirSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { dirname } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { ConfigurationError } from "../base/configuration-error.ts";
 import { longestOrder, type NodeAnswer, type NodeOrder } from "../contract/local/node-order.ts";
 import { shareLimits } from "../crypto/key-shares.ts";

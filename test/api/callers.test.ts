@@ -9,7 +9,7 @@ import { after, before, describe, it } from "mocha";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { nodeSocketOf } from "../../src/contract/local/node-order.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { rotationFunctionService } from "../../src/contract/public-services.ts";
+import { publicService } from "../../src/contract/public-services.ts";
 import { askNode } from "../../src/cli/local/operator-socket.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { mintAccessKey, mintToken } from "../../src/crypto/credential-text.ts";
@@ -115,7 +115,7 @@ describe("callers of a real node", function () {
     // Teams serve that one, and nodes call it.
     assert.deepEqual(new Set(services), new Set([...served, "RotationFunction"]));
     assert.deepEqual([...methods.keys()].sort(), Object.keys(requests).sort());
-    const ofTeams = Object.keys(rotationFunctionService());
+    const ofTeams = Object.keys(publicService("RotationFunction"));
     assert.deepEqual(namesAfter("rpc").toSorted(), [...methods.keys(), ...ofTeams].sort());
   });
 

@@ -6,7 +6,7 @@ import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { Server, ServerCredentials, status, type sendUnaryData } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { rotationFunctionService } from "../../src/contract/public-services.ts";
+import { publicService } from "../../src/contract/public-services.ts";
 import { invokeGrpc } from "../../src/rotation/external/grpc-function.ts";
 import { functionAt } from "../../src/rotation/function-at.ts";
 import { token, type ServiceNode } from "../services/service-node.ts";
@@ -201,7 +201,7 @@ describe("a rotation function over gRPC", () => {
     shown = ServerCredentials.createInsecure(),
   ): Promise<string> {
     const server = new Server();
-    server.addService(rotationFunctionService(), {
+    server.addService(publicService("RotationFunction"), {
       Rotate: (
         { request }: { readonly request: Readonly<Record<string, string>> },
         answered: sendUnaryData<object>,

@@ -1,7 +1,7 @@
 // The client's address: through trusted proxies, grouped into networks for limits, and as recorded.
 import type { IncomingMessage } from "node:http";
 import { isIP, isIPv6 } from "node:net";
-import { z } from "zod";
+import * as z from "zod";
 import { isInRange, parseAddressRange, type AddressRange } from "../../access/policy-address.ts";
 import type { Origin } from "../../services/authorization/caller.ts";
 

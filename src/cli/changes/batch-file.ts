@@ -1,6 +1,6 @@
 // `holdfast apply`: a batch from a YAML or JSON file. No error quotes the file, which has values.
 import type { Command } from "commander";
-import { z } from "zod";
+import * as z from "zod";
 import { lineOfField, parseYaml } from "../../base/structured-text.ts";
 import { TextError } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";

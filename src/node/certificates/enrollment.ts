@@ -8,7 +8,7 @@
 // Any member takes the request and forwards it to the leader.
 import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { z } from "zod";
+import * as z from "zod";
 import { hasSameBytes, hex, textOf, utf8 } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { SealKind } from "../../contract/local/node-order.ts";

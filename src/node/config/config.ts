@@ -2,7 +2,7 @@
 // trust, or refused in one sentence that names the file and the field.
 import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { clusterId, nodeId } from "../../base/ids.ts";
 import { privateFileFault } from "../../base/private-file.ts";

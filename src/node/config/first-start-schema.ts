@@ -2,7 +2,7 @@
 // roles, and keys. It is checked as a whole: a region that could take up only half of it would
 // never begin.
 import { entityNamePattern } from "../../contract/limits.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";

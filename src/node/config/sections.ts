@@ -1,6 +1,6 @@
 // The schemas of the configuration file's sections, and the settings derived from them.
 import { createHash } from "node:crypto";
-import { z } from "zod";
+import * as z from "zod";
 import type { RateGroup } from "../../contract/errors/requests.ts";
 import { defaultRegionSecretLimit, defaultSecretLimits } from "../../secrets/limits.ts";
 import type { ServiceLimits } from "../../services/parts.ts";

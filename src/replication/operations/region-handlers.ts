@@ -1,5 +1,5 @@
 // The operations on regions: peering, status and comparison, and the table of all region handlers.
-import { z } from "zod";
+import * as z from "zod";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";

@@ -3,7 +3,7 @@ import { Client, credentials, status, type ServiceError, type StatusObject } fro
 import type { LookupAddress } from "node:dns";
 import { checkServerIdentity, rootCertificates } from "node:tls";
 import { assert } from "../../base/assert.ts";
-import { rotationFunctionService } from "../../contract/public-services.ts";
+import { publicService } from "../../contract/public-services.ts";
 import { serverNameOf } from "../../base/host-and-port.ts";
 import type { FunctionAddress } from "../../services/function-address.ts";
 import { RotationError, type RotationFailure } from "../functions/rotation-function.ts";
@@ -73,7 +73,7 @@ function clientOf(target: string, { host, port, isPlain, authorities }: GrpcPlac
 }
 
 function rotate(client: Client, step: StepName, call: TokenCall): Promise<void> {
-  const method = rotationFunctionService()["Rotate"];
+  const method = publicService("RotationFunction")["Rotate"];
   assert(method !== undefined, "proto/ has the service that teams implement");
   const request = {
     step,

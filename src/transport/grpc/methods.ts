@@ -3,12 +3,17 @@
 // Requests are checked before they are decoded: protobufjs accepts a truncated string as a shorter
 // one and replaces invalid UTF-8, so the value stored would not be the value sent.
 import { isUtf8 } from "node:buffer";
-import type { MethodDefinition, ServiceDefinition } from "@grpc/grpc-js";
-import { join } from "node:path";
-import protobuf from "protobufjs";
+import protobuf from "protobufjs/light.js";
 import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
-import { publicPackage, publicService } from "../../contract/public-services.ts";
-import { packageFolder } from "../../base/package-folder.ts";
+import {
+  descriptorOf,
+  fieldsOfMessage,
+  publicService,
+  type FieldDescriptor,
+  type PublicMethod,
+  type PublicService,
+} from "../../contract/public-services.ts";
+import { once } from "../../base/once.ts";
 import { encodeAs } from "../../storage/codecs/internal-codec.ts";
 import type { UnaryName } from "../../api/pipeline.ts";
 import { assert } from "../../base/assert.ts";
@@ -31,7 +36,7 @@ export interface StreamMethod extends MethodDetails {
 
 interface MethodDetails {
   readonly service: ServiceName;
-  readonly definition: Method;
+  readonly definition: PublicMethod;
   /** The names of its messages. */
   readonly request: string;
   readonly reply: string;
@@ -41,7 +46,7 @@ export type ApiMethod = UnaryMethod | StreamMethod;
 
 /** One for each row of the table. */
 export function apiMethods(): readonly ApiMethod[] {
-  const services = new Map<ServiceName, ServiceDefinition>();
+  const services = new Map<ServiceName, PublicService>();
   return callNames.map((name) => {
     const { service, method, isStream } = operations[name];
     const methods = services.get(service) ?? serviceDefinition(service);
@@ -53,13 +58,14 @@ export function apiMethods(): readonly ApiMethod[] {
   });
 }
 
-function serviceDefinition(name: ServiceName): ServiceDefinition {
+function serviceDefinition(name: ServiceName): PublicService {
   const definition = strict(publicService(name));
   if (name === "SecretsManager") return encodingDirectly(definition);
   if (name !== "Watch") return definition;
   // A change goes to every watcher, and is serialized once.
   const methods = Object.entries(definition).map(([method, each]) => {
-    return [method, { ...each, responseSerialize: memoized(each.responseSerialize) }] as const;
+    const responseSerialize = memoized(each.responseSerialize) as typeof each.responseSerialize;
+    return [method, { ...each, responseSerialize }] as const;
   });
   return Object.fromEntries(methods);
 }
@@ -91,16 +97,14 @@ export class RefusedMessage {
  * The same service, for whose methods a message that is not well formed, or has too many fields,
  * becomes a `RefusedMessage`. Thrown, it would be answered INTERNAL, and without a reason.
  */
-export function strict(service: ServiceDefinition): ServiceDefinition {
+export function strict(service: PublicService): PublicService {
   const methods = Object.entries(service).map(([name, method]) => [name, strictMethod(method)]);
-  return Object.fromEntries(methods) as ServiceDefinition;
+  return Object.fromEntries(methods) as PublicService;
 }
 
-type Method = MethodDefinition<unknown, unknown>;
-
-function strictMethod(method: Method): Method {
-  const request = fieldsOf(requestName(method));
-  const left = requestName(method) === "ChangeSecretsRequest" ? batchFieldLimit : fieldLimit;
+function strictMethod(method: PublicMethod): PublicMethod {
+  const request = fieldsOf(method.requestName);
+  const left = method.requestName === "ChangeSecretsRequest" ? batchFieldLimit : fieldLimit;
   return {
     ...method,
     requestDeserialize: (bytes) => {
@@ -122,30 +126,13 @@ function malformed(reason: string): RefusedError {
 /** What a descriptor says of a message: its fields by number. */
 type Fields = ReadonlyMap<number, FieldDescriptor>;
 
-interface FieldDescriptor {
-  readonly number: number;
-  readonly type: string;
-  readonly label: string;
-  readonly typeName: string;
-}
-
-interface LoadedMessage {
-  readonly type: { readonly name: string; readonly field: readonly FieldDescriptor[] };
-}
-
-function requestName(method: Method): string {
-  const { requestType } = method as Method & { readonly requestType?: LoadedMessage };
-  return requestType?.type.name ?? "";
-}
-
 const knownFields = new Map<string, Fields>();
 
 /** Made once a message type: a request may have thousands of one. */
 function fieldsOf(name: string): Fields {
   const known = knownFields.get(name);
   if (known !== undefined) return known;
-  const definition = publicPackage()[`holdfast.v1.${name}`] as LoadedMessage | undefined;
-  const fields = new Map(definition?.type.field.map((field) => [field.number, field]));
+  const fields = new Map(fieldsOfMessage(name).map((field) => [field.id, field]));
   knownFields.set(name, fields);
   return fields;
 }
@@ -176,31 +163,18 @@ function checkMessage(bytes: Uint8Array, fields: Fields, budget: Budget): void {
   }
 }
 
-const lengthTypes: ReadonlySet<string> = new Set(["TYPE_STRING", "TYPE_BYTES", "TYPE_MESSAGE"]);
-/** Those of the contract that the decoder reads as 32 bits. */
-const narrowTypes: ReadonlySet<string> = new Set([
-  "TYPE_INT32",
-  "TYPE_UINT32",
-  "TYPE_BOOL",
-  "TYPE_ENUM",
-]);
-const fixedTypes: ReadonlyMap<string, number> = new Map([
-  ["TYPE_DOUBLE", 1],
-  ["TYPE_FIXED64", 1],
-  ["TYPE_SFIXED64", 1],
-  ["TYPE_FLOAT", 5],
-  ["TYPE_FIXED32", 5],
-  ["TYPE_SFIXED32", 5],
-]);
+/** The wire types of the numeric types. Every other type has a length. */
+const wireTypes: Readonly<Record<string, number>> = protobuf.types.packed;
+/** The types that the decoder reads as 32 bits. */
+const narrowTypes: ReadonlySet<string> = new Set(["int32", "uint32", "bool"]);
 
 /**
  * The decoder reads a field it knows by its type, whatever its tag says: what stands in one of
  * another wire type would be taken for the fields after it, and those have not been looked at.
  */
-function isWrittenAs({ type, label }: FieldDescriptor, wireType: number): boolean {
-  if (lengthTypes.has(type)) return wireType === 2;
-  if (wireType === 2) return label === "LABEL_REPEATED";
-  return wireType === (fixedTypes.get(type) ?? 0);
+function isWrittenAs({ type, keyType, rule }: FieldDescriptor, wireType: number): boolean {
+  const own = keyType === undefined ? (wireTypes[type] ?? 2) : 2;
+  return wireType === own || (wireType === 2 && rule === "repeated");
 }
 
 /** The decoder looks at 32 bits of a tag, and would see another field in one that has more. */
@@ -211,13 +185,17 @@ function tagAt(bytes: Uint8Array, at: number): Varint {
 }
 
 function checkField(content: Uint8Array, field: FieldDescriptor, budget: Budget): void {
-  if (field.type === "TYPE_STRING" && !isUtf8(content)) {
-    throw malformed("A string in the message is not UTF-8.");
+  const { type, keyType } = field;
+  if (keyType !== undefined) {
+    const entry = [keyType, type].map((each, at) => [at + 1, { id: at + 1, type: each }] as const);
+    checkMessage(content, new Map(entry), budget);
+  } else if (type === "string") {
+    if (!isUtf8(content)) throw malformed("A string in the message is not UTF-8.");
+  } else if (narrowTypes.has(type)) {
+    narrowVarint(content, 0);
+  } else if (type !== "bytes" && !(type in wireTypes)) {
+    checkMessage(content, fieldsOf(type), budget);
   }
-  if (narrowTypes.has(field.type)) narrowVarint(content, 0);
-  if (field.type !== "TYPE_MESSAGE") return;
-  const name = field.typeName.slice(field.typeName.lastIndexOf(".") + 1);
-  checkMessage(content, fieldsOf(name), budget);
 }
 
 interface Varint {
@@ -273,13 +251,12 @@ function varint(bytes: Uint8Array, start: number): Varint {
  * `SecretsManager`, saying the same in less time. That takes replies whose scalars all are
  * `optional`, and none an enum: others rely on what proto-loader makes of them.
  */
-export function encodingDirectly(service: ServiceDefinition): ServiceDefinition {
-  const root = new protobuf.Root();
-  root.resolvePath = (_origin, file) => join(packageFolder(), "proto", file);
-  root.loadSync("holdfast/v1/secrets_manager.proto").resolveAll();
+export function encodingDirectly(service: PublicService): PublicService {
   const methods = Object.entries(service).map(([name, method]) => {
-    const reply = root.lookupType(`holdfast.v1.${name}Response`);
-    const responseSerialize = (message: object): Buffer => encodeAs(reply, message);
+    const reply = once(() =>
+      protobuf.Root.fromJSON(descriptorOf([method.responseName])).lookupType(method.responseName),
+    );
+    const responseSerialize = (message: unknown): Buffer => encodeAs(reply(), message as object);
     return [name, { ...method, responseSerialize }] as const;
   });
   return Object.fromEntries(methods);

@@ -11,8 +11,6 @@ import { logIndex } from "../../../src/base/ids.ts";
 import { packageFolder } from "../../../src/base/package-folder.ts";
 import { HoldfastClient } from "../../../src/client/client.ts";
 import type { AnswerNote } from "../../../src/client/client-calls.ts";
-import type { ProtoGrpcType } from "../../../src/generated/public/secrets_manager.ts";
-import type { SecretsManagerClient } from "../../../src/generated/public/holdfast/v1/SecretsManager.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
 import type { Message } from "../../../src/base/message-shape.ts";
 import { validateRequest } from "../../../src/contract/validate-request.ts";
@@ -299,11 +297,17 @@ function plainClient(region: GrpcRegion): PlainClient {
     includeDirs: [join(packageFolder(), "proto")],
     longs: String,
   });
-  const contract = grpc.loadPackageDefinition(definition) as unknown as ProtoGrpcType;
+  const contract = grpc.loadPackageDefinition(definition) as unknown as {
+    holdfast: { v1: { SecretsManager: new (...args: unknown[]) => SecretsManagerClient } };
+  };
   const credentials = grpc.credentials.createSsl(Buffer.from(region.ca));
   return new PlainClient(
     new contract.holdfast.v1.SecretsManager(region.endpoint, credentials, asLocalhost),
   );
+}
+
+interface SecretsManagerClient extends grpc.Client {
+  getSecretValue(...args: [object, grpc.Metadata, object, grpc.requestCallback<object>]): void;
 }
 
 interface Result {
