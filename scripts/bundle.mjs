@@ -36,7 +36,8 @@ const sodiumPlatforms = /^(linux-(x64|arm64)(-musl)?|darwin-arm64)$/;
 rmSync("dist/bundled", { recursive: true, force: true });
 const results = await Promise.all([bundlePrograms(), bundleClient(), bundleSodium()]);
 const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
-writeFileSync("dist/THIRD-PARTY-NOTICES.txt", thirdPartyNotices(inputs));
+const inConsole = JSON.parse(readFileSync("dist/console-packages.json", "utf8"));
+writeFileSync("dist/THIRD-PARTY-NOTICES.txt", thirdPartyNotices([...inputs, ...inConsole]));
 
 function bundlePrograms() {
   return build({

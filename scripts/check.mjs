@@ -9,6 +9,7 @@ const mocha = "node_modules/mocha/bin/mocha.js";
 
 const staticChecks = {
   types: ["node_modules/typescript-native/bin/tsc"],
+  "console types": ["node_modules/typescript-native/bin/tsc", "-p", "src/console"],
   format: ["node_modules/oxfmt/bin/oxfmt", "--check"],
   lint: ["node_modules/oxlint/bin/oxlint"],
   unused: ["node_modules/knip/bin/knip.js", "--no-progress"],

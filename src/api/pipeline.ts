@@ -121,6 +121,7 @@ export interface PendingRequest extends ApiRequest {
 }
 
 export interface AuthenticatedRequest extends ApiRequest {
+  readonly principal: Principal;
   /** The entry for calls. Takes ownership of a binary value in `draft`, and wipes it. */
   call(operation: UnaryName, draft: object, time: CallTime): Promise<object>;
   /** The entry for streams. Checks the seal and the credential again before each message. */
@@ -174,6 +175,11 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     this.#deps = deps;
     this.#head = head;
     this.#operation = head.operation;
+  }
+
+  get principal(): Principal {
+    assert(this.#principal !== undefined, "only an authenticated request reaches a handler");
+    return this.#principal;
   }
 
   requireUnsealed(): void {
@@ -330,9 +336,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   }
 
   #caller({ deadlineMs, signal }: CallTime, onDenied: Caller["onDenied"]): Caller {
-    const principal = this.#principal;
-    assert(principal !== undefined, "only an authenticated request reaches a handler");
-    const { requestId } = this;
+    const { principal, requestId } = this;
     const { sourceIp, userAgent, clientCertificate } = this.#head.origin;
     const accessKeyId = this.#claim?.authorization.accessKeyId;
     return callerOf(

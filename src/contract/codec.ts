@@ -4,7 +4,13 @@
 import { utf8, jsonText } from "../base/bytes.ts";
 import { epochMs } from "../base/ids.ts";
 import { malformed, parseGuardedJson, jsonLimitsOf, responseJsonLimits } from "./guarded-json.ts";
-import { operations, type DraftOf, type OperationName, type ResponseOf } from "./operations.ts";
+import {
+  operations,
+  type CallName,
+  type DraftOf,
+  type OperationName,
+  type ResponseOf,
+} from "./operations.ts";
 import {
   namedMembers,
   type ListShape,
@@ -21,7 +27,13 @@ export function decodeRequest<Name extends OperationName>(
 ): DraftOf<Name> {
   const json = parseGuardedJson(bytes, jsonLimitsOf(operation));
   // Read by the shapes that the type is read from; the same in decodeResponse.
-  return decodeMembers(json, operations[operation].input, "") as DraftOf<Name>;
+  return decodeMembers(json, operations[operation].input, "", aws) as DraftOf<Name>;
+}
+
+/** The same for the web console, whose JSON has the client's field names and milliseconds. */
+export function decodeConsoleRequest(operation: CallName, bytes: Uint8Array): object {
+  const json = parseGuardedJson(bytes, jsonLimitsOf(operation));
+  return decodeMembers(json, operations[operation].input, "", { names: "name", timeUnitMs: 1 });
 }
 
 export function encodeRequest<Name extends OperationName>(
@@ -37,7 +49,7 @@ export function decodeResponse<Name extends OperationName>(
   bytes: Uint8Array,
 ): ResponseOf<Name> {
   const json = parseGuardedJson(bytes, responseJsonLimits);
-  return decodeMembers(json, operations[operation].output, "") as unknown as ResponseOf<Name>;
+  return decodeMembers(json, operations[operation].output, "", aws) as unknown as ResponseOf<Name>;
 }
 
 export function encodeResponse<Name extends OperationName>(
@@ -56,40 +68,48 @@ export function responseText<Name extends OperationName>(
 
 type Structure = Readonly<Record<string, unknown>>;
 
+interface Dialect {
+  readonly names: "awsName" | "name";
+  readonly timeUnitMs: number;
+}
+
+const aws: Dialect = { names: "awsName", timeUnitMs: 1000 };
+
 const halfSurrogate = /\p{Surrogate}/u;
 
 /** Reads the members of a JSON object; `path` is where it stands, for the refusal. */
-function decodeMembers(json: unknown, members: Members, path: string): Structure {
+function decodeMembers(json: unknown, members: Members, path: string, dialect: Dialect): Structure {
   const source = objectAt(json, path);
   const decoded: Record<string, unknown> = {};
-  for (const { name, awsName, shape } of namedMembers(members)) {
-    const value = Object.hasOwn(source, awsName) ? source[awsName] : undefined;
+  for (const member of namedMembers(members)) {
+    const key = member[dialect.names];
+    const value = Object.hasOwn(source, key) ? source[key] : undefined;
     if (value === undefined || value === null) continue;
-    decoded[name] = decodeValue(value, shape, `${path}/${awsName}`);
+    decoded[member.name] = decodeValue(value, member.shape, `${path}/${key}`, dialect);
   }
   return decoded;
 }
 
-function decodeValue(json: unknown, shape: Shape, path: string): unknown {
-  if (shape.kind === "structure") return decodeMembers(json, shape.members, path);
+function decodeValue(json: unknown, shape: Shape, path: string, dialect: Dialect): unknown {
+  if (shape.kind === "structure") return decodeMembers(json, shape.members, path, dialect);
   if (shape.kind === "list") {
     if (!Array.isArray(json)) throw wrongType(path, "a list");
-    return json.map((item) => decodeValue(item, shape.item, path));
+    return json.map((item) => decodeValue(item, shape.item, path, dialect));
   }
   if (shape.kind === "map") {
     return new Map(
       Object.entries(objectAt(json, path)).map(([key, value]) => [
         textAt(key, path),
-        decodeValue(value, shape.value, path),
+        decodeValue(value, shape.value, path, dialect),
       ]),
     );
   }
-  return decodeScalar(json, shape, path);
+  return decodeScalar(json, shape, path, dialect);
 }
 
 type ScalarShape = Exclude<Shape, ListShape | MapShape | StructureShape>;
 
-function decodeScalar(json: unknown, shape: ScalarShape, path: string): unknown {
+function decodeScalar(json: unknown, shape: ScalarShape, path: string, dialect: Dialect): unknown {
   switch (shape.kind) {
     case "string":
     case "enum":
@@ -102,7 +122,7 @@ function decodeScalar(json: unknown, shape: ScalarShape, path: string): unknown 
     case "integer":
       return integerAt(json, path);
     case "timestamp":
-      return timestampAt(json, path);
+      return timestampAt(json, path, dialect);
   }
 }
 
@@ -138,8 +158,8 @@ function integerAt(json: unknown, path: string): number {
   return json + 0;
 }
 
-function timestampAt(json: unknown, path: string): unknown {
-  const millis = typeof json === "number" ? Math.round(json * 1000) : NaN;
+function timestampAt(json: unknown, path: string, { timeUnitMs }: Dialect): unknown {
+  const millis = typeof json === "number" ? Math.round(json * timeUnitMs) : NaN;
   if (!Number.isSafeInteger(millis) || millis < 0) throw wrongType(path, "a time");
   return epochMs(millis);
 }

@@ -256,6 +256,21 @@ export class Keyring implements Disposable {
     );
   }
 
+  /** Encrypts a cookie or link of the web console. Base64url. */
+  sealConsoleToken(kind: string, content: Plaintext): string {
+    const { keyRef, material: key } = this.#newest();
+    const context = this.#accessKeyContext(kind, keyRef, purposes.consoleToken);
+    const blob = seal({ key, keyRef, context, plaintext: content.reveal() }, this.#entropy);
+    return Buffer.from(blob).toString("base64url");
+  }
+
+  /** Throws `OpenError` unless `sealConsoleToken` of this region made it as that kind. */
+  openConsoleToken(kind: string, token: string): Plaintext {
+    return this.#openWithFirst(blobOf(token), (keyRef) =>
+      this.#accessKeyContext(kind, keyRef, purposes.consoleToken),
+    );
+  }
+
   /** Encrypts the private key of the region's CA, bound to the CA's certificate. */
   sealAuthorityKey(certificate: string, key: Plaintext): Uint8Array {
     const { keyRef, material } = this.#newest();

@@ -33,6 +33,8 @@ export const purposes = {
   authorityKey: "ca-key",
   /** Key material seals what a session is, for whoever is in it to show. */
   sessionToken: "session-token",
+  /** Key material encrypts a cookie, link or sign-on state of the web console. */
+  consoleToken: "console-token",
   /** A data key seals one value. */
   secretValue: "secret-value",
   /** The fingerprint key digests one value: HMAC. */

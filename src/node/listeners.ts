@@ -1,8 +1,9 @@
 // Builds the call pipeline and opens the client listeners on it: gRPC, and HTTPS with the
-// AWS-compatible API, health checks and metrics.
+// AWS-compatible API, the web console, health checks and metrics.
 import { Authenticator } from "../api/auth/authenticator.ts";
 import { TrustedProxies } from "../api/auth/client-address.ts";
 import { ClientCertificates } from "../api/auth/client-certificates.ts";
+import { ConsoleSessions } from "../api/auth/console-sessions.ts";
 import { regionCredentials, type CredentialStore } from "../api/auth/credentials.ts";
 import { LoginThrottle } from "../api/auth/login-throttle.ts";
 import { Pipeline } from "../api/pipeline.ts";
@@ -10,6 +11,7 @@ import { later } from "../base/clock.ts";
 import { systemEntropy as entropy } from "../base/entropy.ts";
 import { RateLimits } from "../services/rate-limits.ts";
 import { WatchService } from "../services/watch/watch-secrets.ts";
+import { ConsoleGateway } from "../transport/console/console-gateway.ts";
 import { listenGrpc } from "../transport/grpc/listen.ts";
 import { AwsGateway } from "../transport/https/aws-gateway.ts";
 import { listenHttps, unrouted } from "../transport/https/listen.ts";
@@ -31,7 +33,7 @@ export async function openListeners(
   administrator: CredentialStore,
 ): Promise<Listeners> {
   const { configuration, log, clock, metrics } = deps;
-  const { nodeId, region, listen, hostNames } = configuration;
+  const { nodeId, region, clusterId, listen, hostNames } = configuration;
   const watches = new WatchService({
     group: deps.node,
     home: configuration,
@@ -42,7 +44,15 @@ export async function openListeners(
     later,
     onBroken: deps.onFatal,
   });
-  const pipeline = pipelineOf(deps, administrator, watches);
+  const idleMs = configuration.console.idleMinutes * 60_000;
+  const sessions = new ConsoleSessions({
+    keys: deps.keys,
+    known: deps.services.access.known,
+    clock,
+    idleMs,
+    lifetimeMs: configuration.console.sessionHours * 3_600_000,
+  });
+  const pipeline = pipelineOf(deps, { administrator, sessions }, watches);
   const proxies = new TrustedProxies(configuration.trustedProxies);
   const shared = { pipeline, proxies, clock, entropy, onLimit: metrics.countLimit };
   const { total, perAddress } = configuration.limits.connections;
@@ -66,6 +76,9 @@ export async function openListeners(
         ["GET /metrics", metricsRoute({ ...shared, metrics })],
         ...healthRoutes(() => healthOf(deps)),
       ]),
+      console: configuration.console.enabled
+        ? new ConsoleGateway({ ...shared, sessions, region, clusterId, idleMs }).handle
+        : undefined,
       otherwise: unrouted(entropy),
       limits: { ...connections, onLimit: metrics.countLimit, proxies },
     }),
@@ -84,7 +97,7 @@ export async function openListeners(
 
 function pipelineOf(
   deps: NodeDeps,
-  administrator: CredentialStore,
+  { administrator, sessions }: { administrator: CredentialStore; sessions: ConsoleSessions },
   watches: WatchService,
 ): Pipeline {
   const { configuration, log, clock, metrics, keys } = deps;
@@ -95,7 +108,16 @@ function pipelineOf(
   const onLimit = metrics.countLimit;
   return new Pipeline({
     isSealed: () => keys.keyring() === undefined,
-    authenticator: new Authenticator({ credentials, known, decisions, account, clock, rules, log }),
+    authenticator: new Authenticator({
+      credentials,
+      sessions,
+      known,
+      decisions,
+      account,
+      clock,
+      rules,
+      log,
+    }),
     throttle: new LoginThrottle({ clock, settings: limits.failedSignIns, onLimit }),
     rates: new RateLimits({ clock, perSecond: limits.requestsPerSecond }),
     audit: deps.audit.gate,

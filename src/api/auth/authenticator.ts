@@ -20,6 +20,7 @@ import {
 import { whyRefused } from "../../services/authorization/decisions.ts";
 import type { FunctionRules } from "../../services/function-address.ts";
 import { identityIn } from "./client-certificates.ts";
+import type { ConsoleSessions } from "./console-sessions.ts";
 import type { CredentialStore } from "./credentials.ts";
 import { fetchKeys, ProviderKeys, TokenProofs } from "./oidc.ts";
 
@@ -30,6 +31,8 @@ export interface Credential {
   readonly token: string | undefined;
   /** The connection's client certificate. It counts only if no token is present. */
   readonly certificate: X509Certificate | undefined;
+  /** A session of the web console, in place of a token. Only the console's transport sets it. */
+  readonly cookie?: string | undefined;
 }
 
 /** What a caller that failed to authenticate had presented. */
@@ -52,6 +55,7 @@ export function bearerCredential(
 
 export interface AuthenticatorDeps extends Pick<AuthorizationParts, "known" | "decisions"> {
   readonly credentials: CredentialStore;
+  readonly sessions: ConsoleSessions;
   readonly account: string;
   readonly clock: Clock;
   /** The URLs from which a JWKS may be fetched. */
@@ -105,13 +109,15 @@ export class Authenticator {
   }
 
   /** Throws `missing_authentication`, `unrecognized_client` or `credentials_expired`. */
-  identify({ isPresent, token, certificate }: Credential): Principal {
-    const principal = isPresent ? this.#byToken(token) : this.#byCertificate(certificate);
+  identify(credential: Credential): Principal {
+    const { isPresent, certificate } = credential;
+    const principal = isPresent ? this.#byToken(credential) : this.#byCertificate(certificate);
     if (principal !== undefined) return principal;
     throw refuseCall(isPresent ? "unrecognized_client" : "missing_authentication", {});
   }
 
-  #byToken(token: string | undefined): Principal | undefined {
+  #byToken({ token, cookie }: Credential): Principal | undefined {
+    if (cookie !== undefined) return this.#deps.sessions.principalOf(cookie);
     if (token === undefined) return undefined;
     const identity = jwtForm.test(token) ? this.#jwts.identityOf(token) : undefined;
     return (identity && principalFor(identity, this.#deps)) ?? this.credentials.bearerToken(token);

@@ -182,6 +182,9 @@ export const configurationSchema = z.strictObject({
     .prefault({})
     .describe("Rate limits and quotas. Use the same values on every node of a region."),
   watch: sections.watchSection.prefault({}).describe("Limits on Watch streams."),
+  console: sections.consoleSection
+    .prefault({})
+    .describe("The web console. Use the same values on every node of a region."),
   audit: sections.auditSection.prefault({}).describe("The audit log."),
   backup: sections.backupSection
     .optional()

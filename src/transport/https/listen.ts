@@ -28,6 +28,8 @@ export interface HttpsSettings {
   readonly tls: ServerIdentity;
   /** By method and path, such as `GET /healthz`: exactly, without a query. */
   readonly routes: ReadonlyMap<string, RouteHandler>;
+  /** Takes every request for /console and below. */
+  readonly console?: RouteHandler | undefined;
   /** For what no route takes, and for an expectation other than `100-continue`. */
   readonly otherwise: RouteHandler;
   readonly limits?: Partial<HttpsLimits>;
@@ -145,12 +147,13 @@ function countTimesAndSizes(server: Server, { onLimit, requestsPerConnection }: 
 }
 
 async function runRoute(
-  { routes, otherwise }: Pick<HttpsSettings, "routes" | "otherwise">,
+  { routes, console, otherwise }: HttpsSettings,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   // The path as it came, neither decoded nor normalised, and with any query: it has one spelling.
-  const route = routes.get(`${request.method ?? ""} ${request.url ?? ""}`);
+  const { method = "", url = "" } = request;
+  const route = /^\/console(?:$|[/?])/.test(url) ? console : routes.get(`${method} ${url}`);
   await (isSupportedVersion(request) ? (route ?? otherwise) : otherwise)(request, response);
 }
 

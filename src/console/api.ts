@@ -1,0 +1,215 @@
+// The console's client. Requests and responses have the types of the Node.js client: dates are
+// epoch milliseconds, and bytes are a Uint8Array. The session cookie is invisible to scripts.
+import type { CallName, StreamName } from "../contract/operations.ts";
+import {
+  messageShapes,
+  type OperationMethods,
+  type WatchRequest,
+  type WatchResponse,
+} from "../generated/public-contract.ts";
+
+/** Every unary operation of the contract. */
+export type Operation = Exclude<CallName, StreamName>;
+type MethodOf<Op extends Operation> = OperationMethods[Uncapitalize<Op>];
+export type RequestOf<Op extends Operation> = NonNullable<Parameters<MethodOf<Op>>[0]>;
+export type ResponseOf<Op extends Operation> = Awaited<ReturnType<MethodOf<Op>>>;
+
+export interface CallOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** For polling and refetching: the request does not count as activity for the idle limit. */
+  readonly background?: boolean | undefined;
+}
+
+interface ErrorFields {
+  readonly code: string;
+  readonly message: string;
+  readonly status: number;
+  readonly requestId?: string | undefined;
+  readonly decisionId?: string | undefined;
+}
+
+export class ApiError extends Error {
+  override readonly name = "ApiError";
+  /** An error code of the API, such as `access_denied`, or `unreachable`. */
+  readonly code: string;
+  /** The HTTP status; 0 if there was no response. */
+  readonly status: number;
+  readonly requestId: string | undefined;
+  /** Of a denial: the ID that ExplainDecision takes. */
+  readonly decisionId: string | undefined;
+
+  constructor({ code, message, status, requestId, decisionId }: ErrorFields) {
+    super(message);
+    this.code = code;
+    this.status = status;
+    this.requestId = requestId;
+    this.decisionId = decisionId;
+  }
+}
+
+/** Dispatches `ended` when the server no longer accepts the session. */
+export const sessionEvents = new EventTarget();
+
+/** Rejects with an `ApiError`, or with the signal's reason. Never retries. */
+export async function call<Op extends Operation>(
+  operation: Op,
+  request: RequestOf<Op>,
+  options: CallOptions = {},
+): Promise<ResponseOf<Op>> {
+  const fields: Record<string, unknown> = { ...request };
+  if (messageShapes[`${operation}Request`]?.["clientRequestToken"] !== undefined) {
+    fields["clientRequestToken"] ??= crypto.randomUUID();
+  }
+  const json = await post(`call/${operation}`, fields, options).catch(noticeSessionEnd);
+  return withBytes(json, { message: `${operation}Response` }) as ResponseOf<Op>;
+}
+
+/**
+ * Yields events and heartbeats until the signal aborts, and reconnects from the last position.
+ * Never counts as activity. Throws an `ApiError` that a retry cannot fix, such as `access_denied`
+ * or `position_too_old`.
+ */
+export async function* watch(
+  request: WatchRequest,
+  signal: AbortSignal,
+): AsyncGenerator<WatchResponse> {
+  let { position } = request;
+  let failures = 0;
+  while (await isVisibleAfter(Math.min(250 * (2 ** failures - 1), 5_000), signal)) {
+    try {
+      for await (const message of stream({ ...request, position }, signal)) {
+        position = (message.event ?? message.heartbeat)?.position ?? position;
+        failures = 0;
+        yield message;
+      }
+    } catch (error) {
+      if (!signal.aborted && !isTransient(error)) throw error;
+    }
+    failures += 1;
+  }
+}
+
+/** Ends the session on every node, and reloads the page so that nothing stays in memory. */
+export async function signOut(): Promise<void> {
+  await post("sign-out", {});
+  location.assign("/console/");
+}
+
+/** Posts to /console/api/. Rejects with an `ApiError`, or with the signal's reason. */
+export async function post(
+  path: string,
+  body: object,
+  options: PostOptions = {},
+): Promise<unknown> {
+  const response = await send(path, body, options);
+  return response.json().catch(() => {
+    throw unreachable(options.signal);
+  });
+}
+
+interface PostOptions extends CallOptions {
+  readonly headers?: Record<string, string>;
+}
+
+async function send(
+  path: string,
+  body: object,
+  { signal, background, headers }: PostOptions,
+): Promise<Response> {
+  const response = await fetch(`/console/api/${path}`, {
+    method: "POST",
+    headers: {
+      ...headers,
+      "content-type": "application/json",
+      "x-holdfast-console": background === true ? "background" : "user",
+    },
+    body: JSON.stringify(body, (_name, value: unknown) =>
+      value instanceof Uint8Array ? base64Of(value) : value,
+    ),
+    signal: signal ?? null,
+  }).catch(() => {
+    throw unreachable(signal);
+  });
+  if (response.ok) return response;
+  const { status } = response;
+  // A proxy's error page is not ours.
+  const fallback = { code: "unreachable", message: `The server returned HTTP ${status}.`, status };
+  const fields = (await response.json().catch(() => ({}))) as Partial<ErrorFields>;
+  throw new ApiError({ ...fallback, ...fields });
+}
+
+function noticeSessionEnd(error: unknown): never {
+  if (error instanceof ApiError && error.status === 401) {
+    sessionEvents.dispatchEvent(new Event("ended"));
+  }
+  throw error;
+}
+
+async function* stream(request: WatchRequest, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+  const { body } = await send("watch", request, { signal, background: true }).catch(
+    noticeSessionEnd,
+  );
+  for await (const line of linesOf(body ?? new Blob().stream())) {
+    const message = JSON.parse(line) as WatchResponse & { readonly error?: ErrorFields };
+    // The stream's cookie has aged, but the browser may hold a newer one.
+    if (message.error?.status === 401) return;
+    if (message.error !== undefined) throw new ApiError(message.error);
+    yield message;
+    // A browser opens only six connections to a host, so a hidden tab gives its own back.
+    if (document.hidden) return;
+  }
+}
+
+async function* linesOf(body: NonNullable<Response["body"]>): AsyncGenerator<string> {
+  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+  try {
+    for (let rest = ""; ;) {
+      const { value } = await reader.read().catch(() => ({ value: undefined }));
+      if (value === undefined) return;
+      const lines = (rest + value).split("\n");
+      rest = lines.pop() ?? "";
+      yield* lines;
+    }
+  } finally {
+    reader.cancel().catch(() => undefined);
+  }
+}
+
+function isTransient(error: unknown): boolean {
+  if (!(error instanceof ApiError)) return false;
+  return ["unreachable", "watch_ended"].includes(error.code) || error.status >= 429;
+}
+
+/** Waits for `ms`, and then until the tab is visible. False if the signal has aborted. */
+async function isVisibleAfter(ms: number, signal: AbortSignal): Promise<boolean> {
+  await new Promise((resolve) => setTimeout(resolve, ms));
+  while (document.hidden && !signal.aborted) {
+    await new Promise((resolve) => setTimeout(resolve, 250));
+  }
+  return !signal.aborted;
+}
+
+function unreachable(signal: AbortSignal | undefined): ApiError {
+  signal?.throwIfAborted();
+  const message = "The server cannot be reached. Check your connection, then try again.";
+  return new ApiError({ code: "unreachable", message, status: 0 });
+}
+
+function base64Of(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+}
+
+type Shape = (typeof messageShapes)[string][string];
+
+/** Decodes the base64 of every field that the contract declares as bytes. */
+function withBytes(value: unknown, shape: Shape | undefined): unknown {
+  if (shape === "bytes") return Uint8Array.from(atob(value as string), (c) => c.charCodeAt(0));
+  if (typeof shape !== "object" || "wrappedList" in shape) return value;
+  if ("list" in shape) return (value as unknown[]).map((item) => withBytes(item, shape.list));
+  return Object.fromEntries(
+    Object.entries(value as object).map(([name, field]) => [
+      name,
+      withBytes(field, "map" in shape ? shape.map : messageShapes[shape.message]?.[name]),
+    ]),
+  );
+}

@@ -1,0 +1,344 @@
+// The console's test harness: Chromium against a real local cluster.
+//
+//   describeConsole("the secrets screen", (harness) => {
+//     it("lists a secret", async () => {
+//       await harness.client.createSecret({ name: "list/a", secretString: "x" });
+//       const page = await harness.open("/secrets");
+//       await page.getByText("list/a").waitFor();
+//       await checkAccessibility(page);
+//     });
+//   });
+//
+// Name such a file `*.suite.ts`. console.test.ts loads them all into one browser and one cluster,
+// so give your secrets and principals a prefix of their own; `npm run test:file` runs one alone.
+// A test fails if a page logs an error, violates the CSP or sends a request to another origin.
+// These files are compiled without the DOM's types: pass `page.evaluate` a string.
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { afterEach, before, describe, type Context, type Suite } from "mocha";
+import type { Browser, BrowserContext, Page, Request } from "playwright-core";
+import { giveAmpleLimits, type NodeSettings } from "../../cluster/local/ample-limits.ts";
+import { LocalFleet } from "../../cluster/local/local-fleet.ts";
+import type { FleetShape } from "../../cluster/local/shape.ts";
+import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import { requireProgram } from "../support/private-server.ts";
+
+export interface ClusterOptions {
+  /** Default: us-east-1 with one node. Suites with equal options share a cluster. */
+  readonly shape?: FleetShape;
+  /** Added to every node's configuration. */
+  readonly settings?: NodeSettings;
+}
+
+export interface OpenOptions {
+  /** Default: the region's administrator, who may read values. `null`: do not sign in. */
+  readonly token?: string | null;
+  /** Default: the first region. */
+  readonly region?: string;
+  /** Default: the region's first node. */
+  readonly nodeId?: string;
+  /** Other origins that the page may visit, such as an identity provider's. */
+  readonly origins?: readonly string[];
+}
+
+/** One request and its response, as far as it has arrived. */
+export interface Traffic {
+  readonly method: string;
+  readonly url: string;
+  readonly requestBody: string;
+  readonly responseBody: string;
+}
+
+const singleNode: FleetShape = { regions: ["us-east-1"], nodesPerRegion: 1 };
+
+/** What the suites of one test file share. */
+class Shared {
+  browser: Promise<Browser> | undefined;
+  readonly fleets = new Map<string, Promise<LocalFleet>>();
+
+  async close(): Promise<void> {
+    await (await this.browser?.catch(() => undefined))?.close();
+    for (const launched of await Promise.allSettled(this.fleets.values())) {
+      if (launched.status === "rejected") continue;
+      await launched.value[Symbol.asyncDispose]();
+      rmSync(launched.value.home, { recursive: true, force: true });
+    }
+  }
+}
+
+const sharedByFile = new WeakMap<Suite, Shared>();
+
+/** A `describe` whose hooks and tests may use the harness. Pages are closed after each test. */
+export function describeConsole(
+  title: string,
+  tests: (this: Suite, harness: Harness) => void,
+  options: ClusterOptions = {},
+): void {
+  describe(title, function () {
+    const file = this.parent ?? this;
+    const shared = sharedByFile.get(file) ?? new Shared();
+    if (!sharedByFile.has(file)) file.afterAll(() => shared.close());
+    sharedByFile.set(file, shared);
+    const harness = new Harness(options);
+    this.timeout(120_000);
+    before(function () {
+      return harness.start(this, shared);
+    });
+    afterEach(async function () {
+      const problems = await harness.closePages();
+      if (problems.length === 0 || this.currentTest?.state !== "passed") return;
+      // Fails the test, and unlike a hook that throws, lets the rest of the suite run.
+      (this.test as unknown as { error(error: Error): void }).error(new Error(problems.join("\n")));
+    });
+    tests.call(this, harness);
+    this.afterAll(() => harness.stop());
+  });
+}
+
+export class Harness {
+  /** Every region of the cluster. */
+  readonly regions: readonly string[];
+  /** The first region. */
+  readonly region: string;
+  readonly #options: ClusterOptions;
+  readonly #clients: HoldfastClient[] = [];
+  readonly #contexts: BrowserContext[] = [];
+  #running: { browser: Browser; fleet: LocalFleet; client: HoldfastClient } | undefined;
+  #problems: string[] = [];
+  #expected: RegExp[] = [];
+
+  constructor(options: ClusterOptions) {
+    this.#options = options;
+    this.regions = (options.shape ?? singleNode).regions;
+    this.region = this.regions[0] ?? "";
+  }
+
+  get #started() {
+    assert.ok(this.#running !== undefined, "use the harness in a test or a hook");
+    return this.#running;
+  }
+
+  get fleet(): LocalFleet {
+    return this.#started.fleet;
+  }
+
+  /** The first region's administrator, for seeding. */
+  get client(): HoldfastClient {
+    return this.#started.client;
+  }
+
+  /** A client that is closed with the suite. */
+  clientFor(options: { readonly region?: string; readonly token?: string }): HoldfastClient {
+    return this.#clientOf(this.fleet, options);
+  }
+
+  /** The administrator's token. */
+  token(region = this.region): string {
+    return this.fleet.environment(region)["HOLDFAST_TOKEN"] ?? "";
+  }
+
+  /** Creates a user with a policy of these statements, and returns its token. */
+  async createUser(name: string, statements: readonly object[] = []): Promise<string> {
+    const principal = `user/${name}`;
+    await this.client.createPrincipal({ principal });
+    if (statements.length > 0) {
+      const document = JSON.stringify({ Version: "2012-10-17", Statement: statements });
+      await this.client.putPolicy({ policyName: name, policyDocument: document });
+      await this.client.attachPolicy({ holder: principal, policyName: name });
+    }
+    return (await this.client.createToken({ principal })).token ?? "";
+  }
+
+  /** The URL of a path below /console. */
+  async url(path = "/", { region = this.region, nodeId }: OpenOptions = {}): Promise<string> {
+    const nodes = await this.fleet.nodes();
+    const node = nodes.find((each) => (nodeId ? each.id === nodeId : each.region === region));
+    assert.ok(node !== undefined, "the cluster has the node");
+    return `${node.https}/console${path}`;
+  }
+
+  /** Opens a path below /console, signed in, in a browser profile of its own. */
+  async open(path = "/", options: OpenOptions = {}): Promise<Page> {
+    const context = await this.#started.browser.newContext({
+      ignoreHTTPSErrors: true,
+      viewport: { width: 1280, height: 800 },
+      locale: "en-US",
+      timezoneId: "UTC",
+      reducedMotion: "reduce",
+      permissions: ["clipboard-read", "clipboard-write"],
+    });
+    this.#contexts.push(context);
+    context.setDefaultTimeout(30_000);
+    const nodes = await this.fleet.nodes();
+    this.#observe(context, [...nodes.map(({ https }) => https), ...(options.origins ?? [])]);
+    const { token = this.token(options.region) } = options;
+    if (token !== null) {
+      const signedIn = await context.request.post(await this.url("/api/sign-in", options), {
+        headers: { authorization: `Bearer ${token}`, "x-holdfast-console": "user" },
+      });
+      assert.ok(signedIn.ok(), await signedIn.text());
+    }
+    const page = await context.newPage();
+    await page.goto(await this.url(path, options));
+    return page;
+  }
+
+  /** Lets the current test's pages log errors that match, as when the test kills their node. */
+  expectErrors(pattern: RegExp): void {
+    this.#expected.push(pattern);
+  }
+
+  #observe(context: BrowserContext, origins: readonly string[]): void {
+    const traffic: Request[] = [];
+    trafficByContext.set(context, traffic);
+    context.on("request", (request) => {
+      const url = request.url();
+      const isOwn = /^(?:data|blob):/.test(url) || origins.includes(new URL(url).origin);
+      if (!isOwn) this.#problems.push(`A request to another origin: ${url}`);
+      traffic.push(request);
+    });
+    context.on("requestfinished", (request) => {
+      // Read now, because a navigation discards it. Static files hold no data.
+      if (!request.url().includes("/console/api/")) return;
+      const body = request.response().then((response) => response?.text());
+      bodies.set(
+        request,
+        body.catch(() => undefined),
+      );
+    });
+    context.on("weberror", (error) => {
+      this.#problems.push(`An uncaught error: ${error.error().stack ?? error.error().message}`);
+    });
+    // Chromium reports CSP violations as console errors too.
+    context.on("console", (message) => {
+      const { url } = message.location();
+      // It also logs every error response, but those of the API are for the page to handle.
+      const isApiError = url.includes("/console/api/") && message.text().includes("a status of");
+      if (message.type() !== "error" || isApiError) return;
+      this.#problems.push(`A console error: ${message.text()} (${url})`);
+    });
+  }
+
+  #clientOf(fleet: LocalFleet, { region = this.region, token }: OpenOptions): HoldfastClient {
+    const options = optionsFromEnvironment(fleet.environment(region));
+    const client = new HoldfastClient({ ...options, token: token ?? options.token });
+    this.#clients.push(client);
+    return client;
+  }
+
+  async start(test: Context, shared: Shared): Promise<void> {
+    const chromium = findChromium(test);
+    const key = JSON.stringify(this.#options);
+    const launching = shared.fleets.get(key) ?? launchFleet(this.#options);
+    shared.fleets.set(key, launching);
+    shared.browser ??= launchBrowser(chromium);
+    const [browser, fleet] = await Promise.all([shared.browser, launching]);
+    await fleet.waitReady();
+    await fleet.introduce();
+    this.#running = { browser, fleet, client: this.#clientOf(fleet, {}) };
+  }
+
+  /** Returns what went wrong in them. */
+  async closePages(): Promise<readonly string[]> {
+    const isUnexpected = (problem: string) => !this.#expected.some((each) => each.test(problem));
+    const problems = this.#problems.filter(isUnexpected);
+    await Promise.all(this.#contexts.splice(0).map((context) => context.close()));
+    this.#problems = [];
+    this.#expected = [];
+    return problems;
+  }
+
+  async stop(): Promise<void> {
+    await this.closePages();
+    for (const client of this.#clients.splice(0)) client.close();
+  }
+}
+
+function findChromium(test: Context): string {
+  const chosen = process.env["HOLDFAST_CHROMIUM"];
+  const onPath = (process.env["PATH"] ?? "")
+    .split(delimiter)
+    .flatMap((folder) => ["chromium", "chromium-browser"].map((name) => join(folder, name)));
+  const install = "apt-get install chromium, or set HOLDFAST_CHROMIUM to its path";
+  return requireProgram(test, { places: chosen === undefined ? onPath : [chosen], install });
+}
+
+async function launchBrowser(executablePath: string): Promise<Browser> {
+  const { chromium } = await import("playwright-core");
+  // No other name resolves, so nothing can leave the machine.
+  const loopbackOnly =
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1";
+  const args = ["--disable-gpu", "--no-proxy-server", "--ignore-certificate-errors", loopbackOnly];
+  return chromium.launch({ executablePath, args });
+}
+
+function launchFleet({ shape = singleNode, settings }: ClusterOptions): Promise<LocalFleet> {
+  const home = mkdtempSync(join(tmpdir(), "holdfast-console-"));
+  giveAmpleLimits(home, settings);
+  return LocalFleet.launch({ home, shape });
+}
+
+const trafficByContext = new WeakMap<BrowserContext, readonly Request[]>();
+const bodies = new WeakMap<Request, Promise<string | undefined>>();
+
+/** Every request since the page was opened, with the API's responses that are complete. */
+export function trafficOf(page: Page): Promise<readonly Traffic[]> {
+  return Promise.all(
+    (trafficByContext.get(page.context()) ?? []).map(async (request) => ({
+      method: request.method(),
+      url: request.url(),
+      requestBody: request.postData() ?? "",
+      responseBody: (await bodies.get(request)) ?? "",
+    })),
+  );
+}
+
+interface Violation {
+  readonly id: string;
+  readonly impact: string;
+  readonly help: string;
+  readonly nodes: readonly { readonly html: string }[];
+}
+
+/** Fails on a serious or critical finding of axe-core. */
+export async function checkAccessibility(page: Page): Promise<void> {
+  if ((await page.evaluate("typeof axe")) === "undefined") {
+    const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
+    await page.evaluate(`${readFileSync(axe, "utf8")}; undefined`);
+  }
+  const violations = await page.evaluate<readonly Violation[]>(
+    `axe.run({ resultTypes: ["violations"], preload: false }).then((all) => all.violations)`,
+  );
+  const findings = violations
+    .filter(({ impact }) => impact === "serious" || impact === "critical")
+    .map(({ id, help, nodes }) => `${id}: ${help}: ${nodes[0]?.html.slice(0, 300) ?? ""}`);
+  assert.deepEqual(findings, []);
+}
+
+/**
+ * Writes `<name>-<width>-<light|dark>.png` at 1280 and 1920 pixels into the folder that
+ * HOLDFAST_SCREENSHOTS names. Does nothing without it.
+ */
+export async function screenshot(page: Page, name: string): Promise<void> {
+  const folder = process.env["HOLDFAST_SCREENSHOTS"];
+  if (folder === undefined) return;
+  mkdirSync(folder, { recursive: true });
+  for (const colorScheme of ["dark", "light"] as const) {
+    await page.emulateMedia({ colorScheme });
+    for (const size of [
+      { width: 1920, height: 1080 },
+      { width: 1280, height: 800 },
+    ]) {
+      await page.setViewportSize(size);
+      // Layouts that measure their container settle two frames later.
+      await page.evaluate(
+        "new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))",
+      );
+      const path = join(folder, `${name}-${size.width}-${colorScheme}.png`);
+      await page.screenshot({ path, fullPage: true, animations: "disabled" });
+    }
+  }
+}
