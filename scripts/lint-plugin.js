@@ -15,6 +15,7 @@ const layers = [
   ["consensus"],
   ["services"],
   ["rotation", "replication"],
+  ["webhooks"],
   ["api"],
   ["transport"],
   ["node"],

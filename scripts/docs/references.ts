@@ -13,6 +13,7 @@ import { NodeMetrics } from "../../src/observability/node-metrics.ts";
 import { backupFigures, type BackupStatusDeps } from "../../src/node/backups/scheduled-backups.ts";
 import { limitsSection } from "../../src/node/config/sections.ts";
 import { addNodeFigures, type FiguredNode } from "../../src/node/metrics.ts";
+import { webhookFigures, type WebhookDelivery } from "../../src/webhooks/delivery.ts";
 import { wireStatus } from "../../src/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
@@ -64,6 +65,7 @@ export function metricReference(): string {
   const metrics = new NodeMetrics();
   // The node is only consulted when the metrics are scraped.
   addNodeFigures(metrics, {} as FiguredNode);
+  for (const figure of webhookFigures({} as WebhookDelivery)) metrics.add(figure);
   for (const figure of backupFigures({} as BackupStatusDeps)) metrics.add(figure);
   const rows = metrics
     .definitions()

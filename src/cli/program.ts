@@ -50,6 +50,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     server: ["run a node", () => import("./commands/server.ts")],
     status: ["show the status of the cluster or of one node", seal],
     doctor: ["diagnose a node or a region", () => import("./commands/doctor.ts")],
+    webhook: ["send events to Slack or any HTTPS receiver", () => import("./commands/webhook.ts")],
     cluster: ["manage membership and leadership", () => import("./commands/cluster.ts")],
   },
   "Seal and unseal:": {

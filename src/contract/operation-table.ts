@@ -57,6 +57,7 @@ export const serviceDefaults = {
   Backup: { prefix: "holdfast", rate: "cluster" },
   Regions: { prefix: "holdfast", rate: "cluster" },
   Rotation: { prefix: "holdfast", rate: "cluster" },
+  Webhooks: { prefix: "holdfast", rate: "cluster" },
   Access: { prefix: "holdfast", rate: "access" },
   Watch: { prefix: "holdfast", rate: "watch" },
 } as const;
@@ -370,6 +371,17 @@ export const publicRows: {
   ListRotationFunctions: { kind: "read", on: "*", audit: [] },
   RemoveRotationFunction: { kind: "write", on: "*", audit: ["name"] },
 
+  // Webhooks
+  CreateWebhook: {
+    kind: "write",
+    on: "arn",
+    audit: ["name", "format", "eventTypes", "secretPrefixes"],
+  },
+  ListWebhooks: { kind: "read", on: "*", audit: [] },
+  DescribeWebhook: { kind: "lead", on: "arn", audit: ["name"] },
+  TestWebhook: { kind: "lead", on: "arn", audit: ["name"], retry: "once" },
+  DeleteWebhook: { kind: "write", on: "arn", audit: ["name"] },
+
   // Access
   WhoAmI: { kind: "read", on: "anyone", audit: [] },
   CreatePrincipal: {
@@ -471,6 +483,15 @@ export const nodeRows = {
       chainId: required(text({ min: 1, max: 200 })),
       seq: required(integer({ min: 1 })),
       hash: required(text({ min: 64, max: 64, pattern: "[0-9a-f]+" })),
+    },
+  },
+  NoteCertificates: {
+    kind: "write",
+    input: {
+      nodeId: required(text({ min: 1, max: 64 })),
+      /** When each expires, or 0 if that is not soon. */
+      server: required(integer({ min: 0 })),
+      peer: required(integer({ min: 0 })),
     },
   },
   AnnounceListener: {

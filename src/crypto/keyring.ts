@@ -285,6 +285,20 @@ export class Keyring implements Disposable {
     );
   }
 
+  /** Encrypts a webhook's URL and signing key, bound to its ID. */
+  sealWebhook(id: string, credentials: Plaintext): Uint8Array {
+    const { keyRef, material } = this.#newest();
+    const context = this.#accessKeyContext(id, keyRef, purposes.webhook);
+    return seal({ key: material, keyRef, context, plaintext: credentials.reveal() }, this.#entropy);
+  }
+
+  /** Throws `OpenError` unless `sealWebhook` of this region made it for the ID. */
+  openWebhook(id: string, sealed: Uint8Array): Plaintext {
+    return this.#openWithFirst(sealed, (keyRef) =>
+      this.#accessKeyContext(id, keyRef, purposes.webhook),
+    );
+  }
+
   /** What was derived of secrets that it opened, and is kept elsewhere, goes when its keys do. */
   attach(derived: Disposable): void {
     this.#attached.push(derived);

@@ -31,6 +31,8 @@ export const purposes = {
   principalAccessKey: "principal-access-key",
   /** Key material encrypts the private key of the region's CA. */
   authorityKey: "ca-key",
+  /** Key material encrypts the URL and the signing key of one webhook. */
+  webhook: "webhook",
   /** Key material seals what a session is, for whoever is in it to show. */
   sessionToken: "session-token",
   /** Key material encrypts a cookie, link or sign-on state of the web console. */

@@ -3,6 +3,7 @@
 // checked once, by its service, and holds as if the change had been alone.
 import { accept, refuse } from "../contract/errors/errors.ts";
 import type { AppliedAndCounted } from "./applied.ts";
+import { isJournal } from "./journal.ts";
 import type { RecordPlace } from "./record-place.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";
 
@@ -41,8 +42,11 @@ export function changeRecords(
   const changes = writes.map(({ table, id, content }): RowChange => ({
     row: "record",
     place: { table, id },
-    record: content && { revision, content },
+    record: content && { revision: isJournal(table) ? 0 : revision, content },
   }));
+  if (writes.length > 0 && writes.every(({ table }) => isJournal(table))) {
+    return { changes, counters, outcome: accept(undefined, { revision: 0 }) };
+  }
   return {
     changes,
     counters: { ...counters, recordRevision: revision },

@@ -24,6 +24,9 @@ export const lintFeatureLevel = 13;
 /** The first level whose nodes apply atomic batches and record the history of secrets. */
 export const batchFeatureLevel = 13;
 
+/** The first level whose nodes send webhooks, and write journal records by `change_records`. */
+export const webhookFeatureLevel = 13;
+
 /** The level every member is known to have reached: the least that any has announced. */
 export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {
   const levels = [...members(view.configuration())].map(

@@ -1,5 +1,6 @@
-// Journals: tables that apply writes as a side effect of changing secrets. Their records have no
-// revision, so writing one does not invalidate what nodes cache of principals, keys and regions.
+// Journals: tables that are written often, mostly by apply as a side effect of changing secrets.
+// Their records have no revision, so writing one does not invalidate what nodes cache of
+// principals, keys and regions.
 import { textOf, utf8 } from "../base/bytes.ts";
 import type { RecordPlace } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";

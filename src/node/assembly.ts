@@ -36,6 +36,7 @@ import { functionAt } from "../rotation/function-at.ts";
 import type { RotationEvent } from "../rotation/run-rotation.ts";
 import { nodeCaller } from "../services/node-caller.ts";
 import { rotationRequestId } from "../services/secrets/audit-events.ts";
+import { WebhookDelivery, webhookFigures } from "../webhooks/delivery.ts";
 import { openStore } from "./backups/open-store.ts";
 
 /** What every component is given. */
@@ -104,6 +105,14 @@ export async function startNode(
   addNodeFigures(metrics, { ...components, certificates, clock });
   for (const figure of backupFigures({ ...context, ...components })) metrics.add(figure);
   const listeners = await openListeners({ ...context, ...components }, administrator);
+  const webhooks = new WebhookDelivery({
+    ...context,
+    ...components,
+    nodeId: configuration.nodeId,
+    clusterId: configuration.clusterId,
+    expiringCertificates: () => certificates.expiring(),
+  });
+  for (const figure of webhookFigures(webhooks)) metrics.add(figure);
   const managedCertificates = new ManagedCertificates({
     ...context,
     services: components.services,
@@ -117,6 +126,7 @@ export async function startNode(
     close: async (graceMs) => {
       certificates.close();
       await managedCertificates.close();
+      await webhooks.close();
       await components.node.resign();
       await listeners.close(graceMs);
       // Without a quorum, as on the last node to stop, jobs would wait out deadlines of up to 30 s.

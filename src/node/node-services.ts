@@ -10,6 +10,7 @@ import { nodeHandlers } from "../services/upkeep/node-handlers.ts";
 import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
 import { serviceHandlers } from "../services/dispatch/handlers.ts";
 import type { Handlers } from "../services/operation-call.ts";
+import { webhookHandlers } from "../webhooks/handlers.ts";
 import type { Configuration } from "./config/config.ts";
 import { functionRules, serviceLimits } from "./config/sections.ts";
 
@@ -46,5 +47,6 @@ export function handlersOf({
     ...serviceHandlers,
     ...checkHandlers((place) => functionAt(place, rules)),
     ...nodeHandlers,
+    ...webhookHandlers,
   };
 }

@@ -2,8 +2,17 @@
 import type { SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { RunState } from "./rotation.ts";
-import { isHiddenTombstone } from "./placement.ts";
-import type { SecretChange, SecretRecord, StagingLabel, Tag, VersionId } from "./secret.ts";
+import { isHiddenTombstone, isReplica } from "./placement.ts";
+import {
+  currentLabel,
+  pendingLabel,
+  previousLabel,
+  type SecretChange,
+  type SecretRecord,
+  type StagingLabel,
+  type Tag,
+  type VersionId,
+} from "./secret.ts";
 
 export type SecretEventKind =
   | "created"
@@ -37,6 +46,12 @@ export interface SecretEvent {
   readonly tags: readonly Tag[];
   /** Those before the change, if it has changed them. */
   readonly formerTags?: readonly Tag[];
+  /**
+   * Of `value_changed`: the labels that moved, other than AWSPENDING and AWSPREVIOUS. Absent in the
+   * usual case, which is AWSCURRENT alone.
+   */
+  readonly movedLabels?: readonly StagingLabel[];
+  readonly isOfReplica?: true;
 }
 
 /** What a change is to whoever watches; nothing, if it changes nothing, or notes a read only. */
@@ -51,8 +66,26 @@ export function secretEventsOf(
   const isRetagged = before !== undefined && before.tags !== shown.tags;
   const events = [kindOf(before, change), rotationKindOf(before, change.secret)]
     .filter((kind) => kind !== undefined)
-    .map((kind) => ({ kind, name, arn, at, labels, tags }));
+    .map((kind): SecretEvent => {
+      const event = { kind, name, arn, at, labels, tags };
+      const movedLabels = kind === "value_changed" ? unusualMoves(before, shown) : undefined;
+      const moved = movedLabels === undefined ? event : { ...event, movedLabels };
+      return isReplica(shown) ? { ...moved, isOfReplica: true } : moved;
+    });
   return isRetagged ? events.map((event) => ({ ...event, formerTags: before.tags ?? [] })) : events;
+}
+
+function unusualMoves(
+  before: SecretRecord | undefined,
+  { labels }: SecretRecord,
+): readonly StagingLabel[] | undefined {
+  const former = before?.labels ?? labels;
+  const moved: StagingLabel[] = [];
+  for (const [label, version] of labels) if (former.get(label) !== version) moved.push(label);
+  for (const label of former.keys()) if (!labels.has(label)) moved.push(label);
+  const shown = moved.filter((label) => label !== pendingLabel && label !== previousLabel);
+  // Sorted, because the order of a map depends on whether it was read from disk.
+  return shown.length === 1 && shown[0] === currentLabel ? undefined : shown.sort();
 }
 
 /** A rotation that is tried again in a later window starts again. */

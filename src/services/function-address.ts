@@ -31,16 +31,21 @@ export function functionAddress(
       ? `The function ${name} needs an address such as rotation.example.com:7443.`
       : `The function ${name} needs a URL such as https://rotation.example.com/2015-03-31/functions/function/invocations.`;
   }
-  const { host, isPlain } = address;
-  if (isPlain && !(rules.plainOnLoopback && isLoopback(host))) {
+  const { host } = address;
+  if (!usesTls(address, rules)) {
     return `The function ${name} must use TLS to reach ${host}. Register an https:// URL.`;
   }
-  return isAllowed(host, rules.hosts)
+  return isAllowedHost(host, rules.hosts)
     ? address
     : `The configuration of this region allows no rotation function on ${host}. Add the host to rotation.functionHosts.`;
 }
 
-function urlAddress(text: string): FunctionAddress | undefined {
+/** Whether the address has TLS where it needs it. */
+export function usesTls({ host, isPlain }: FunctionAddress, rules: HostRules): boolean {
+  return !isPlain || (rules.plainOnLoopback && isLoopback(host));
+}
+
+export function urlAddress(text: string): FunctionAddress | undefined {
   if (!URL.canParse(text)) return undefined;
   const { protocol, hostname, port, username, password } = new URL(text);
   const isPlain = protocol === "http:";
@@ -90,7 +95,7 @@ export function mayBeAt(
   return !ownLink.check(address, family);
 }
 
-function isAllowed(host: string, hosts: readonly string[] | undefined): boolean {
+export function isAllowedHost(host: string, hosts: readonly string[] | undefined): boolean {
   if (hosts === undefined) return true;
   return hosts.some((each) =>
     each.startsWith("*.") ? host.endsWith(each.slice(1)) : host === each,

@@ -1,6 +1,7 @@
 // A restored or forced cluster starts on hold, because the original may still be running and its
 // state may be out of date. It serves requests, but does nothing that reaches outside it or cannot
-// be undone: no rotation, purge, key maintenance, scheduled backup or contact with other regions.
+// be undone: no rotation, purge, key maintenance, scheduled backup, webhook or contact with
+// other regions.
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { FoundRecord } from "../machine/record-place.ts";
@@ -66,6 +67,7 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
     keyDeletionCount: doomedKeys.length,
     keyDeletions: doomedKeys.slice(0, maxNames).map(({ id }) => id),
     regions: regions.map(({ id }) => id),
+    webhooks: (await allRecords(view, recordTables.webhook.name)).map(({ id }) => id),
   };
   if (dryRun === true) return { ...plan, resumed: false };
   await changeRecords(call, (records) => {

@@ -71,14 +71,9 @@ describe("HoldfastClient", () => {
 
     const called = seen.map((operation) => operation.charAt(0).toLowerCase() + operation.slice(1));
     assert.deepEqual(called, methods);
+    // prettier-ignore
     const services = [
-      "SecretsManager",
-      "Changes",
-      "Cluster",
-      "Rotation",
-      "Keys",
-      "Access",
-      "Regions",
+      "SecretsManager", "Changes", "Cluster", "Rotation", "Webhooks", "Keys", "Access", "Regions",
     ] as const;
     const operations = services.flatMap((name) => Object.keys(publicService(name)));
     assert.deepEqual([...seen, "Status"].sort(), [...operations, "RecreateSecret"].sort());

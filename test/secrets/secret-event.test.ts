@@ -108,6 +108,7 @@ describe("secretEventsOf", () => {
       ]),
       tags,
       formerTags: [],
+      movedLabels: ["a"],
     });
   });
 

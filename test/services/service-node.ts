@@ -18,6 +18,7 @@ import { nodeHandlers } from "../../src/services/upkeep/node-handlers.ts";
 import { checkHandlers } from "../../src/rotation/check-rotation.ts";
 import { functionAt } from "../../src/rotation/function-at.ts";
 import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
+import { webhookHandlers } from "../../src/webhooks/handlers.ts";
 import { keyInHand } from "../support/key-in-hand.ts";
 import { ListedMembership } from "../support/listed-membership.ts";
 import { numberedEntropy } from "../support/numbered-entropy.ts";
@@ -89,6 +90,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
   const handlers = {
     ...serviceHandlers,
     ...nodeHandlers,
+    ...webhookHandlers,
     ...checkHandlers((place) => functionAt(place, parts.functionRules)),
   };
   const dispatcher = new Dispatcher(parts, handlers);

@@ -271,7 +271,14 @@ async function onceIndexed(
 
 function planText(
   { formerClusterId = "", backupCreatedAt }: ClusterHold,
-  { rotations, purges, keyDeletionCount = 0, keyDeletions, regions }: ResumeClusterResponse,
+  {
+    rotations,
+    purges,
+    keyDeletionCount = 0,
+    keyDeletions,
+    regions,
+    webhooks,
+  }: ResumeClusterResponse,
   backup: BackupStatus | undefined,
 ): string {
   const origin =
@@ -287,6 +294,7 @@ function planText(
     `Key deletions: ${keyDeletionCount === 0 ? "none" : `${keyDeletionCount} pending`}`,
     ...keyDeletions.map((keyId) => `  ${keyId}`),
     `Replication with: ${regions.join(", ") || "no other region"}`,
+    ...webhooks.map((name) => `Events to the webhook: ${name}`),
     `Scheduled backups to: ${backup?.destination ?? "not configured"}`,
   ];
   return `${lines.map(oneLine).join("\n")}\n`;

@@ -8,6 +8,7 @@ import { regionErrors } from "./regions.ts";
 import { requestErrors } from "./requests.ts";
 import { rotationErrors } from "./rotation.ts";
 import { secretErrors, watchErrors } from "./secrets.ts";
+import { webhookErrors } from "./webhooks.ts";
 
 export const errorTable = {
   ...accessErrors,
@@ -18,6 +19,7 @@ export const errorTable = {
   ...rotationErrors,
   ...secretErrors,
   ...watchErrors,
+  ...webhookErrors,
 };
 
 export type RefusalCode = keyof typeof errorTable;

@@ -7,6 +7,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import type { Log } from "../../observability/log.ts";
 import {
+  expiresSoon,
   objectionToNew,
   objectionToTexts,
   ownCertificate,
@@ -76,6 +77,11 @@ export class LiveCertificates {
     return { use, expiresAt, replaced: this.#replaced, refused: this.#refused };
   }
 
+  /** Its expiry, once that is near enough for a warning. */
+  get nearExpiry(): EpochMs | undefined {
+    return expiresSoon(this.#validity, this.#deps.clock.now()) ? this.#validity.until : undefined;
+  }
+
   /** Called back each time others are in use. */
   onReplaced(listener: () => void): void {
     this.#listeners.push(listener);
@@ -141,6 +147,8 @@ export interface NodeCertificates {
   /** For the other nodes of the region, and for other regions. */
   readonly peer: PeerCertificates;
   states(): readonly CertificateState[];
+  /** When each expires, if that is soon. */
+  expiring(): Readonly<Record<CertificateUse, EpochMs | undefined>>;
   /** Looks at the files now. */
   look(): void;
   close(): void;
@@ -171,6 +179,7 @@ export function nodeCertificates(
     server: asInUse(server, tls.server.oldest),
     peer: asInUse(peer),
     states: () => all.map(({ state }) => state),
+    expiring: () => ({ server: server.nearExpiry, peer: peer.nearExpiry }),
     look,
     close: () => {
       clearInterval(timer);

@@ -191,7 +191,7 @@ export const configurationSchema = z.strictObject({
     .describe("Scheduled backups. Give every node the same section; the leader takes them."),
   rotation: sections.rotationSection
     .prefault({})
-    .describe("Where external rotation functions may run. Use the same values on every node."),
+    .describe("Where rotation functions and webhooks may be. Use the same values on every node."),
   logLevel: z
     .enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"])
     .default("info")

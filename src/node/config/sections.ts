@@ -276,7 +276,9 @@ export const rotationSection = z.strictObject({
   plainOnLoopback: z
     .boolean()
     .default(false)
-    .describe("Allow functions on the node's own machine, also without TLS. For development."),
+    .describe(
+      "Allow functions and webhooks on the node's own machine, also without TLS. For development.",
+    ),
   functionHosts: z
     .array(
       z.string().regex(/^(?:\*\.)?[a-z0-9:](?:[a-z0-9.:-]*[a-z0-9])?$/, {

@@ -87,6 +87,7 @@ const actionsOfNodes: ReadonlySet<string> = new Set([
   "holdfast:NoteAccesses",
   "holdfast:NoteCredentialUses",
   "holdfast:NoteAuditHead",
+  "holdfast:NoteCertificates",
   "holdfast:AnnounceListener",
 ]);
 

@@ -14,15 +14,19 @@ import { labelsFrom, labelsTo, tagListFrom, tagsTo, textOr } from "./message-fie
 
 export function encodeEvents(events: readonly SecretEvent[]): Uint8Array {
   return encodeAs(internal.SecretEventsRow, {
-    events: events.map(({ kind, name, arn, at, labels, tags, formerTags }) => ({
-      kind: kindCodes[kind],
-      name,
-      arn,
-      atMs: at,
-      labels: labelsTo(labels),
-      tags: [...tags],
-      formerTags: tagsTo(formerTags),
-    })),
+    events: events.map(
+      ({ kind, name, arn, at, labels, tags, formerTags, movedLabels, isOfReplica }) => ({
+        kind: kindCodes[kind],
+        name,
+        arn,
+        atMs: at,
+        labels: labelsTo(labels),
+        tags: [...tags],
+        formerTags: tagsTo(formerTags),
+        movedLabels: movedLabels === undefined ? null : { labels: [...movedLabels] },
+        ofReplica: isOfReplica ?? null,
+      }),
+    ),
   });
 }
 
@@ -37,6 +41,8 @@ export function decodeEvents(bytes: Uint8Array): readonly SecretEvent[] {
     labels: labelsFrom(event.labels),
     tags: tagListFrom(event.tags),
     ...(formerTags && { formerTags: tagListFrom(formerTags.tags) }),
+    ...(event.movedLabels && { movedLabels: event.movedLabels.labels ?? [] }),
+    ...(event.ofReplica === true && { isOfReplica: true as const }),
   }));
 }
 

@@ -69,6 +69,11 @@ export const recordTables = {
   timeGaps: recordTable("time-gaps", "TimeGaps"),
   revocation: recordTable("revocation", "Revocation"),
   orphan: recordTable("orphan", "Orphan"),
+  webhook: recordTable("webhook", "Webhook"),
+  webhookNames: recordTable("webhook-names", "WebhookNames"),
+  webhookProgress: recordTable("journal-webhook-progress", "WebhookProgress"),
+  webhookConditions: recordTable("journal-webhook-conditions", "AnnouncedConditions"),
+  expiringCertificates: recordTable("journal-expiring-certificates", "ExpiringCertificates"),
 };
 
 export function readRecord<Content>(

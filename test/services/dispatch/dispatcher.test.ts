@@ -47,7 +47,12 @@ describe("Dispatcher.call", () => {
 
   it("has a handler for every operation, and refuses what it was given no handler for", async () => {
     // The node adds the handlers that need further dependencies.
-    const elsewhere = [...operationsOf("Regions"), "CheckRotation", "ListAuditHeads"];
+    const elsewhere = [
+      ...operationsOf("Regions"),
+      ...operationsOf("Webhooks"),
+      "CheckRotation",
+      "ListAuditHeads",
+    ];
     assert.deepEqual(
       [...Object.keys(serviceHandlers), ...elsewhere].sort(),
       [...publicOperationNames].sort(),

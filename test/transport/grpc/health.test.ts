@@ -18,6 +18,7 @@ const services = [
   "holdfast.v1.Backup",
   "holdfast.v1.Changes",
   "holdfast.v1.Watch",
+  "holdfast.v1.Webhooks",
 ];
 
 describeOverServers("the health service", () => {

@@ -1,0 +1,234 @@
+// A node's part in webhooks. Once a second, the leader starts and stops one sender for each
+// webhook and replicates their progress; every node reports its own expiring certificates.
+// Nothing here runs as part of a write.
+import type { Backoff } from "../base/backoff.ts";
+import type { NodeId } from "../base/ids.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
+import type { ExpiringCertificates, WebhookProgress } from "../generated/record-types.ts";
+import type { Figure } from "../observability/node-metrics.ts";
+import type { Caller } from "../services/authorization/caller.ts";
+import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
+import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
+import { nodeCaller } from "../services/node-caller.ts";
+import { isOnHold } from "../services/recovery-hold.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import { findConditions } from "./conditions.ts";
+import { allWebhooks, webhookNames } from "./registry.ts";
+import { Sender, type SenderDeps } from "./sender.ts";
+
+export interface DeliveryDeps extends Pick<SenderDeps, "services" | "log"> {
+  readonly nodeId: NodeId;
+  readonly clusterId: string;
+  readonly dispatcher: Pick<Dispatcher, "call">;
+  readonly expiringCertificates: () => ExpiringCertificates;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export interface Pace {
+  readonly tickMs: number;
+  readonly scanMs: number;
+  readonly retry: Backoff;
+}
+
+const usualPace: Pace = {
+  tickMs: 1_000,
+  scanMs: 10_000,
+  retry: { firstMs: 1_000, mostMs: 300_000 },
+};
+/** A scan is followed by a pause of at least this many times its duration. */
+const scanRest = 50;
+/** Short, because a node that is stopping waits for it. */
+const proposalTimeoutMs = 1_500;
+
+interface Running {
+  readonly sender: Sender;
+  readonly ended: Promise<void>;
+  /** As last replicated. */
+  progress: WebhookProgress;
+  announced: readonly string[];
+}
+
+export class WebhookDelivery {
+  readonly #deps: DeliveryDeps;
+  readonly #pace: Pace;
+  readonly #timer: NodeJS.Timeout;
+  readonly #closed = new AbortController();
+  /** By webhook ID. */
+  readonly #running = new Map<string, Running>();
+  readonly counts = { delivered: 0, failed: 0, dropped: 0 };
+  #tick: Promise<void> | undefined;
+  #scan: Promise<void> | undefined;
+  #nextScanMs = 0;
+
+  constructor(deps: DeliveryDeps, pace = usualPace) {
+    this.#deps = deps;
+    this.#pace = pace;
+    this.#timer = setInterval(() => {
+      this.#tick ??= this.#guarded(this.#onTick()).then(() => (this.#tick = undefined));
+    }, pace.tickMs);
+  }
+
+  /** How many webhooks' last attempt failed. */
+  get failing(): number {
+    const all = [...this.#running.values()];
+    return all.filter(({ sender }) => sender.progress.consecutiveFailures > 0).length;
+  }
+
+  /** Call it before giving up leadership: the last checkpoint spares receivers duplicates. */
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    const running = [...this.#running.values()];
+    for (const { sender } of running) sender.stopIfObsolete();
+    const current = running.filter(({ sender }) => !sender.isStopped);
+    this.#closed.abort();
+    for (const { sender } of running) sender.stop();
+    await Promise.all([this.#tick, this.#scan]);
+    await this.#guarded(this.#checkpoint(current));
+    await Promise.all(running.map(({ ended }) => ended));
+  }
+
+  async #onTick(): Promise<void> {
+    const { group } = this.#deps.services;
+    if (this.#running.size === 0 && webhookNames(group.view).length === 0) return;
+    // A sender that waits to retry would notice only minutes later.
+    for (const { sender } of this.#running.values()) sender.stopIfObsolete();
+    const term = this.#term();
+    if (term !== undefined) {
+      await this.#startSenders(term);
+      this.#startScan();
+      await this.#checkpoint([...this.#running.values()].filter(({ sender }) => !sender.isStopped));
+    }
+    if (webhookNames(group.view).length > 0) await this.#reportCertificates();
+  }
+
+  /** The term in which this node may send, if it may. */
+  #term(): number | undefined {
+    const { group, keys } = this.#deps.services;
+    const leadership = group.leadership();
+    const isActive = keys.keyring() !== undefined && !isOnHold(group.view);
+    return isActive && leadership.kind === "leader" ? leadership.term : undefined;
+  }
+
+  async #startSenders(term: number): Promise<void> {
+    const { services, log } = this.#deps;
+    const { view } = services.group;
+    if (allWebhooks(view).every(({ id }) => this.#running.has(id))) return;
+    // A new leader must first apply its predecessor's last checkpoint.
+    await services.group.readBarrier(this.#caller());
+    const deps: SenderDeps = {
+      services,
+      log,
+      idleMs: this.#pace.tickMs / 4,
+      retry: this.#pace.retry,
+      count: (outcome) => (this.counts[outcome] += 1),
+      mayGoOn: () => !this.#closed.signal.aborted && this.#term() === term,
+    };
+    for (const webhook of allWebhooks(view)) {
+      const progress = readRecord(view, recordTables.webhookProgress, webhook.name);
+      if (this.#running.has(webhook.id) || progress === undefined) continue;
+      const sender = new Sender(deps, webhook, progress);
+      const ended = this.#guarded(sender.run()).then(() => void this.#running.delete(webhook.id));
+      this.#running.set(webhook.id, { sender, ended, progress, announced: sender.announced });
+      this.#nextScanMs = 0;
+    }
+  }
+
+  #startScan(): void {
+    const { services, clusterId } = this.#deps;
+    const { view } = services.group;
+    const startMs = performance.now();
+    // A partial index would make standing conditions seem over.
+    if (this.#scan !== undefined || startMs < this.#nextScanMs || !view.isIndexComplete()) return;
+    const scan = { view, clusterId, now: services.group.stateTime(), signal: this.#closed.signal };
+    this.#nextScanMs = Infinity;
+    const offered = findConditions(scan).then((conditions) => {
+      for (const { sender } of this.#running.values()) sender.offer(conditions);
+    });
+    this.#scan = this.#guarded(offered).then(() => {
+      const endMs = performance.now();
+      const restMs = Math.max(this.#pace.scanMs, (endMs - startMs) * scanRest);
+      this.#nextScanMs = Math.min(this.#nextScanMs, endMs + restMs);
+      this.#scan = undefined;
+    });
+  }
+
+  /** One entry for all cursors. Its own index alone never causes the next. */
+  async #checkpoint(all: readonly Running[]): Promise<void> {
+    for (const each of all) {
+      const { announced, webhook } = each.sender;
+      if (announced === each.announced) continue;
+      await this.#write([each], (records) => {
+        records.put(recordTables.webhookConditions, webhook.name, { digests: [...announced] });
+      });
+      each.announced = announced;
+    }
+    if (!all.some(hasProgressed)) return;
+    const taken = new Map(all.map((each) => [each, each.sender.progress]));
+    await this.#write(all, (records, each) => {
+      const progress = taken.get(each) ?? each.progress;
+      records.put(recordTables.webhookProgress, each.sender.webhook.name, progress);
+    });
+    for (const [each, progress] of taken) each.progress = progress;
+  }
+
+  /** Writes nothing for a webhook that was deleted, or created again, meanwhile. */
+  #write(
+    running: readonly Running[],
+    put: (records: PlannedRecords, each: Running) => void,
+  ): Promise<void> {
+    return changeRecords({ parts: this.#deps.services, caller: this.#caller() }, (records) => {
+      for (const each of running) {
+        const { name, id } = each.sender.webhook;
+        if (records.get(recordTables.webhook, name)?.id === id) put(records, each);
+      }
+    });
+  }
+
+  async #reportCertificates(): Promise<void> {
+    const { services, nodeId, dispatcher, expiringCertificates } = this.#deps;
+    const { server, peer } = expiringCertificates();
+    const known = readRecord(services.group.view, recordTables.expiringCertificates, nodeId);
+    if (known?.server === server && known?.peer === peer) return;
+    await dispatcher.call("NoteCertificates", this.#caller(), {
+      nodeId,
+      server: server ?? 0,
+      peer: peer ?? 0,
+    });
+  }
+
+  #caller(): Caller {
+    const { services, nodeId } = this.#deps;
+    const deadlineMs = services.clock.monotonicMs() + proposalTimeoutMs;
+    return nodeCaller(services, nodeId, { deadlineMs });
+  }
+
+  /** After an expected error, such as lost leadership, a later tick tries again. */
+  #guarded(work: Promise<void>): Promise<void> {
+    return work.catch((error: unknown) => {
+      if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
+    });
+  }
+}
+
+function hasProgressed({ sender: { progress: now }, progress: then }: Running): boolean {
+  const counts = ["delivered", "consecutiveFailures", "gaps", "reportedLosses"] as const;
+  return now.cursor > then.cursor + 1 || counts.some((count) => now[count] !== then[count]);
+}
+
+export function webhookFigures(delivery: WebhookDelivery): readonly Figure[] {
+  return [
+    {
+      name: "holdfast_webhook_events_total",
+      help: "Webhook events delivered or dropped, and failed attempts. A gap counts as one drop.",
+      kind: "counter",
+      labels: ["outcome"],
+      read: () => Object.entries(delivery.counts).map(([outcome, count]) => [{ outcome }, count]),
+    },
+    {
+      name: "holdfast_webhooks_failing",
+      help: "Webhooks whose last attempt failed; 0 on a follower.",
+      kind: "gauge",
+      read: () => [[{}, delivery.failing]],
+    },
+  ];
+}

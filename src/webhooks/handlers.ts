@@ -1,0 +1,217 @@
+// The operations on webhooks.
+import { refuseCall } from "../contract/errors/errors.ts";
+import type { RequestOf, ResponseOf } from "../contract/operations.ts";
+import { epochMs, type EpochMs } from "../base/ids.ts";
+import { generateSigningKey } from "../crypto/webhook-signature.ts";
+import type { Webhook, WebhookProgress } from "../generated/record-types.ts";
+import { featureLevel, webhookFeatureLevel } from "../machine/feature-level.ts";
+import { changeRecords } from "../services/change-records.ts";
+import { requireOwner } from "../services/node-caller.ts";
+import {
+  requireAllowedNow,
+  type Handler,
+  type Handlers,
+  type OperationCall,
+} from "../services/operation-call.ts";
+import type { ServiceParts } from "../services/parts.ts";
+import { decodePrincipal, encodePrincipal } from "../services/principal-codec.ts";
+import { isOnHold, requireNotOnHold } from "../services/recovery-hold.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import { changeEvents, eventId, eventTypes, isOfType, type WebhookEvent } from "./events.ts";
+import { allWebhooks, namesId, Subscription, webhookResource } from "./registry.ts";
+import { attemptTimeoutMs, checkUrl, encryptCredentials, send } from "./send.ts";
+import { pageAfter } from "./sender.ts";
+
+const { webhook: table, webhookNames, webhookProgress, webhookConditions } = recordTables;
+
+type WebhookSummary = NonNullable<ResponseOf<"DescribeWebhook">["webhook"]>;
+
+const maxWebhooks = 20;
+/** DescribeWebhook examines this many changes. */
+const maxExamined = 5_000;
+
+const noProgress: WebhookProgress = {
+  cursor: 0,
+  delivered: 0,
+  consecutiveFailures: 0,
+  dropped: 0,
+  gaps: 0,
+  reportedLosses: 0,
+};
+
+const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
+  const { parts, caller } = call;
+  const { name, url } = request;
+  await requireAllowedNow(call, "CreateWebhook", webhookResource(parts.identity, name));
+  const problem = problemOf(request, parts);
+  if (problem !== undefined) throw refuseCall("webhook_invalid", { problem });
+  // An older leader would send nothing, and would apply a checkpoint differently.
+  if (featureLevel(parts.group.view) < webhookFeatureLevel) {
+    throw refuseCall("upgrade_under_way", {});
+  }
+  const [id, signingKey] = [parts.entropy.uuid(), generateSigningKey(parts.entropy)];
+  const webhook: Webhook = {
+    name,
+    id,
+    origin: new URL(url).origin,
+    credentials: encryptCredentials(call.keyring, id, { url, signingKey }),
+    format: request.format ?? "eventbridge",
+    eventTypes: [...(request.eventTypes ?? [])],
+    secretPrefixes: [...(request.secretPrefixes ?? [])],
+    caCertificates: request.caCertificates,
+    creator: encodePrincipal({ ...caller.principal, credential: undefined }, caller),
+    createdAt: parts.group.stateTime(),
+  };
+  const cursor = await parts.group.readBarrier(caller);
+  await changeRecords(call, (records) => {
+    const names = records.get(webhookNames, namesId)?.names ?? [];
+    if (names.includes(name)) throw refuseCall("webhook_exists", { name });
+    if (names.length >= maxWebhooks) throw refuseCall("too_many_webhooks", { limit: maxWebhooks });
+    records.put(webhookNames, namesId, { names: [...names, name].sort() });
+    records.put(table, name, webhook);
+    records.put(webhookProgress, name, { ...noProgress, cursor });
+  });
+  return { webhook: summaryOf(parts, webhook), signingKey };
+};
+
+function problemOf(
+  { url, eventTypes: patterns = [], caCertificates }: RequestOf<"CreateWebhook">,
+  { functionRules }: ServiceParts,
+): string | undefined {
+  const checked = checkUrl(url, functionRules);
+  if ("problem" in checked) return checked.problem;
+  if (caCertificates?.includes("-----BEGIN CERTIFICATE-----") === false) {
+    return "The CA certificates are not in PEM format.";
+  }
+  const unknown = patterns.find((pattern) => !eventTypes.some((type) => isOfType(type, pattern)));
+  if (unknown === undefined) return undefined;
+  return `There is no event type ${JSON.stringify(unknown)}. Use a group such as rotation.*, or one of: ${eventTypes.join(", ")}.`;
+}
+
+const listWebhooks: Handler<"ListWebhooks"> = async (call) => {
+  await requireAllowedNow(call, "ListWebhooks", undefined);
+  const { parts } = call;
+  return { webhooks: allWebhooks(parts.group.view).map((each) => summaryOf(parts, each)) };
+};
+
+const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
+  const { parts } = call;
+  const webhook = await allowedWebhook(call, "DescribeWebhook", name);
+  const summary = summaryOf(parts, webhook);
+  const subscription = new Subscription(parts, webhook);
+  const isSuspended = subscription.suspension() !== undefined;
+  const isPending = (event: WebhookEvent): boolean =>
+    subscription.matches(event) && (isSuspended || subscription.maySee(event));
+  let { cursor } = progressOf(parts, name);
+  let [backlog, examined] = [0, 0];
+  let oldest: number | undefined;
+  while (examined < maxExamined) {
+    const { page } = await pageAfter(parts.group.view, cursor);
+    if (page.events.length === 0) break;
+    const pending = changeEvents(page).filter(isPending);
+    oldest ??= pending[0]?.at;
+    backlog += pending.length;
+    examined += page.events.length;
+    cursor = page.through;
+  }
+  const backlogTruncated = examined >= maxExamined;
+  return { webhook: summary, backlog, backlogTruncated, oldestPendingDate: dateOf(oldest) };
+};
+
+const testWebhook: Handler<"TestWebhook"> = async (call, { name }) => {
+  const { parts, caller } = call;
+  const webhook = await allowedWebhook(call, "TestWebhook", name);
+  requireNotOnHold(parts.group.view);
+  const suspension = new Subscription(parts, webhook).suspension();
+  if (suspension !== undefined) return { delivered: false, failure: suspension };
+  const event: WebhookEvent = {
+    type: "webhook.test",
+    key: parts.entropy.uuid(),
+    at: parts.clock.now(),
+    summary: `This is a test of webhook ${name}.`,
+    detail: { webhook: name },
+  };
+  // A silent receiver is a result, which the caller must get before its deadline.
+  const leftMs = (caller.deadlineMs - parts.clock.monotonicMs()) * 0.8;
+  const signal = AbortSignal.timeout(Math.max(1, Math.floor(Math.min(attemptTimeoutMs, leftMs))));
+  const { failure, statusCode } = await send(parts, webhook, event, signal);
+  const delivered = failure === undefined;
+  return { delivered, eventId: eventId(webhook, event), statusCode, failure };
+};
+
+const deleteWebhook: Handler<"DeleteWebhook"> = async (call, { name }) => {
+  await allowedWebhook(call, "DeleteWebhook", name);
+  await changeRecords(call, (records) => {
+    const names = records.get(webhookNames, namesId)?.names ?? [];
+    records.put(webhookNames, namesId, { names: names.filter((each) => each !== name) });
+    for (const each of [table, webhookProgress, webhookConditions]) records.remove(each, name);
+  });
+  return {};
+};
+
+/** A node reports which of its certificates expire soon, for the leader to announce. */
+const noteCertificates: Handler<"NoteCertificates"> = async (call, { nodeId, server, peer }) => {
+  requireOwner(call, "NoteCertificates", { owner: nodeId, resource: nodeId });
+  await changeRecords(call, (records) => {
+    records.put(recordTables.expiringCertificates, nodeId, {
+      ...(server > 0 && { server }),
+      ...(peer > 0 && { peer }),
+    });
+  });
+  return {};
+};
+
+export const webhookHandlers: Handlers = {
+  CreateWebhook: createWebhook,
+  ListWebhooks: listWebhooks,
+  DescribeWebhook: describeWebhook,
+  TestWebhook: testWebhook,
+  DeleteWebhook: deleteWebhook,
+  NoteCertificates: noteCertificates,
+};
+
+async function allowedWebhook(
+  call: OperationCall,
+  action: "DeleteWebhook" | "DescribeWebhook" | "TestWebhook",
+  name: string,
+): Promise<Webhook> {
+  await requireAllowedNow(call, action, webhookResource(call.parts.identity, name));
+  const webhook = readRecord(call.parts.group.view, table, name);
+  if (webhook === undefined) throw refuseCall("webhook_not_found", { name });
+  return webhook;
+}
+
+function progressOf({ group }: ServiceParts, name: string): WebhookProgress {
+  return readRecord(group.view, webhookProgress, name) ?? noProgress;
+}
+
+function summaryOf(parts: ServiceParts, webhook: Webhook): WebhookSummary {
+  const { name, origin, format, eventTypes: types, secretPrefixes } = webhook;
+  const progress = progressOf(parts, name);
+  const { delivered, lastEventType, consecutiveFailures, dropped, gaps } = progress;
+  const suspension = new Subscription(parts, webhook).suspension();
+  const state = consecutiveFailures > 0 || suspension !== undefined ? "failing" : "active";
+  return {
+    name,
+    arn: webhookResource(parts.identity, name).arn,
+    origin,
+    format,
+    eventTypes: types,
+    secretPrefixes,
+    createdBy: decodePrincipal(webhook.creator).arn,
+    createdDate: epochMs(webhook.createdAt),
+    state: isOnHold(parts.group.view) ? "on_hold" : state,
+    delivered,
+    lastDeliveryDate: dateOf(progress.lastDeliveryAt),
+    lastEventType,
+    consecutiveFailures,
+    lastFailureDate: dateOf(progress.lastFailureAt),
+    lastFailure: suspension ?? progress.lastFailure,
+    dropped,
+    gaps,
+  };
+}
+
+function dateOf(ms: number | undefined): EpochMs | undefined {
+  return ms === undefined ? undefined : epochMs(ms);
+}

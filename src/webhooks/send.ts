@@ -1,0 +1,134 @@
+// One attempt to deliver one event. Receivers are subject to the host rules of rotation functions:
+// the URL and every address that it resolves to are checked, and no redirect is followed.
+import type { LookupAddress } from "node:dns";
+import { once } from "node:events";
+import { isIP } from "node:net";
+import { textOf, utf8 } from "../base/bytes.ts";
+import { packageVersion } from "../base/package-folder.ts";
+import { Plaintext } from "../base/plaintext.ts";
+import type { Keyring } from "../crypto/keyring.ts";
+import { signatureHeaders } from "../crypto/webhook-signature.ts";
+import type { Webhook } from "../generated/record-types.ts";
+import { checkedAddresses, post, type Reply } from "../rotation/external/post.ts";
+import { RotationError } from "../rotation/functions/rotation-function.ts";
+import {
+  isAllowedHost,
+  urlAddress,
+  usesTls,
+  type HostRules,
+} from "../services/function-address.ts";
+import { requireKeyring, type ServiceParts } from "../services/parts.ts";
+import { bodyOf, eventId, type WebhookEvent } from "./events.ts";
+
+interface Credentials {
+  readonly url: string;
+  readonly signingKey: string;
+}
+
+export function encryptCredentials(keyring: Keyring, id: string, plain: Credentials): Uint8Array {
+  using plaintext = Plaintext.take(utf8(JSON.stringify(plain)));
+  return keyring.sealWebhook(id, plaintext);
+}
+
+function decryptCredentials(keyring: Keyring, { id, credentials }: Webhook): Credentials {
+  using plaintext = keyring.openWebhook(id, credentials);
+  return JSON.parse(textOf(plaintext.reveal()) ?? "") as Credentials;
+}
+
+/** The receiver's host, or why it may not be called. A problem never repeats the URL. */
+export function checkUrl(url: string, rules: HostRules): { host: string } | { problem: string } {
+  const address = urlAddress(url);
+  if (address === undefined) {
+    return { problem: "The webhook needs an https:// URL without a user name or password." };
+  }
+  const { host } = address;
+  if (!usesTls(address, rules)) {
+    return { problem: `The webhook must use TLS to reach ${host}. Use an https:// URL.` };
+  }
+  if (isAllowedHost(host, rules.hosts)) return { host };
+  return {
+    problem: `The configuration of this region allows no webhook on ${host}. Add the host to rotation.functionHosts.`,
+  };
+}
+
+export interface Attempt {
+  /** Absent if the event was delivered. It contains nothing from the response but its status. */
+  readonly failure?: string;
+  readonly statusCode?: number;
+  readonly retryAfterMs?: number;
+}
+
+export const attemptTimeoutMs = 10_000;
+const maxReplyBytes = 1024 * 1024;
+
+/** Throws `node_locked`. The caller aborts `signal` when the attempt has timed out. */
+export async function send(
+  { keys, functionRules, identity, clock }: ServiceParts,
+  webhook: Webhook,
+  event: WebhookEvent,
+  signal: AbortSignal,
+): Promise<Attempt> {
+  const { url, signingKey } = decryptCredentials(requireKeyring(keys), webhook);
+  const checked = checkUrl(url, functionRules);
+  if ("problem" in checked) return { failure: checked.problem };
+  const body = bodyOf(webhook, event, identity);
+  const headers = {
+    "content-type": "application/json",
+    "user-agent": `holdfast/${packageVersion()}`,
+    ...signatureHeaders(signingKey, { id: eventId(webhook, event), sentAt: clock.now(), body }),
+  };
+  const ca = webhook.caCertificates === undefined ? undefined : [webhook.caCertificates];
+  try {
+    const aborted = once(signal, "abort").then(() => []);
+    const addresses = await Promise.race([addressesOf(checked.host, functionRules), aborted]);
+    signal.throwIfAborted();
+    const request = { url, addresses, ca, headers, body, maxReplyBytes, signal };
+    return outcomeOf(await post("The receiver", request));
+  } catch (error) {
+    if (signal.aborted) return { failure: "The receiver did not respond in time." };
+    // Any other message might contain the URL.
+    const isOurs = error instanceof RotationError;
+    return { failure: isOurs ? error.message : "The request failed. Check the URL and the CA." };
+  }
+}
+
+function outcomeOf({ status: statusCode, headers }: Reply): Attempt {
+  if (statusCode >= 200 && statusCode < 300) return { statusCode };
+  const hint = statusCode >= 300 && statusCode < 400 ? " Redirects are not followed." : "";
+  const retryAfter = headers["retry-after"] ?? "";
+  return {
+    statusCode,
+    failure: `The receiver responded with HTTP ${statusCode}.${hint}`,
+    retryAfterMs: /^\d{1,9}$/.test(retryAfter) ? Number(retryAfter) * 1_000 : 0,
+  };
+}
+
+// getaddrinfo blocks a thread of the pool that LevelDB uses too, and cannot be cancelled. Webhooks
+// therefore run one lookup at a time, and a host that has resolved before does not wait for it: it
+// uses its previous addresses while they are refreshed.
+
+type Addresses = readonly LookupAddress[];
+
+interface KnownHost {
+  addresses?: Addresses | undefined;
+  lookup?: Promise<Addresses> | undefined;
+}
+
+const hostsByRules = new WeakMap<HostRules, Map<string, KnownHost>>();
+const maxKnownHosts = 200;
+let lastLookup: Promise<unknown> = Promise.resolve();
+
+function addressesOf(host: string, rules: HostRules): Promise<Addresses> {
+  if (isIP(host) !== 0) return checkedAddresses(host, rules);
+  const hosts = hostsByRules.get(rules) ?? new Map<string, KnownHost>();
+  const known = hosts.get(host) ?? {};
+  if (hosts.size >= maxKnownHosts) hosts.clear();
+  hostsByRules.set(rules, hosts.set(host, known));
+  if (known.lookup === undefined) {
+    known.lookup = lastLookup.then(() => checkedAddresses(host, rules));
+    lastLookup = known.lookup
+      .catch(() => undefined)
+      .then((addresses) => Object.assign(known, { addresses, lookup: undefined }));
+  }
+  return known.addresses === undefined ? known.lookup : Promise.resolve(known.addresses);
+}

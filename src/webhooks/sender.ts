@@ -1,0 +1,246 @@
+// Delivers one webhook's events, one at a time and in order. There is no queue in memory: changes
+// are read from the events that every node keeps for Watch, behind a cursor that is replicated.
+import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
+import { backoffMs, type Backoff } from "../base/backoff.ts";
+import { logIndex } from "../base/ids.ts";
+import { digestOf } from "../crypto/digest.ts";
+import type { Webhook, WebhookProgress } from "../generated/record-types.ts";
+import type { EventPage, QueryView } from "../machine/state-view.ts";
+import type { Log } from "../observability/log.ts";
+import { dayMs } from "../secrets/limits.ts";
+import type { ServiceParts } from "../services/parts.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import type { Condition } from "./conditions.ts";
+import { changeEvents, eventId, type WebhookEvent } from "./events.ts";
+import { Subscription } from "./registry.ts";
+import { attemptTimeoutMs, send, type Attempt } from "./send.ts";
+
+export interface SenderDeps {
+  readonly services: ServiceParts;
+  readonly log: Pick<Log, "notice" | "warn" | "error">;
+  /** The pause of a sender that has nothing to send. */
+  readonly idleMs: number;
+  readonly retry: Backoff;
+  readonly count: (outcome: "delivered" | "failed" | "dropped") => void;
+  /** Whether this node may still send: it leads, in the same term, and is unsealed. */
+  readonly mayGoOn: () => boolean;
+}
+
+type Outcome = "delivered" | "dropped" | "skipped";
+
+const pageEvents = 200;
+/** An event is retried until it is this old. */
+const maxAgeMs = dayMs;
+/** These statuses reject one event, which must not hold back the others for a day. */
+const rejections: ReadonlySet<number | undefined> = new Set([400, 413, 422]);
+const maxRejections = 10;
+
+export class Sender {
+  readonly webhook: Webhook;
+  /** Both are replaced, never changed, so the checkpoint can compare them by identity. */
+  progress: WebhookProgress;
+  announced: readonly string[];
+  readonly #deps: SenderDeps;
+  readonly #subscription: Subscription;
+  readonly #stopped = new AbortController();
+  #attempt: AbortController | undefined;
+  #conditions: readonly Condition[] | undefined;
+
+  constructor(deps: SenderDeps, webhook: Webhook, progress: WebhookProgress) {
+    const { view } = deps.services.group;
+    this.#deps = deps;
+    this.webhook = webhook;
+    this.progress = progress;
+    this.announced = readRecord(view, recordTables.webhookConditions, webhook.name)?.digests ?? [];
+    this.#subscription = new Subscription(deps.services, webhook);
+  }
+
+  /** The result of the latest scan. */
+  offer(conditions: readonly Condition[]): void {
+    this.#conditions = conditions;
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    this.#attempt?.abort();
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped.signal.aborted;
+  }
+
+  /** Stops if the webhook was deleted, or this node may no longer send. */
+  stopIfObsolete(): void {
+    if (this.isStopped) return;
+    const { services, mayGoOn } = this.#deps;
+    const { name, id } = this.webhook;
+    const exists = readRecord(services.group.view, recordTables.webhook, name)?.id === id;
+    if (!exists || !mayGoOn()) this.stop();
+  }
+
+  /** Resolves after `stop`, or when this node may no longer send. */
+  async run(): Promise<void> {
+    try {
+      for (;;) {
+        this.#requireRunning();
+        await this.#sendConditions();
+        const isBehind = await this.#sendChanges();
+        await this.#reportLosses();
+        if (!isBehind) await this.#pause(this.#deps.idleMs);
+      }
+    } catch (error) {
+      if (!this.isStopped) throw error;
+    }
+  }
+
+  /** Returns whether more changes wait. */
+  async #sendChanges(): Promise<boolean> {
+    const { services, log } = this.#deps;
+    const { page, hasGap } = await pageAfter(services.group.view, this.progress.cursor);
+    if (hasGap) {
+      const cursor = (page.events[0]?.index ?? page.through + 1) - 1;
+      this.#update({ cursor, gaps: this.progress.gaps + 1 });
+      this.#deps.count("dropped");
+      log.error("Part of a webhook's backlog is no longer stored", { reason: this.webhook.name });
+    }
+    for (const event of changeEvents(page)) {
+      this.#update({ cursor: event.index - 1 });
+      if (this.#subscription.matches(event)) await this.#deliver(event);
+    }
+    this.#update({ cursor: page.through });
+    return page.events.length >= pageEvents;
+  }
+
+  async #sendConditions(): Promise<void> {
+    const conditions = this.#conditions;
+    if (conditions === undefined) return;
+    this.#conditions = undefined;
+    const standing = new Map<string, Condition>();
+    for (const [at, each] of conditions.entries()) {
+      if (at % pageEvents === 0) await nextTurn();
+      if (!this.#subscription.matches(each)) continue;
+      standing.set(digestOf(`${each.type} ${each.episode ?? each.key}`).slice(0, 16), each);
+    }
+    const kept = new Set(this.announced.filter((digest) => standing.has(digest)));
+    if (kept.size < this.announced.length) this.announced = [...kept];
+    for (const [digest, condition] of standing) {
+      if (kept.has(digest)) continue;
+      const outcome = await this.#deliver(condition, () => this.#stillStands(condition));
+      if (outcome === "skipped") await nextTurn();
+      else this.announced = [...this.announced, digest];
+    }
+  }
+
+  /** A condition that ended while the receiver was down is no longer news. */
+  #stillStands({ type, key, episode = key }: Condition): boolean {
+    const isSame = (each: Condition): boolean =>
+      each.type === type && (each.episode ?? each.key) === episode;
+    return this.#conditions?.some(isSame) ?? true;
+  }
+
+  async #reportLosses(): Promise<void> {
+    const { dropped, gaps, reportedLosses } = this.progress;
+    if (dropped + gaps === reportedLosses) return;
+    const { name } = this.webhook;
+    await this.#deliver({
+      type: "webhook.dropped",
+      key: `${dropped} ${gaps}`,
+      at: this.#deps.services.clock.now(),
+      summary: `Webhook ${name} has missed events. Since it was created: ${dropped} dropped, ${gaps} gaps in its backlog.`,
+      detail: { webhook: name, dropped, gaps },
+    });
+    this.#update({ reportedLosses: dropped + gaps });
+  }
+
+  async #deliver(event: WebhookEvent, isDue = () => true): Promise<Outcome> {
+    const { services } = this.#deps;
+    for (let rejected = 0; isDue();) {
+      this.#requireRunning();
+      const suspension = this.#subscription.suspension();
+      if (suspension === undefined && !this.#subscription.maySee(event)) break;
+      const attempt = suspension === undefined ? await this.#send(event) : { failure: suspension };
+      this.#record(event, attempt);
+      if (attempt.failure === undefined) return "delivered";
+      rejected += Number(rejections.has(attempt.statusCode));
+      if (rejected >= maxRejections || services.clock.now() - event.at >= maxAgeMs) {
+        this.#drop(event);
+        return "dropped";
+      }
+      await this.#backOff(attempt);
+    }
+    return "skipped";
+  }
+
+  #backOff({ retryAfterMs = 0 }: Attempt): Promise<void> {
+    const { services, retry } = this.#deps;
+    const jitter = 0.5 + services.entropy.below(500) / 1_000;
+    const waitMs = backoffMs(retry, this.progress.consecutiveFailures, jitter);
+    return this.#pause(Math.min(Math.max(waitMs, retryAfterMs), retry.mostMs));
+  }
+
+  async #send(event: WebhookEvent): Promise<Attempt> {
+    const attempt = (this.#attempt = new AbortController());
+    const timer = setTimeout(attempt.abort.bind(attempt), attemptTimeoutMs);
+    try {
+      return await send(this.#deps.services, this.webhook, event, attempt.signal);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #record({ type }: WebhookEvent, { failure }: Attempt): void {
+    const { services, log, count } = this.#deps;
+    const { consecutiveFailures: failures, delivered } = this.progress;
+    const [now, { name }] = [services.clock.now(), this.webhook];
+    this.#stopped.signal.throwIfAborted();
+    count(failure === undefined ? "delivered" : "failed");
+    if (failure === undefined) {
+      if (failures > 0) log.notice("A webhook is delivering again", { reason: name });
+      const last = { lastDeliveryAt: now, lastEventType: type };
+      this.#update({ delivered: delivered + 1, consecutiveFailures: 0, ...last });
+    } else {
+      if (failures === 0) log.warn("A webhook is failing", { reason: `${name}: ${failure}` });
+      this.#update({ consecutiveFailures: failures + 1, lastFailureAt: now, lastFailure: failure });
+    }
+  }
+
+  #drop(event: WebhookEvent): void {
+    // Otherwise each notice that is dropped would cause the next.
+    if (event.type === "webhook.dropped") return;
+    this.#deps.count("dropped");
+    this.#update({ dropped: this.progress.dropped + 1 });
+    const reason = `${this.webhook.name}: ${event.type} ${eventId(this.webhook, event)}`;
+    this.#deps.log.error("A webhook event was dropped", { reason });
+  }
+
+  #update(change: Partial<WebhookProgress>): void {
+    this.progress = { ...this.progress, ...change };
+  }
+
+  #pause(ms: number): Promise<void> {
+    return pause(ms, undefined, { signal: this.#stopped.signal });
+  }
+
+  #requireRunning(): void {
+    this.stopIfObsolete();
+    this.#stopped.signal.throwIfAborted();
+  }
+}
+
+/** The next changes. If this node no longer stores those after `cursor`, its oldest. */
+export async function pageAfter(
+  view: QueryView,
+  cursor: number,
+): Promise<{ readonly page: EventPage; readonly hasGap: boolean }> {
+  const isStored = async (index: number): Promise<boolean> =>
+    (await view.eventsAfter(logIndex(index), 1)) !== "too_old";
+  for (let from = cursor; ;) {
+    const page = await view.eventsAfter(logIndex(from), pageEvents);
+    if (page !== "too_old") return { page, hasGap: from !== cursor };
+    // A binary search: after a restore, the first stored entry is a billion entries away.
+    for (let step = 2 ** 40; step >= 1; step /= 2) {
+      if (!(await isStored(from + step))) from += step;
+    }
+    from += 1;
+  }
+}
