@@ -235,7 +235,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
       // Not throttled: the caller holds the key.
       throw this.#reject(error);
     }
-    const signedFor = claim.scope.region;
+    // IAM has no regional ARNs.
+    const signedFor = claim.scope.service === "iam" ? region : claim.scope.region;
     this.#principal = signedFor === region ? principal : { ...principal, signedFor };
     this.#claim = claim;
     return this;

@@ -97,3 +97,13 @@ export function parseSecretId(identity: RegionIdentity, secretId: string): Secre
 function arnPrefix({ region, account }: RegionIdentity): string {
   return `arn:aws:secretsmanager:${region}:${account}:secret:`;
 }
+
+/** The last segment of an IAM ARN or ID: `deploy` of `…:role/ci/deploy`. */
+export function iamName(arn: string): string {
+  return arn.slice(arn.lastIndexOf("/") + 1);
+}
+
+/** `/ci/` of `…:role/ci/deploy`, and `/` of `…:role/deploy`. */
+export function iamPath(arn: string): string {
+  return arn.slice(arn.indexOf("/"), arn.lastIndexOf("/") + 1);
+}

@@ -45,7 +45,20 @@ export interface Row<Input extends string = string, Output extends string = stri
    * another. This holds anyway for every service but SecretsManager.
    */
   readonly nearOnly?: true;
+  /**
+   * The operation, or these request fields, need feature level 13. The node that receives the
+   * request checks, because a 0.1.0 leader would ignore a field that it does not know.
+   */
+  readonly sinceLevel13?: true | readonly Input[];
 }
+
+/** One action covers every write to a managed policy, so that a Deny of it cannot be avoided. */
+const policyChange = {
+  kind: "write",
+  on: "arn",
+  action: "holdfast:PutPolicy",
+  sinceLevel13: true,
+} as const;
 
 /** The defaults of each gRPC service's rows. */
 export const serviceDefaults = {
@@ -387,29 +400,61 @@ export const publicRows: {
   CreatePrincipal: {
     kind: "write",
     on: "arn",
-    audit: ["principal", "permissionsBoundary", "tags"],
+    audit: ["principal", "permissionsBoundary", "tags", "path", "maxSessionSeconds"],
+    sinceLevel13: ["path", "description", "maxSessionSeconds"],
   },
   DescribePrincipal: { kind: "read", on: "arn", audit: ["principal"] },
-  ListPrincipals: { kind: "read", on: "*", audit: ["maxResults"] },
+  ListPrincipals: { kind: "read", on: "*", audit: ["maxResults", "kind", "pathPrefix"] },
   UpdatePrincipal: {
     kind: "write",
     on: "arn",
-    audit: ["principal", "disabled", "permissionsBoundary", "tags", "removeTags"],
+    audit: [
+      "principal",
+      "disabled",
+      "permissionsBoundary",
+      "tags",
+      "removeTags",
+      "maxSessionSeconds",
+    ],
+    sinceLevel13: ["description", "maxSessionSeconds"],
   },
-  DeletePrincipal: { kind: "write", on: "arn", audit: ["principal"] },
-  CreateGroup: { kind: "write", on: "arn", audit: ["group"] },
-  ListGroups: { kind: "read", on: "*", audit: ["maxResults"] },
-  DeleteGroup: { kind: "write", on: "arn", audit: ["group"] },
+  DeletePrincipal: {
+    kind: "write",
+    on: "arn",
+    audit: ["principal"],
+    sinceLevel13: ["onlyIfEmpty"],
+  },
+  CreateGroup: { kind: "write", on: "arn", audit: ["group", "path"], sinceLevel13: ["path"] },
+  DescribeGroup: { kind: "read", on: "arn", audit: ["group"] },
+  ListGroups: {
+    kind: "read",
+    on: "*",
+    audit: ["maxResults", "pathPrefix", "member"],
+    also: { "holdfast:DescribePrincipal": "sometimes" },
+  },
+  DeleteGroup: { kind: "write", on: "arn", audit: ["group"], sinceLevel13: ["onlyIfEmpty"] },
   AddToGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
   RemoveFromGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
   PutPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
+  CreatePolicy: { ...policyChange, audit: ["policyName", "path", "tags"] },
+  CreatePolicyVersion: { ...policyChange, audit: ["policyName", "setAsDefault"] },
+  SetDefaultPolicyVersion: { ...policyChange, audit: ["policyName", "versionId"] },
+  DeletePolicyVersion: { ...policyChange, audit: ["policyName", "versionId"] },
+  TagPolicy: { ...policyChange, audit: ["policyName", "tags", "removeTags"] },
   LintPolicy: { kind: "read", on: "anyone", audit: ["policyKind"] },
-  DescribePolicy: { kind: "read", on: "arn", audit: ["policyName", "holder"] },
-  ListPolicies: { kind: "read", on: "*", audit: ["maxResults"] },
+  DescribePolicy: { kind: "read", on: "arn", audit: ["policyName", "holder", "versionId"] },
+  ListPolicies: { kind: "read", on: "*", audit: ["maxResults", "pathPrefix"] },
+  ListPolicyHolders: { kind: "read", on: "arn", audit: ["policyName", "kind", "usage"] },
   DeletePolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
   AttachPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
   DetachPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
   CreateAccessKey: { kind: "write", on: "arn", audit: ["principal"] },
+  DescribeAccessKey: {
+    kind: "read",
+    on: "arn",
+    audit: ["accessKeyId"],
+    action: "holdfast:ListCredentials",
+  },
   UpdateAccessKey: { kind: "write", on: "arn", audit: ["principal", "accessKeyId", "active"] },
   DeleteAccessKey: { kind: "write", on: "arn", audit: ["principal", "accessKeyId"] },
   CreateToken: { kind: "write", on: "arn", audit: ["principal", "lifetimeSeconds"] },

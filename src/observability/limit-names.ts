@@ -98,6 +98,7 @@ export const limitNames = [
   "chained_roles",
   "session_bytes",
   "bound_identities",
+  "policy_versions",
   "join_tokens",
 ] as const;
 

@@ -7,6 +7,7 @@
 // some SDKs (JavaScript v2, .NET, PHP) give a retry the signature of the call before.
 import type { Principal } from "../../access/principal.ts";
 import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
+import { textOf } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { decodeRequest } from "../../contract/codec.ts";
@@ -60,7 +61,10 @@ export function readSignatureClaim(
       reason: "Authorization header requires existence of a valid 'X-Amz-Date' header.",
     });
   }
-  const region = standsInFor.includes(authorization.region) ? authorization.region : ownRegion;
+  // IAM is global in AWS, so clients may sign for its region whatever their own is.
+  const isGlobal = service === "iam" && authorization.region === "us-east-1";
+  const isAccepted = isGlobal || standsInFor.includes(authorization.region);
+  const region = isAccepted ? authorization.region : ownRegion;
   checkScope(authorization, { time, region, service });
   checkSignedHeaders(authorization.signedHeaders, values, repeated);
   checkBodyClaim(values.get("x-amz-content-sha256"));
@@ -131,7 +135,7 @@ export function admitSigned(
   // Keys that last have no session token.
   const isLasting = !claim.authorization.accessKeyId.startsWith("ASIA");
   if (isLasting && headers.has("x-amz-security-token")) throw refuseCall("unrecognized_client", {});
-  if (isUnguarded(headers, body)) requireUnused(claim, { credentials, now });
+  if (isUnguarded(claim, body)) requireUnused(claim, { credentials, now });
 }
 
 /**
@@ -145,7 +149,10 @@ const unguarded: ReadonlySet<string> = new Set(
     .map((name) => `secretsmanager.${name}`),
 );
 
-function isUnguarded(headers: ReadonlyMap<string, string>, body: Uint8Array): boolean {
+function isUnguarded({ headers, scope }: SignatureClaim, body: Uint8Array): boolean {
+  if (scope.service === "iam") {
+    return !/^(?:Get|List)/.test(new URLSearchParams(textOf(body)).get("Action") ?? "");
+  }
   const target = headers.get("x-amz-target") ?? "";
   if (target !== "secretsmanager.UpdateSecret") return unguarded.has(target);
   // With a value its token is the name of a version; without, the token means nothing.

@@ -1,10 +1,18 @@
 // `holdfast access`: users, roles and groups. Policies and credentials have their own files.
 import type { HoldfastClient } from "../../client/client.ts";
-import { collectTag, command, group, type CliCommand, type KeyValue } from "../core/command.ts";
+import {
+  collectTag,
+  command,
+  group,
+  wholeNumber,
+  type CliCommand,
+  type KeyValue,
+} from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { readText, warnOfPolicy } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { credentialCommands, idOf, inlinePolicy } from "./access-credentials.ts";
+import { managedPolicyCommands, pathOption, untagOption } from "./access-managed-policies.ts";
 import { policyCommands, principalArgument } from "./access-policies.ts";
 
 const overview = `Examples:
@@ -16,6 +24,8 @@ const overview = `Examples:
 
 A new principal has no permissions. None of these commands reads a secret, and a caller
 cannot grant permissions that it does not have.`;
+
+const groupArgument = ["<name>", "the group's name"] as const;
 
 export const commands = [
   group("access", "manage principals, policies and credentials").details(overview),
@@ -47,23 +57,37 @@ export const commands = [
 
   group("access group", "manage groups of principals that share policies"),
 
-  ...(
-    [
-      ["create", "CreateGroup", "create a group", "Created"],
-      ["delete", "DeleteGroup", "delete an empty group", "Deleted"],
-    ] as const
-  ).map(([verb, method, description, done]) =>
-    command(`access group ${verb}`, description, "payments")
-      .argument("<name>", "the group's name")
-      .call(async (client, name: string) => {
-        const id = idOf("group", name);
-        return reply(
-          `${method}Response`,
-          await client.access(method, { group: id }),
-          `${done} ${id}.`,
-        );
-      }),
-  ),
+  command("access group create", "create a group", "payments")
+    .argument(...groupArgument)
+    .option(...pathOption)
+    .call(async (client, name: string, { path }: { path?: string }) => {
+      const id = idOf("group", name);
+      const message = await client.createGroup({ group: id, path });
+      return reply("CreateGroupResponse", message, `Created ${id}.`);
+    }),
+
+  command("access group show", "show a group and its members", "payments")
+    .argument(...groupArgument)
+    .call(async (client, name: string) => {
+      const describe = (nextToken?: string) =>
+        client.describeGroup({ group: idOf("group", name), nextToken });
+      const { group: found } = await describe();
+      return reply("DescribeGroupResponse", {
+        ...(await allPages("members", describe)),
+        group: found,
+      });
+    }),
+
+  command("access group delete", "delete an empty group", "payments")
+    .argument(...groupArgument)
+    .call(async (client, name: string) => {
+      const id = idOf("group", name);
+      return reply(
+        "DeleteGroupResponse",
+        await client.deleteGroup({ group: id }),
+        `Deleted ${id}.`,
+      );
+    }),
 
   command("access group list", "list the groups", "").call(async (client) => {
     const message = await allPages("groups", (nextToken) => client.listGroups({ nextToken }));
@@ -89,8 +113,63 @@ export const commands = [
   ),
 
   ...policyCommands,
+  ...managedPolicyCommands,
   ...credentialCommands,
 ];
+
+interface Settings {
+  readonly tag?: KeyValue[];
+  readonly boundary?: string;
+  readonly description?: string;
+  readonly maxSession?: number;
+}
+
+function settingCommands(kind: "user" | "role", example: string): CliCommand[] {
+  const withSettings = (declared: CliCommand): CliCommand => {
+    const common = declared
+      .option("--tag <key=value>", "a tag for policy conditions; repeatable", collectTag)
+      .option("--boundary <policy>", "a shared policy to use as the permissions boundary")
+      .option("--description <text>", "a description");
+    if (kind === "user") return common;
+    return common.option(
+      "--max-session <seconds>",
+      "the longest session: 3600 to 43200",
+      wholeNumber,
+    );
+  };
+  const requestOf = (name: string, { tag = [], boundary, description, maxSession }: Settings) => ({
+    principal: idOf(kind, name),
+    tags: tag,
+    permissionsBoundary: boundary,
+    description,
+    maxSessionSeconds: maxSession,
+  });
+  return [
+    withSettings(command(`access ${kind} create`, `create a ${kind} with no permissions`, example))
+      .argument("<name>", "1 to 128 letters, digits and any of +=,.@-_")
+      .option(...pathOption)
+      .call(async (client, name: string, options: Settings & { path?: string }) => {
+        const request = { ...requestOf(name, options), path: options.path };
+        const text = `Created ${request.principal}. Grant permissions with "holdfast access policy attach".`;
+        return reply("CreatePrincipalResponse", await client.createPrincipal(request), text);
+      }),
+    withSettings(
+      command(
+        `access ${kind} update`,
+        `change a ${kind}'s settings`,
+        `${example} --tag team=payments`,
+      ),
+    )
+      .details("An empty --boundary or --description removes it.")
+      .argument("<name>", `the ${kind}'s name`)
+      .option(...untagOption)
+      .call(async (client, name: string, options: Settings & { untag?: string[] }) => {
+        const request = { ...requestOf(name, options), removeTags: options.untag ?? [] };
+        const message = await client.updatePrincipal(request);
+        return reply("UpdatePrincipalResponse", message, `Updated ${request.principal}.`);
+      }),
+  ];
+}
 
 function principalCommands(kind: "user" | "role", example: string): CliCommand[] {
   const named = (verb: string, description: string): CliCommand =>
@@ -99,20 +178,7 @@ function principalCommands(kind: "user" | "role", example: string): CliCommand[]
       `the ${kind}'s name`,
     );
   return [
-    command(`access ${kind} create`, `create a ${kind} with no permissions`, example)
-      .argument("<name>", "1 to 128 letters, digits and any of +=,.@-_")
-      .option("--tag <key=value>", "a tag for policy conditions; repeatable", collectTag)
-      .option("--boundary <policy>", "a shared policy to use as the permissions boundary")
-      .call(async (client, name: string, options: { tag?: KeyValue[]; boundary?: string }) => {
-        const principal = idOf(kind, name);
-        const request = {
-          principal,
-          tags: options.tag ?? [],
-          permissionsBoundary: options.boundary,
-        };
-        const text = `Created ${principal}. Grant permissions with "holdfast access policy attach".`;
-        return reply("CreatePrincipalResponse", await client.createPrincipal(request), text);
-      }),
+    ...settingCommands(kind, example),
     command(`access ${kind} list`, "list all users and roles", "").call(listPrincipals),
     named("show", `show a ${kind}`).call(async (client, name: string) => {
       const message = await client.describePrincipal({ principal: idOf(kind, name) });

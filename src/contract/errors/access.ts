@@ -9,6 +9,7 @@ export const accessLimitWords = {
   own_policies: "inline policies",
   groups: "groups",
   principal_tags: "tags",
+  policy_versions: "versions of a policy",
   chained_roles: "roles in a chain",
   session_bytes: "bytes for a session, including its policy and tags",
   bound_identities: "identities of one provider",
@@ -54,6 +55,7 @@ function decisionNote(decision: string | undefined): string {
 }
 
 const noSuchEntity: ErrorStatus = ["NOT_FOUND", "NoSuchEntityException"];
+const deleteConflict: ErrorStatus = ["FAILED_PRECONDITION", "DeleteConflictException"];
 
 export const accessErrors = {
   missing_authentication: error<Decided>(
@@ -124,9 +126,31 @@ export const accessErrors = {
   ),
   entity_not_found: error<Entity>(noSuchEntity, ({ kind, name }) => `There is no ${kind} ${name}.`),
   entity_in_use: error<Entity & { uses: number }>(
-    ["FAILED_PRECONDITION", "DeleteConflictException"],
+    deleteConflict,
     ({ kind, name, uses }) =>
       `The ${kind} ${name} is still in use (${uses} ${uses === 1 ? "reference" : "references"}). Remove the references first.`,
+  ),
+  entity_not_empty: error<Entity & { has: string }>(
+    deleteConflict,
+    ({ kind, name, has }) =>
+      `Cannot delete the ${kind} ${name}: it still has ${has}. Remove them first.`,
+  ),
+  policy_version_not_found: error<{ name: string; versionId: string }>(
+    noSuchEntity,
+    ({ name, versionId }) => `The policy ${name} has no version ${versionId}.`,
+  ),
+  policy_version_in_use: error<{ name: string; versionId: string }>(
+    deleteConflict,
+    ({ name, versionId }) =>
+      `Cannot delete ${versionId}, the default version of the policy ${name}. Make another version the default first.`,
+  ),
+  access_key_not_found: error<{ id: string }>(
+    noSuchEntity,
+    ({ id }) => `There is no access key ${id}.`,
+  ),
+  login_profile_not_found: error(
+    noSuchEntity,
+    "There is no login profile: users have no passwords.",
   ),
   credential_not_found: error<{ id: string; holder: string }>(
     noSuchEntity,

@@ -1,6 +1,7 @@
 // Authorizes changes to permissions, and prevents privilege escalation. A caller with a permissions
 // boundary grants permissions only to principals under the same boundary. A caller without one must
 // be able to give itself any policy before it gives one to others or acts as them.
+import { recordNamed } from "../../access/policy-principal.ts";
 import {
   describeRefusal,
   refuseCall,
@@ -17,7 +18,7 @@ import { administratorReplaced } from "../authorization/known-principals.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../identity-home.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
 export interface AccessChange {
   readonly action: AccessOperationName;
@@ -35,10 +36,15 @@ export async function changeAccess<Reply>(
   { action, target, effect }: AccessChange,
   plan: (records: PlannedRecords, setting: ChangeSetting) => Reply,
 ): Promise<Reply> {
-  await requireAccess(call, action, target);
+  await call.parts.group.readBarrier(call.caller);
+  const authorized = entityResource(call.parts, target);
+  requireAllowed(call, action, authorized);
   const { clock, entropy, identity } = call.parts;
   const setting = { account: identity.account, now: clock.now(), entropy };
   return changeRecords(call, (records) => {
+    // The name may have been recreated under another path since.
+    const current = entityResource(call.parts, target);
+    if (current.arn !== authorized.arn) requireAllowed(call, action, current);
     requireDecidesHere(records, identity.region);
     if (effect === "gives") requireNoSessionPolicy(call, target);
     const giver = effect === "gives" ? requireMayGive(call, records, target) : "limited";
@@ -59,13 +65,25 @@ export async function requireAccess(
   requireAllowed(call, action, target && entityResource(call.parts, target));
 }
 
-/** The resource to authorize for a change to a principal, group or policy. */
+/**
+ * The resource to authorize for a change to a principal, group or policy. An existing one is
+ * authorized by its own ARN, whose path a denial does not reveal.
+ */
 export function entityResource(
-  { access, identity }: Pick<OperationCall["parts"], "access" | "identity">,
+  { access, group, identity }: Pick<OperationCall["parts"], "access" | "group" | "identity">,
   target: EntityName,
 ): Resource {
-  const arn = entityArn(identity.account, target);
-  return { named: arn, arn, changed: access.known.principal(entityId(target))?.record };
+  const named = entityArn(identity.account, target);
+  const arnOf = (found: { readonly arn: string } | undefined): string =>
+    target.path === undefined ? (found?.arn ?? named) : named;
+  if (target.kind === "group") {
+    return { named, arn: arnOf(readRecord(group.view, recordTables.group, target.name)) };
+  }
+  const changed =
+    target.kind === "policy"
+      ? readRecord(group.view, recordTables.policy, target.name)
+      : access.known.principal(entityId(target))?.record;
+  return { named, arn: arnOf(changed), changed };
 }
 
 /**
@@ -108,7 +126,9 @@ export function requireUnlimited(call: OperationCall, records: PlannedRecords): 
 
 /** Throws `access_denied` unless the caller may give itself policies. */
 function requireOwnPolicies(call: OperationCall): void {
-  const arn = `arn:aws:iam::${call.caller.principal.account}:${callerId(call)}`;
+  const id = callerId(call);
+  const own = call.parts.access.known.principal(id)?.record.arn;
+  const arn = own ?? `arn:aws:iam::${call.caller.principal.account}:${id}`;
   requireAllowed(call, "PutPolicy", { named: arn, arn });
 }
 
@@ -135,7 +155,7 @@ function requireMayGive(
 /** Of a session, its role. */
 function callerId({ caller }: Pick<OperationCall, "caller">): string {
   const { arn, session } = caller.principal;
-  return session?.role.id ?? arn.slice(arn.lastIndexOf(":") + 1);
+  return session?.role.id ?? recordNamed(arn);
 }
 
 type DenialCode = "access_denied" | "beyond_boundary" | "limited_session";

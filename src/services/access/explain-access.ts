@@ -10,7 +10,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { requireAllowed, type Handler } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { requireAccess } from "./change-access.ts";
-import { entityArn, entityId, parseEntity } from "./names.ts";
+import { entityId, parseEntity } from "./names.ts";
 import { questionOf } from "../authorization/question.ts";
 import { standingOf } from "../authorization/known-principals.ts";
 import { supposedQuestions, type SupposedQuestion } from "./supposed-request.ts";
@@ -32,7 +32,7 @@ export const testAccess: Handler<"TestAccess"> = async (call, request) => {
   if (record === undefined) throw refuseCall("entity_not_found", target);
   const questions = supposedQuestions(call, request);
   const { account } = identity;
-  const arn = entityArn(account, target);
+  const { arn } = record;
   const principal = { arn, account, kind: "user", userId: record.uniqueId } as const;
   const standing = standingOf(principal, known, now);
   if (typeof standing === "string") return { allowed: false, reasons: [`${arn} is disabled.`] };

@@ -150,7 +150,7 @@ function planGroup(
 ): void {
   const group = policies.reduce(
     (holder, policy) => withAttached(records, holder, policy),
-    addGroup(records, name, setting),
+    addGroup(records, { name }, setting),
   );
   records.put(recordTables.group, name, group);
 }

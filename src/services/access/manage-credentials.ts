@@ -6,7 +6,7 @@ import { Plaintext } from "../../base/plaintext.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
 import type { AccessKeyRecord, AccessTokenRecord } from "../../generated/record-types.ts";
 import { dayMs } from "../../secrets/limits.ts";
-import { changeAccess, requireAccess, type AccessChange } from "./change-access.ts";
+import { changeAccess, entityResource, requireAccess, type AccessChange } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { addAccessKey, addToken, removeCredential, needPrincipal } from "./plan-entities.ts";
 import { PlannedRecords, changeRecords } from "../change-records.ts";
@@ -20,10 +20,30 @@ export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request)
   const home = { id: minted.accessKeyId, principal: entityId(target) };
   const sealedSecret = call.keyring.sealAccessKey(home, secret);
   const change = { action: "CreateAccessKey", target, effect: "gives" } as const;
-  await changeAccess(call, change, (records, { now: createdAt }) => {
+  const createdDate = await changeAccess(call, change, (records, { now: createdAt }) => {
     addAccessKey(records, { ...home, sealedSecret, createdAt });
+    return createdAt;
   });
-  return minted;
+  return { ...minted, createdDate };
+};
+
+/** A denial names only the key, so it reveals neither that the key exists nor whose it is. */
+export const describeAccessKey: Handler<"DescribeAccessKey"> = async (
+  call,
+  { accessKeyId: id },
+) => {
+  const { access, group, identity } = call.parts;
+  await group.readBarrier(call.caller);
+  const key = access.known.accessKey(id);
+  const holder =
+    key && entityResource(call.parts, parseEntity(identity.account, "principal", key.principal));
+  const arn = `arn:aws:iam::${identity.account}:access-key/${id}`;
+  requireAllowed(call, "DescribeAccessKey", { arn, ...holder, named: id });
+  if (key === undefined) throw refuseCall("access_key_not_found", { id });
+  return {
+    principal: key.principal,
+    credential: { kind: "access-key", ...shownCredential(call, key) },
+  };
 };
 
 export const createToken: Handler<"CreateToken"> = async (call, request) => {
@@ -86,30 +106,32 @@ export const listCredentials: Handler<"ListCredentials"> = async (call, request)
   await requireAccess(call, "ListCredentials", target);
   const records = new PlannedRecords(call.parts.group.view);
   const { accessKeys, tokens } = needPrincipal(records, entityId(target));
-  const { uses } = call.parts.access;
-  const shown = (credential: CredentialRecord) => ({
-    id: credential.id,
-    active: credential.active,
-    createdDate: epochMs(credential.createdAt),
-    expiresDate: credential.expiresAt === undefined ? undefined : epochMs(credential.expiresAt),
-    lastUsedDate: uses.lastUsed(credential),
-  });
   return {
     credentials: [
       ...accessKeys.flatMap((id) => {
         const key = records.get(recordTables.accessKey, id);
-        return key === undefined ? [] : [{ kind: "access-key", ...shown(key) }];
+        return key === undefined ? [] : [{ kind: "access-key", ...shownCredential(call, key) }];
       }),
       ...tokens.flatMap((id) => {
         const token = records.get(recordTables.accessToken, id);
         if (token === undefined) return [];
-        return [{ kind: "token", ...shown(token), description: token.description }];
+        return [{ kind: "token", ...shownCredential(call, token), description: token.description }];
       }),
     ],
   };
 };
 
 type CredentialRecord = AccessKeyRecord | AccessTokenRecord;
+
+function shownCredential({ parts }: OperationCall, credential: CredentialRecord) {
+  return {
+    id: credential.id,
+    active: credential.active,
+    createdDate: epochMs(credential.createdAt),
+    expiresDate: credential.expiresAt === undefined ? undefined : epochMs(credential.expiresAt),
+    lastUsedDate: parts.access.uses.lastUsed(credential),
+  };
+}
 
 interface CredentialChange<Credential extends CredentialRecord> {
   readonly action: AccessChange["action"];

@@ -3,41 +3,74 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { Group } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { Handler } from "../operation-call.ts";
+import { PlannedRecords } from "../change-records.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
-import { readPage } from "./list-records.ts";
-import { entityId, parseEntity } from "./names.ts";
+import { isUnder, policyArns, readPage, referenceTo, type PolicyArns } from "./list-records.ts";
+import { derivedId, entityId, parseEntity } from "./names.ts";
 import {
   addGroup,
   countUse,
   needGroup,
   needPrincipal,
+  requireEmpty,
   withGroup,
   withoutGroup,
 } from "./plan-entities.ts";
 
 export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "group", request.group);
+  const named = parseEntity(call.parts.identity.account, "group", request.group);
+  const target = { ...named, path: request.path ?? "/" };
   const change = { action: "CreateGroup", target, effect: "takes" } as const;
   const group = await changeAccess(call, change, (records, setting) =>
-    addGroup(records, target.name, setting),
+    addGroup(records, target, setting),
   );
-  return { group: shownGroup(group) };
+  return { group: shownGroup(group, policyArns(call)) };
+};
+
+export const describeGroup: Handler<"DescribeGroup"> = async (call, request) => {
+  const target = parseEntity(call.parts.identity.account, "group", request.group);
+  await requireAccess(call, "DescribeGroup", target);
+  const found = needGroup(new PlannedRecords(call.parts.group.view), target.name);
+  const group = shownGroup(found, policyArns(call));
+  if (found.memberCount === 0) return { group, members: [] };
+  const { records, nextToken } = await readPage(call, "DescribeGroup", recordTables.principal, {
+    ...request,
+    filter: { group: target.name },
+    matches: ({ groups }) => groups.includes(target.name),
+  });
+  return { group, members: records.map(referenceTo), nextToken };
 };
 
 export const listGroups: Handler<"ListGroups"> = async (call, request) => {
   await requireAccess(call, "ListGroups", undefined);
-  const page = await readPage(call, "ListGroups", recordTables.group, request);
-  return { groups: page.records.map(shownGroup), nextToken: page.nextToken };
+  const { member, pathPrefix } = request;
+  const names = member === undefined ? undefined : await groupsOf(call, member);
+  const page = await readPage(call, "ListGroups", recordTables.group, {
+    ...request,
+    filter: { member, pathPrefix },
+    matches: (group) => (names?.includes(group.name) ?? true) && isUnder(pathPrefix, group),
+  });
+  const arnOf = policyArns(call);
+  return { groups: page.records.map((each) => shownGroup(each, arnOf)), nextToken: page.nextToken };
 };
+
+async function groupsOf(call: OperationCall, member: string): Promise<readonly string[]> {
+  const target = parseEntity(call.parts.identity.account, "principal", member);
+  await requireAccess(call, "DescribePrincipal", target);
+  return needPrincipal(new PlannedRecords(call.parts.group.view), entityId(target)).groups;
+}
 
 export const deleteGroup: Handler<"DeleteGroup"> = async (call, request) => {
   const target = parseEntity(call.parts.identity.account, "group", request.group);
   const change = { action: "DeleteGroup", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
-    const { memberCount, attachedPolicies } = needGroup(records, target.name);
+    const { memberCount, policies, attachedPolicies } = needGroup(records, target.name);
     if (memberCount > 0) throw refuseCall("entity_in_use", { ...target, uses: memberCount });
+    if (request.onlyIfEmpty === true) {
+      requireEmpty(target, { "inline policies": policies, "attached policies": attachedPolicies });
+    }
     for (const name of attachedPolicies) countUse(records, name, -1);
     records.remove(recordTables.group, target.name);
   });
@@ -78,7 +111,7 @@ async function changeMembership(
 
 type GroupDescription = NonNullable<ResponseOf<"CreateGroup">["group"]>;
 
-function shownGroup(group: Group): GroupDescription {
+function shownGroup(group: Group, arnOf: PolicyArns): GroupDescription {
   const { name, arn, memberCount, policies, attachedPolicies } = group;
   return {
     group: entityId({ kind: "group", name }),
@@ -87,5 +120,7 @@ function shownGroup(group: Group): GroupDescription {
     attachedPolicies,
     createdDate: epochMs(group.createdAt),
     ownPolicies: policies.map((policy) => policy.name),
+    uniqueId: derivedId("AGPA", group),
+    attachedPolicyArns: attachedPolicies.map(arnOf),
   };
 }

@@ -3,16 +3,17 @@ import { lintPolicy as findMistakes } from "../../access/policy-lint.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
-import type { SharedPolicy } from "../../generated/record-types.ts";
+import type { Group, PrincipalRecord, SharedPolicy } from "../../generated/record-types.ts";
 import { featureLevel, lintFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { policyActions, type ResponseOf } from "../../contract/operations.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
-import { readPage } from "./list-records.ts";
-import { entityId, parseEntity, type EntityName } from "./names.ts";
+import { isUnder, kindOf, readPage, referenceTo } from "./list-records.ts";
+import { derivedId, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
 import {
+  changedTags,
   needGroup,
   needPolicy,
   needPrincipal,
@@ -22,6 +23,13 @@ import {
   withOwnPolicy,
   type PolicyHolder,
 } from "./plan-entities.ts";
+import {
+  changePolicy,
+  findingsIn,
+  needVersion,
+  shownVersion,
+  versionsOf,
+} from "./policy-versions.ts";
 
 export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
   const { policyName: name, policyDocument: document } = request;
@@ -30,9 +38,35 @@ export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
     if (target.kind === "policy") putSharedPolicy(records, { name, document }, setting);
     else changeHolder(records, target, (holder) => withOwnPolicy(holder, { name, document }));
   });
-  if (featureLevel(call.parts.group.view) < lintFeatureLevel) return {};
-  const findings = findMistakes(document, "identity", policyActions);
-  return findings.length === 0 ? {} : { findings };
+  return featureLevel(call.parts.group.view) < lintFeatureLevel ? {} : findingsIn(document);
+};
+
+export const createPolicy: Handler<"CreatePolicy"> = async (call, request) => {
+  const { policyName: name, policyDocument: document, path = "/", description } = request;
+  const target = { kind: "policy", name, path } as const;
+  const tags = changedTags([], request);
+  const change = { action: "CreatePolicy", target, effect: "gives" } as const;
+  const created = await changeAccess(call, change, (records, setting) => {
+    if (records.get(recordTables.policy, name) !== undefined) {
+      throw refuseCall("entity_exists", { kind: "policy", name });
+    }
+    const policy = {
+      ...putSharedPolicy(records, { name, path, document }, setting),
+      description,
+      tags,
+    };
+    records.put(recordTables.policy, name, policy);
+    return policy;
+  });
+  return { policy: shownPolicy(created), ...findingsIn(document) };
+};
+
+export const tagPolicy: Handler<"TagPolicy"> = async (call, request) => {
+  await changePolicy(call, "TagPolicy", request.policyName, (policy) => ({
+    ...policy,
+    tags: changedTags(policy.tags, request),
+  }));
+  return {};
 };
 
 /** It reads nothing of the region, so every authenticated caller may use it. */
@@ -48,7 +82,12 @@ export const describePolicy: Handler<"DescribePolicy"> = async (call, request) =
   const records = new PlannedRecords(call.parts.group.view);
   if (target.kind === "policy") {
     const policy = needPolicy(records, name);
-    return { policy: shownPolicy(policy), policyDocument: policy.document };
+    const version = needVersion(policy, request.versionId);
+    return {
+      policy: shownPolicy(policy),
+      policyDocument: version.document,
+      version: shownVersion(policy, version),
+    };
   }
   const own = needHolder(records, target).policies.find((policy) => policy.name === name);
   if (own === undefined) throw refuseCall("entity_not_found", { kind: "policy", name });
@@ -58,8 +97,30 @@ export const describePolicy: Handler<"DescribePolicy"> = async (call, request) =
 
 export const listPolicies: Handler<"ListPolicies"> = async (call, request) => {
   await requireAccess(call, "ListPolicies", undefined);
-  const page = await readPage(call, "ListPolicies", recordTables.policy, request);
+  const { pathPrefix, onlyUsed = false } = request;
+  const page = await readPage(call, "ListPolicies", recordTables.policy, {
+    ...request,
+    filter: { pathPrefix, onlyUsed: request.onlyUsed },
+    matches: (policy) => (!onlyUsed || policy.useCount > 0) && isUnder(pathPrefix, policy),
+  });
   return { policies: page.records.map(shownPolicy), nextToken: page.nextToken };
+};
+
+export const listPolicyHolders: Handler<"ListPolicyHolders"> = async (call, request) => {
+  await requireAccess(call, "ListPolicyHolders", policyNamed(request.policyName));
+  const { name } = needPolicy(new PlannedRecords(call.parts.group.view), request.policyName);
+  const { kind, usage, pathPrefix } = request;
+  const uses = (holder: Group | PrincipalRecord): boolean =>
+    (usage !== "boundary" && holder.attachedPolicies.includes(name)) ||
+    (usage !== "attached" && "kind" in holder && holder.boundary === name);
+  const tables = [recordTables.group, recordTables.principal];
+  const page = await readPage<Group | PrincipalRecord>(call, "ListPolicyHolders", tables, {
+    ...request,
+    filter: { name, kind, usage, pathPrefix },
+    matches: (holder) =>
+      uses(holder) && (kind ?? kindOf(holder)) === kindOf(holder) && isUnder(pathPrefix, holder),
+  });
+  return { holders: page.records.map(referenceTo), nextToken: page.nextToken };
 };
 
 /** It may be one that denied something: to remove it can give. */
@@ -70,7 +131,7 @@ export const deletePolicy: Handler<"DeletePolicy"> = async (call, request) => {
     if (target.kind === "policy") {
       const { useCount: uses } = needPolicy(records, name);
       if (uses > 0) throw refuseCall("entity_in_use", { ...target, uses });
-      records.remove(recordTables.policy, name);
+      records.remove(recordTables.policy, target.name);
       return;
     }
     changeHolder(records, target, (holder) => {
@@ -106,7 +167,7 @@ function targetOf(
     holder,
   }: { readonly policyName: string; readonly holder?: string | undefined },
 ): EntityName {
-  if (holder === undefined) return { kind: "policy", name };
+  if (holder === undefined) return policyNamed(name);
   return parseEntity(parts.identity.account, "holder", holder);
 }
 
@@ -131,13 +192,19 @@ function changeHolder(
 
 type PolicyDescription = NonNullable<ResponseOf<"DescribePolicy">["policy"]>;
 
-function shownPolicy({
-  name,
-  arn,
-  createdAt,
-  changedAt,
-  useCount,
-}: SharedPolicy): PolicyDescription {
-  const createdDate = epochMs(createdAt);
-  return { policyName: name, arn, createdDate, changedDate: epochMs(changedAt), useCount };
+function shownPolicy(policy: SharedPolicy): PolicyDescription {
+  const { name, arn, useCount, description, tags } = policy;
+  const versions = versionsOf(policy).map((version) => shownVersion(policy, version));
+  return {
+    policyName: name,
+    arn,
+    createdDate: epochMs(policy.createdAt),
+    changedDate: epochMs(policy.changedAt),
+    useCount,
+    uniqueId: derivedId("ANPA", policy),
+    description,
+    tags,
+    defaultVersionId: versions.find(({ isDefault }) => isDefault)?.versionId,
+    versions,
+  };
 }

@@ -5,20 +5,20 @@ import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
-import { completeTags, requireDistinctKeys } from "../request-tags.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { boundaryOfCaller, changeAccess, requireAccess, denyCall } from "./change-access.ts";
-import { readPage } from "./list-records.ts";
+import { isUnder, policyArns, readPage, type PolicyArns } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
 import {
   addPrincipal,
+  changedTags,
   needPrincipal,
+  policyNameOf,
+  requireEmpty,
   removePrincipal,
   withBoundary,
   withTrust,
 } from "./plan-entities.ts";
-
-const tagsMost = 50;
 
 /** Whoever is taken for somebody may know for whom. */
 export const whoAmI: Handler<"WhoAmI"> = async ({ caller }) => {
@@ -28,19 +28,24 @@ export const whoAmI: Handler<"WhoAmI"> = async ({ caller }) => {
 
 export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request) => {
   const target = parseEntity(call.parts.identity.account, "principal", request.principal);
-  const tags = completeTags(request.tags ?? []);
-  requireDistinctKeys(tags);
+  const { path = "/" } = request;
+  const tags = changedTags([], request);
   const kind = target.kind === "role" ? "role" : "user";
-  const change = { action: "CreatePrincipal", target, effect: "gives" } as const;
+  const change = {
+    action: "CreatePrincipal",
+    target: { ...target, path },
+    effect: "gives",
+  } as const;
   const record = await changeAccess(call, change, (records, setting) => {
-    const added = addPrincipal(records, { kind, name: target.name, tags }, setting);
-    const made = withTrust(records, added, request.trustPolicy);
+    const added = addPrincipal(records, { kind, name: target.name, path, tags }, setting);
+    const made = withSettings(withTrust(records, added, request.trustPolicy), request);
     const inherited = boundaryOfCaller(call, records);
-    const wanted = request.permissionsBoundary ?? inherited;
+    const { permissionsBoundary: named = inherited } = request;
+    const wanted = named && policyNameOf(records, named);
     requireSameBoundary(call, entityId(target), { own: inherited, wanted });
     return put(records, withBoundary(records, made, wanted));
   });
-  return { principal: shownPrincipal(record) };
+  return { principal: shownPrincipal(record, policyArns(call)) };
 };
 
 export const describePrincipal: Handler<"DescribePrincipal"> = async (call, request) => {
@@ -48,46 +53,60 @@ export const describePrincipal: Handler<"DescribePrincipal"> = async (call, requ
   await requireAccess(call, "DescribePrincipal", target);
   const found = readRecord(call.parts.group.view, recordTables.principal, entityId(target));
   if (found === undefined) throw refuseCall("entity_not_found", target);
-  return { principal: shownPrincipal(found) };
+  return { principal: shownPrincipal(found, policyArns(call)) };
 };
 
 export const listPrincipals: Handler<"ListPrincipals"> = async (call, request) => {
   await requireAccess(call, "ListPrincipals", undefined);
-  const page = await readPage(call, "ListPrincipals", recordTables.principal, request);
-  return { principals: page.records.map(shownPrincipal), nextToken: page.nextToken };
+  const { kind, pathPrefix } = request;
+  const page = await readPage(call, "ListPrincipals", recordTables.principal, {
+    ...request,
+    filter: { kind, pathPrefix },
+    matches: (record) => (kind ?? record.kind) === record.kind && isUnder(pathPrefix, record),
+  });
+  const arnOf = policyArns(call);
+  const principals = page.records.map((record) => shownPrincipal(record, arnOf));
+  return { principals, nextToken: page.nextToken };
 };
 
 export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request) => {
   const target = parseEntity(call.parts.identity.account, "principal", request.principal);
-  const { disabled, permissionsBoundary: wanted, removeTags = [] } = request;
-  const tags = completeTags(request.tags ?? []);
-  requireDistinctKeys(tags);
+  const { disabled, permissionsBoundary: wanted } = request;
   const change = { action: "UpdatePrincipal", target, effect: "gives" } as const;
   const record = await changeAccess(call, change, (records) => {
     let changed = withTrust(records, needPrincipal(records, entityId(target)), request.trustPolicy);
     if (wanted !== undefined) {
-      const next = wanted === "" ? undefined : wanted;
+      const next = wanted === "" ? undefined : policyNameOf(records, wanted);
       requireSameBoundary(call, entityId(target), {
         own: boundaryOfCaller(call, records),
         wanted: next,
       });
       changed = withBoundary(records, changed, next);
     }
-    const replaced = new Set([...removeTags, ...tags.map(({ key }) => key)]);
-    const merged = [...changed.tags.filter(({ key }) => !replaced.has(key)), ...tags];
-    if (merged.length > tagsMost) {
-      throw refuseCall("access_limit", { what: "principal_tags", limit: tagsMost });
-    }
-    return put(records, { ...changed, tags: merged, disabled: disabled ?? changed.disabled });
+    const tags = changedTags(changed.tags, request);
+    return put(records, {
+      ...withSettings(changed, request),
+      tags,
+      disabled: disabled ?? changed.disabled,
+    });
   });
-  return { principal: shownPrincipal(record) };
+  return { principal: shownPrincipal(record, policyArns(call)) };
 };
 
 export const deletePrincipal: Handler<"DeletePrincipal"> = async (call, request) => {
   const target = parseEntity(call.parts.identity.account, "principal", request.principal);
   const change = { action: "DeletePrincipal", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
-    removePrincipal(records, needPrincipal(records, entityId(target)));
+    const found = needPrincipal(records, entityId(target));
+    if (request.onlyIfEmpty === true) {
+      requireEmpty(target, {
+        "access keys": found.accessKeys,
+        "inline policies": found.policies,
+        "attached policies": found.attachedPolicies,
+        "group memberships": found.groups,
+      });
+    }
+    removePrincipal(records, found);
   });
   return {};
 };
@@ -103,6 +122,25 @@ function requireSameBoundary(
   }
 }
 
+/** Absent settings are unchanged. Throws `validation_failed`. */
+function withSettings(
+  record: PrincipalRecord,
+  settings: Pick<RequestOf<"UpdatePrincipal">, "description" | "maxSessionSeconds">,
+): PrincipalRecord {
+  const { description = record.description, maxSessionSeconds = record.maxSessionSeconds } =
+    settings;
+  if (maxSessionSeconds !== undefined && record.kind !== "role") {
+    const violation =
+      "Value at 'maxSessionSeconds' failed to satisfy constraint: Member must be absent for a user";
+    throw refuseCall("validation_failed", { violations: [violation] });
+  }
+  return {
+    ...record,
+    description: description === "" ? undefined : description,
+    maxSessionSeconds,
+  };
+}
+
 function put(records: PlannedRecords, principal: PrincipalRecord): PrincipalRecord {
   records.put(recordTables.principal, entityId(principal), principal);
   return principal;
@@ -110,7 +148,7 @@ function put(records: PlannedRecords, principal: PrincipalRecord): PrincipalReco
 
 type PrincipalDescription = NonNullable<ResponseOf<"DescribePrincipal">["principal"]>;
 
-function shownPrincipal(record: PrincipalRecord): PrincipalDescription {
+function shownPrincipal(record: PrincipalRecord, arnOf: PolicyArns): PrincipalDescription {
   const { arn, uniqueId, disabled, groups, policies, attachedPolicies, tags } = record;
   return {
     principal: entityId(record),
@@ -124,5 +162,9 @@ function shownPrincipal(record: PrincipalRecord): PrincipalDescription {
     permissionsBoundary: record.boundary,
     trustPolicy: record.trustPolicy,
     ownPolicies: policies.map(({ name }) => name),
+    description: record.description,
+    maxSessionSeconds: record.maxSessionSeconds,
+    permissionsBoundaryArn: record.boundary && arnOf(record.boundary),
+    attachedPolicyArns: attachedPolicies.map(arnOf),
   };
 }

@@ -1,4 +1,5 @@
 // The operations on sessions: somebody becomes a role for a while, and all such are ended at once.
+import { recordNamed } from "../../access/policy-principal.ts";
 import type { Principal, Session, SessionRole } from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -36,6 +37,7 @@ export const assumeRole: Handler<"AssumeRole"> = async (call, request) => {
   const begunBy = beginnersOf(call.caller.principal, access.known);
   const { durationSeconds = usualSeconds, sessionName: name, policy } = request;
   requireShortChain(begunBy, durationSeconds, call.caller.principal);
+  requireWithinMaximum(role, durationSeconds);
   const issuedAt = clock.now();
   const session: Session = {
     name,
@@ -62,8 +64,9 @@ export function roleResource(
   named: string,
 ): Resource {
   const target = parseEntity(identity.account, "role", named);
-  const arn = entityArn(identity.account, target);
-  return { named: arn, arn, role: usableRole(access.known, target) ?? { tags: [] } };
+  const asNamed = entityArn(identity.account, target);
+  const role = usableRole(access.known, target);
+  return { named: asNamed, arn: role?.arn ?? asNamed, role: role ?? { tags: [] } };
 }
 
 function usableRole(known: KnownPrincipals, target: EntityName): PrincipalRecord | undefined {
@@ -100,13 +103,20 @@ function requireTrusted(call: OperationCall, tags: readonly object[] = [], role:
 /** Whose end is the end of the session too: the caller, and by whom it came to be what it is. */
 function beginnersOf({ arn, session }: Principal, known: KnownPrincipals): readonly SessionRole[] {
   if (session !== undefined) return [session.role, ...(session.begunBy ?? [])];
-  const record = known.principal(arn.slice(arn.lastIndexOf(":") + 1))?.record;
+  const record = known.principal(recordNamed(arn))?.record;
   return record === undefined ? [] : [asNow(record)];
 }
 
 function asNow(record: PrincipalRecord): SessionRole {
   const { uniqueId, sessionsEnded = 0 } = record;
   return { id: entityId(record), uniqueId, sessionsEnded };
+}
+
+function requireWithinMaximum({ maxSessionSeconds }: PrincipalRecord, seconds: number): void {
+  if (seconds <= (maxSessionSeconds ?? Infinity)) return;
+  throw refuseCall("validation_failed", {
+    violations: ["The requested DurationSeconds exceeds the MaxSessionDuration set for this role."],
+  });
 }
 
 function requireShortChain(

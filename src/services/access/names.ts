@@ -1,15 +1,20 @@
 // How principals, groups and shared policies are called: by a short id such as `user/alice`, or by
 // the ARN that AWS would give them.
+import { iamName } from "../../base/arn.ts";
+import { digestOf } from "../../crypto/digest.ts";
 import { entityNamePattern } from "../../contract/limits.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 
 export type EntityKind = "user" | "role" | "group" | "policy" | "provider";
 
 const idForm = new RegExp(`^(user|role|group|policy|provider)/(${entityNamePattern})$`);
+const pathForm = /\/(?:[\w+=,.@-]+\/)+/;
 
 export interface EntityName {
   readonly kind: EntityKind;
   readonly name: string;
+  /** Only of an entity that is about to be created. Names are unique across paths. */
+  readonly path?: string | undefined;
 }
 
 /** What a member of a request may name. */
@@ -26,8 +31,21 @@ export function entityId({ kind, name }: { readonly kind: string; readonly name:
   return `${kind}/${name}`;
 }
 
-export function entityArn(account: string, name: EntityName): string {
-  return `${arnPrefix(account)}${entityId(name)}`;
+export function entityArn(account: string, { kind, name, path = "/" }: EntityName): string {
+  return `${arnPrefix(account)}${kind}${path}${name}`;
+}
+
+/** From a managed policy's name or ARN. `needPolicy` checks the rest of an ARN. */
+export function policyNamed(text: string): EntityName {
+  return { kind: "policy", name: iamName(text) };
+}
+
+/** The unique ID of a group (`AGPA`) or policy (`ANPA`). Their records store none. */
+export function derivedId(
+  prefix: "AGPA" | "ANPA",
+  { arn, createdAt }: { readonly arn: string; readonly createdAt: number },
+): string {
+  return prefix + digestOf(`${arn} ${createdAt}`).slice(0, 16).toUpperCase();
 }
 
 /** From `user/alice`, or the ARN. Throws `validation_failed` for what the member may not name. */
@@ -53,7 +71,7 @@ export function parseEntity(
 /** The same, of whatever kind; nothing for a text that names none. */
 export function entityNamed(account: string, text: string): EntityName | undefined {
   const prefix = arnPrefix(account);
-  const id = text.startsWith(prefix) ? text.slice(prefix.length) : text;
+  const id = text.startsWith(prefix) ? text.slice(prefix.length).replace(pathForm, "/") : text;
   const [, kind, name] = idForm.exec(id) ?? [];
   return name === undefined ? undefined : { kind: kind as EntityKind, name };
 }

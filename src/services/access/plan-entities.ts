@@ -4,6 +4,7 @@
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
+import { iamName } from "../../base/arn.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -17,9 +18,10 @@ import type {
   AccessKeyRecord,
   AccessTokenRecord,
 } from "../../generated/record-types.ts";
-import { entityArn, entityId, type EntityKind } from "./names.ts";
+import { entityArn, entityId, type EntityKind, type EntityName } from "./names.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { principalsNamedIn } from "../named-principals.ts";
+import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 
 /** Where and when a change is made. */
@@ -36,13 +38,14 @@ const uniqueIdKinds = { user: "AIDA", role: "AROA" } as const;
 export interface NewPrincipal {
   readonly kind: "user" | "role";
   readonly name: string;
+  readonly path?: string | undefined;
   readonly tags: readonly AccessTag[];
 }
 
 /** Throws `entity_exists`. The new principal has no permissions. */
 export function addPrincipal(
   records: PlannedRecords,
-  { kind, name, tags }: NewPrincipal,
+  { kind, name, path, tags }: NewPrincipal,
   { account, now, entropy }: ChangeSetting,
 ): PrincipalRecord {
   const id = entityId({ kind, name });
@@ -53,7 +56,7 @@ export function addPrincipal(
     kind,
     name,
     tags,
-    arn: entityArn(account, { kind, name }),
+    arn: entityArn(account, { kind, name, path }),
     uniqueId: mintId(uniqueIdKinds[kind], entropy),
     createdAt: now,
     policies: [],
@@ -80,7 +83,7 @@ export function removePrincipal(records: PlannedRecords, found: PrincipalRecord)
 /** Throws `entity_exists`. */
 export function addGroup(
   records: PlannedRecords,
-  name: string,
+  { name, path }: Omit<EntityName, "kind">,
   { account, now }: ChangeSetting,
 ): Group {
   if (records.get(recordTables.group, name) !== undefined) {
@@ -88,7 +91,7 @@ export function addGroup(
   }
   const group: Group = {
     name,
-    arn: entityArn(account, { kind: "group", name }),
+    arn: entityArn(account, { kind: "group", name, path }),
     createdAt: now,
     policies: [],
     attachedPolicies: [],
@@ -98,18 +101,19 @@ export function addGroup(
   return group;
 }
 
-/** Replacing a policy takes effect immediately for everything that it is attached to. */
+/** Rewrites the default version, with immediate effect on everything that it is attached to. */
 export function putSharedPolicy(
   records: PlannedRecords,
-  { name, document }: NamedPolicy,
+  { name, path, document }: NamedPolicy & Pick<EntityName, "path">,
   { account, now }: ChangeSetting,
 ): SharedPolicy {
   requireSoundPolicy(document, "identity");
   const before = records.get(recordTables.policy, name);
-  const arn = entityArn(account, { kind: "policy", name });
+  const arn = entityArn(account, { kind: "policy", name, path });
   const policy = {
-    ...(before ?? { name, arn, createdAt: now, useCount: 0 }),
+    ...(before ?? { name, arn, createdAt: now, useCount: 0, tags: [] }),
     document,
+    versions: before?.versions && { ...before.versions, defaultCreatedAt: now },
     changedAt: now,
   };
   records.put(recordTables.policy, name, policy);
@@ -131,11 +135,43 @@ export function needGroup(records: PlannedRecords, name: string): Group {
   return found;
 }
 
-/** Throws `entity_not_found`. */
-export function needPolicy(records: PlannedRecords, name: string): SharedPolicy {
-  const found = records.get(recordTables.policy, name);
-  if (found === undefined) throw notFound("policy", name);
-  return found;
+/** By name or ARN. Throws `entity_not_found`, also for an ARN with another account or path. */
+export function needPolicy(records: PlannedRecords, named: string): SharedPolicy {
+  const found = records.get(recordTables.policy, iamName(named));
+  if (found !== undefined && [found.name, found.arn].includes(named)) return found;
+  throw notFound("policy", named);
+}
+
+/** The name in a managed policy's name or ARN. Throws `entity_not_found` for an unknown ARN. */
+export function policyNameOf(records: PlannedRecords, named: string): string {
+  return named.startsWith("arn:") ? needPolicy(records, named).name : named;
+}
+
+const maxTags = 50;
+
+/** Throws `duplicate_tag_key` and `access_limit`. */
+export function changedTags(
+  before: readonly AccessTag[],
+  change: {
+    readonly tags?: Parameters<typeof completeTags>[0] | undefined;
+    readonly removeTags?: readonly string[] | undefined;
+  },
+): readonly AccessTag[] {
+  const tags = completeTags(change.tags ?? []);
+  requireDistinctKeys(tags);
+  const replaced = new Set([...(change.removeTags ?? []), ...tags.map(({ key }) => key)]);
+  const merged = [...before.filter(({ key }) => !replaced.has(key)), ...tags];
+  if (merged.length <= maxTags) return merged;
+  throw refuseCall("access_limit", { what: "principal_tags", limit: maxTags });
+}
+
+/** Throws `entity_not_empty` for the first list that has items. Its key names it. */
+export function requireEmpty(
+  { kind, name }: EntityName,
+  lists: Readonly<Record<string, readonly unknown[]>>,
+): void {
+  const [has] = Object.entries(lists).find(([, items]) => items.length > 0) ?? [];
+  if (has !== undefined) throw refuseCall("entity_not_empty", { kind, name, has });
 }
 
 export type PolicyHolder = Pick<PrincipalRecord, "policies" | "attachedPolicies">;
@@ -144,8 +180,9 @@ export type PolicyHolder = Pick<PrincipalRecord, "policies" | "attachedPolicies"
 export function withAttached<Holder extends PolicyHolder>(
   records: PlannedRecords,
   holder: Holder,
-  name: string,
+  named: string,
 ): Holder {
+  const { name } = needPolicy(records, named);
   if (holder.attachedPolicies.includes(name)) return holder;
   if (holder.attachedPolicies.length >= maxPolicies) {
     throw refuseCall("access_limit", { what: "attached_policies", limit: maxPolicies });
@@ -204,8 +241,9 @@ export function withoutGroup(
 export function withDetached<Holder extends PolicyHolder>(
   records: PlannedRecords,
   holder: Holder,
-  name: string,
+  named: string,
 ): Holder {
+  const name = policyNameOf(records, named);
   if (!holder.attachedPolicies.includes(name)) return holder;
   countUse(records, name, -1);
   const attachedPolicies = holder.attachedPolicies.filter((each) => each !== name);
@@ -242,7 +280,7 @@ export function withTrust(
 }
 
 /** Throws `policy_malformed`. */
-function requireSoundPolicy(document: string, kind: PolicyKind): void {
+export function requireSoundPolicy(document: string, kind: PolicyKind): void {
   const compilation = compilePolicy(document, kind);
   if (compilation.ok) return;
   const problems = malformedFindings(compilation, "policy").map(({ sentence }) => sentence);

@@ -4,6 +4,7 @@
 import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
 import type { AttachedPolicy } from "../../access/decide.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
+import { recordNamed } from "../../access/policy-principal.ts";
 import { assert } from "../../base/assert.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { LruCache, remembering } from "../../base/lru-cache.ts";
@@ -260,7 +261,8 @@ function asUser(principal: Principal, known: KnownPrincipals, now: EpochMs): Sta
  */
 function asAdministrator(principal: Principal, known: KnownPrincipals): Standing {
   const granted = known.principal(idOf(principal.arn));
-  const counts = granted?.record.disabled === false && granted.boundary === undefined;
+  const isNamesake = granted?.record.arn === principal.arn;
+  const counts = isNamesake && !granted.record.disabled && granted.boundary === undefined;
   const identity = [administrator, ...(counts ? granted.identity : [])];
   return { identity, boundary: undefined, tags: [] };
 }
@@ -334,7 +336,7 @@ export function isSpent({ credential }: Principal, known: KnownPrincipals, now: 
 }
 
 /** Of whom a record names that was written for later: whatever it signed in with then. */
-const idOf = remembering((arn) => arn.slice(arn.lastIndexOf(":") + 1));
+const idOf = remembering(recordNamed);
 
 function allowingAllBut(actions: readonly string[]): CompiledPolicy {
   const statement = { Effect: "Allow", NotAction: actions, Resource: "*" };

@@ -4,6 +4,7 @@ import type { RequestFacts } from "../../access/access-facts.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
+import { featureLevel } from "../../machine/feature-level.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { IndexNotingGroup, provenByEntry, type NotedIndex } from "./group-in-call.ts";
 import { withKeyArn } from "../keys/find-key.ts";
@@ -18,6 +19,7 @@ import {
   isSecretOperation,
   operationKind,
   operationNamed,
+  operations,
   policyAction,
   type DraftOf,
   type OperationName,
@@ -49,6 +51,7 @@ export class Dispatcher {
     draft: DraftOf<Name>,
   ): Promise<ResponseOf<Name>> {
     try {
+      requireFeatureLevel(this.#parts.group, operation, draft);
       const runsHere = !isForLeader(operation) || this.#parts.group.leadership().kind === "leader";
       if (!runsHere) return await this.#forward(operation, caller, draft);
       const noted: NotedIndex = { index: undefined };
@@ -191,6 +194,14 @@ class CallInHand implements OperationCall {
   get keyring(): Keyring {
     return requireKeyring(this.parts.keys);
   }
+}
+
+/** Throws `upgrade_under_way`. */
+function requireFeatureLevel({ view }: RaftGroup, operation: OperationName, draft: object): void {
+  const { sinceLevel13: fields } = operations[operation];
+  if (fields === undefined || featureLevel(view) >= 13) return;
+  const isNew = fields === true || fields.some((field) => Reflect.get(draft, field) !== undefined);
+  if (isNew) throw refuseCall("upgrade_under_way", {});
 }
 
 function isForLeader(operation: OperationName): boolean {

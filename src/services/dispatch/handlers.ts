@@ -9,6 +9,7 @@ import * as manageIdentities from "../access/manage-identities.ts";
 import * as managePolicies from "../access/manage-policies.ts";
 import * as managePrincipals from "../access/manage-principals.ts";
 import * as manageSessions from "../access/manage-sessions.ts";
+import * as policyVersions from "../access/policy-versions.ts";
 import * as changeMembers from "../cluster/change-members.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-life.ts";
@@ -40,6 +41,7 @@ const exported: Exports = {
   ...managePolicies,
   ...managePrincipals,
   ...manageSessions,
+  ...policyVersions,
   ...changeMembers,
   ...keyAliases,
   ...keyLife,

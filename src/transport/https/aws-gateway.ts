@@ -15,6 +15,7 @@ import {
   type DecodedCall,
 } from "./aws-json.ts";
 import { signedService, unsupportedCall, unsupportedResponse } from "./aws-unsupported.ts";
+import { iamProtocol } from "./iam.ts";
 import { expectsContinue } from "./listen.ts";
 import {
   BodyBudget,
@@ -39,7 +40,7 @@ export interface AwsGatewayDeps {
 }
 
 /** The AWS APIs on this endpoint. The first that matches serves a request; the last matches all. */
-const protocols = [stsProtocol, secretsManagerProtocol];
+const protocols = [iamProtocol, stsProtocol, secretsManagerProtocol];
 
 function protocolFor(headers: IncomingHttpHeaders): AwsProtocol {
   const service = signedService(headers);
@@ -150,12 +151,12 @@ function verify(
   request: PendingRequest,
   claim: SignatureClaim,
   body: Body,
-  decode: (body: Uint8Array) => DecodedCall,
+  decode: ReturnType<AwsProtocol["decoderFor"]>,
 ): (DecodedCall & { readonly signed: SignedRequest }) | Promise<never> {
   using held = body;
   const signed = request.verifySignature(claim, held.bytes);
   if (signed instanceof Promise) return signed;
-  const { operation, draft, encode } = decode(held.bytes);
+  const { operation, draft, encode } = decode(held.bytes, signed.principal.arn);
   return { signed, operation, draft, encode };
 }
 

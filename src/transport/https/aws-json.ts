@@ -37,7 +37,7 @@ export interface AwsProtocol {
   /** The operation, if the headers name a known one. */
   operationOf(headers: IncomingHttpHeaders): PublicOperationName | undefined;
   /** Checks the headers and returns the decoder of the body. Both throw `RefusedError`. */
-  decoderFor(headers: IncomingHttpHeaders): (body: Uint8Array) => DecodedCall;
+  decoderFor(headers: IncomingHttpHeaders): (body: Uint8Array, callerArn?: string) => DecodedCall;
   /** Without a refusal: an internal error, which reveals nothing. */
   encodeError(refusal: Refusal | undefined, requestId: string): AwsResponse;
 }

@@ -10,7 +10,8 @@ import {
 } from "../../contract/errors/errors.ts";
 import { internalErrorMessage, type AwsResponse } from "./aws-json.ts";
 
-const maxParameters = 200;
+/** Enough for an OIDC provider with 100 audiences and 50 tags. */
+const maxParameters = 256;
 
 /** A request with a target header is for a JSON service. */
 export function isQuery(headers: IncomingHttpHeaders): boolean {
@@ -60,10 +61,15 @@ export class Query {
   }
 
   boolean(name: string): boolean | undefined {
+    return this.choice(name, { true: true, false: false });
+  }
+
+  /** The meaning of one of a fixed set of values. */
+  choice<Meaning>(name: string, meanings: Readonly<Record<string, Meaning>>): Meaning | undefined {
     const value = this.text(name);
     if (value === undefined) return undefined;
-    if (value !== "true" && value !== "false") throw invalidQuery(`${name} must be true or false.`);
-    return value === "true";
+    if (Object.hasOwn(meanings, value)) return meanings[value];
+    throw invalidQuery(`${name} must be one of: ${Object.keys(meanings).join(", ")}.`);
   }
 
   /** `read` gets each member's prefix, such as `Tags.member.1`. An empty list is `undefined`. */

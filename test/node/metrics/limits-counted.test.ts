@@ -372,6 +372,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
   chained_roles: refused("access_limit", { what: "chained_roles", limit: 2 }),
   session_bytes: refused("access_limit", { what: "session_bytes", limit: 2 }),
   bound_identities: refused("access_limit", { what: "bound_identities", limit: 2 }),
+  policy_versions: refused("access_limit", { what: "policy_versions", limit: 2 }),
   join_tokens: refused("too_many_join_tokens", { limit: 1 }),
 };
 

@@ -63,6 +63,7 @@ const access: CountersOf<typeof accessLimitWords> = {
   chained_roles: "chained_roles",
   session_bytes: "session_bytes",
   bound_identities: "bound_identities",
+  policy_versions: "policy_versions",
 };
 
 const regionConnections: CountersOf<NonNullable<RegionListenerDeps["limits"]>> = {

@@ -16,6 +16,12 @@ type Row = readonly [action: string, about: "anybody" | "nothing" | "secret"];
 const exceptions: Partial<Record<CallName, Row>> = {
   AssumeRole: ["sts:AssumeRole", "nothing"],
   ChangeSecrets: ["holdfast:ChangeSecrets", "anybody"],
+  CreatePolicy: ["holdfast:PutPolicy", "nothing"],
+  CreatePolicyVersion: ["holdfast:PutPolicy", "nothing"],
+  DeletePolicyVersion: ["holdfast:PutPolicy", "nothing"],
+  SetDefaultPolicyVersion: ["holdfast:PutPolicy", "nothing"],
+  TagPolicy: ["holdfast:PutPolicy", "nothing"],
+  DescribeAccessKey: ["holdfast:ListCredentials", "nothing"],
   GetSecretHistory: ["secretsmanager:DescribeSecret", "secret"],
   ListPurgedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   LintPolicy: ["holdfast:LintPolicy", "anybody"],

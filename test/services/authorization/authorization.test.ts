@@ -215,7 +215,7 @@ describe("a user", () => {
     assert.equal(await read(principal), "hunter2");
 
     await changeRecords(callOn(node), (records) => {
-      const policy = { ...common, changedAt: 2, useCount: 1 };
+      const policy = { ...common, changedAt: 2, useCount: 1, tags: [] };
       const other = policyText({ ...reads, Effect: "Deny" });
       records.put(recordTables.policy, "readers", { ...policy, document: other });
     });

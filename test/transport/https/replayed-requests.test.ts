@@ -96,6 +96,24 @@ describe("the same signature, twice on one node", () => {
     });
   }
 
+  it("is refused for a late copy of an IAM write, and taken for a read", async () => {
+    // IAM accepts this scope in every region.
+    const verifyIam = async (Action: string, at: number) => {
+      const request = await signedRequest({
+        service: "iam",
+        target: "left out",
+        body: `Action=${Action}`,
+      });
+      const claim = readSignatureClaim(readHeaders(rawHeaders(request)), "eu-west-1", "iam");
+      return verifySignature(claim, request.body, { credentials, now: epochMs(at) });
+    };
+    await verifyIam("AttachRolePolicy", now);
+    await verifyIam("GetRole", now);
+
+    await assert.rejects(verifyIam("AttachRolePolicy", now + 5_001), /received before/);
+    assert.deepEqual(await verifyIam("GetRole", now + 5_001), administrator);
+  });
+
   it("is known to be one or the other for every operation", () => {
     const told = new Set([...takenOnce, ...takenAgain].map(([operation]) => operation));
 
