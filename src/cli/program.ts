@@ -51,6 +51,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     status: ["show the status of the cluster or of one node", seal],
     doctor: ["diagnose a node or a region", () => import("./commands/doctor.ts")],
     webhook: ["send events to Slack or any HTTPS receiver", () => import("./commands/webhook.ts")],
+    usage: ["show stored secrets and calls per month", () => import("./commands/usage.ts")],
     cluster: ["manage membership and leadership", () => import("./commands/cluster.ts")],
   },
   "Seal and unseal:": {

@@ -304,6 +304,18 @@ export const publicRows: {
     on: "*",
     audit: ["principal", "secret", "secretName", "action", "outcome", "since", "until"],
   },
+  GetUsage: {
+    kind: "read",
+    on: "*",
+    audit: ["month"],
+    also: { "secretsmanager:ListSecrets": "sometimes" },
+  },
+  ListUnusedSecrets: {
+    kind: "read",
+    on: "*",
+    audit: ["days"],
+    action: "secretsmanager:ListSecrets",
+  },
 
   // Backup
   CreateBackup: { kind: "read", on: "*", audit: [] },
@@ -497,6 +509,10 @@ const noteAccessesMax = 500;
 
 const day = required(integer({ min: 0 }));
 
+const usageCounts = required(
+  listOf(structure({ name: required(text({ max: 4096 })), count: required(integer({ min: 1 })) })),
+);
+
 /** What nodes request from their leader. These have no RPC, so their fields are declared here. */
 export const nodeRows = {
   NoteAccesses: {
@@ -537,6 +553,17 @@ export const nodeRows = {
       /** When each expires, or 0 if that is not soon. */
       server: required(integer({ min: 0 })),
       peer: required(integer({ min: 0 })),
+    },
+  },
+  NoteUsage: {
+    kind: "lead",
+    input: {
+      /** The node's ID, a slash and a UUID. */
+      id: required(text({ min: 1, max: 200 })),
+      month: required(text({ min: 7, max: 7 })),
+      total: required(integer({ min: 1 })),
+      byPrincipal: usageCounts,
+      byTag: usageCounts,
     },
   },
   AnnounceListener: {

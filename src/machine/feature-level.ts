@@ -27,6 +27,9 @@ export const batchFeatureLevel = 13;
 /** The first level whose nodes send webhooks, and write journal records by `change_records`. */
 export const webhookFeatureLevel = 13;
 
+/** The first level whose leaders accept usage counts. */
+export const usageFeatureLevel = 13;
+
 /** The level every member is known to have reached: the least that any has announced. */
 export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {
   const levels = [...members(view.configuration())].map(

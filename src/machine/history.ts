@@ -4,14 +4,14 @@
 //
 // A secret's newest entries are in one record, so most writes cost one more row. Full chunks move
 // to a ring. All of this is part of apply: changing a format or a figure needs a feature level.
-import { utf8 } from "../base/bytes.ts";
+import { textOf, utf8 } from "../base/bytes.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
 import { isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import type { Command } from "./command.ts";
 import { batchFeatureLevel, dataFeatureLevel } from "./feature-level.ts";
 import { enqueue, journalRow, jsonAt, jsonRow, type QueuedRecord } from "./journal.ts";
-import type { RecordPlace } from "./record-place.ts";
+import type { FoundRecord, RecordPlace } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
 
 /** The empty string stands for no version. */
@@ -48,10 +48,11 @@ export interface PurgedSecret {
 }
 
 export const purgedTable = "journal-purged";
+export const historyTable = "journal-history";
 const chunkEntries = 4;
 const ringChunks = 25;
 
-const headPlace = (name: string): RecordPlace => ({ table: "journal-history", id: name });
+const headPlace = (name: string): RecordPlace => ({ table: historyTable, id: name });
 const chunkPlace = (name: string, chunk: number) => headPlace(`${name} ${chunk % ringChunks}`);
 
 const onManySecrets: ReadonlySet<Command["kind"]> = new Set([
@@ -123,6 +124,14 @@ export function historyOf(
   // What the ring dropped may be as recent as the oldest entry that it kept.
   const kept = chunks > ringChunks ? (entries[0]?.at ?? 0) : 0;
   return { since: Math.max(since, kept), entries };
+}
+
+/** The secret and its creator's ARN, if this record of `historyTable` has the creation. */
+export function creatorIn({ id, content }: FoundRecord): [name: string, by: string] | undefined {
+  const stored = JSON.parse(textOf(content) ?? "") as HistoryHead | HistoryEntry[];
+  const [first] = Array.isArray(stored) ? stored : stored.entries;
+  if (first?.changes[0] !== "created" || first.by === "") return undefined;
+  return [id.replace(/ \d+$/, ""), first.by];
 }
 
 interface Transition {

@@ -28,6 +28,7 @@ import { addNodeFigures } from "./metrics.ts";
 import { handlersOf, servicesOn } from "./node-services.ts";
 import { nodeRegions, type NodeRegions } from "./open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
+import { loadPendingUsage, savePendingUsage } from "./pending-usage.ts";
 import { openListeners } from "./listeners.ts";
 import { BackupService } from "../services/cluster/create-backup.ts";
 import type { KeyringService } from "../services/unsealing/keyring-service.ts";
@@ -102,6 +103,7 @@ export async function startNode(
   const metrics = new NodeMetrics();
   const context: NodeContext = { configuration, log, clock, certificates, metrics, onFatal };
   const components = await startComponents(context);
+  loadPendingUsage(context, components.services.callCounts);
   addNodeFigures(metrics, { ...components, certificates, clock });
   for (const figure of backupFigures({ ...context, ...components })) metrics.add(figure);
   const listeners = await openListeners({ ...context, ...components }, administrator);
@@ -142,6 +144,7 @@ export async function startNode(
       ];
       await Promise.all(jobs.map(async (job) => job?.close()));
       clearTimeout(cutOff);
+      savePendingUsage(context, components.services.callCounts);
       await components.closeKeys();
       await components.audit.close();
       await components.node[Symbol.asyncDispose]();
@@ -191,7 +194,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     closeKeys,
     services,
     dispatcher,
-    queries: new MemberQueries(nodeId, audit.directory),
+    queries: new MemberQueries(nodeId, audit.directory, services.callCounts),
     ...backupsOf(context, { node, services }),
     regions,
     audit,

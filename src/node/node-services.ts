@@ -4,7 +4,7 @@ import { systemEntropy } from "../base/entropy.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import { checkHandlers } from "../rotation/check-rotation.ts";
 import { functionAt } from "../rotation/function-at.ts";
-import { AccessNotes } from "../services/access-notes.ts";
+import { AccessNotes, CallCounts } from "../services/access-notes.ts";
 import { accessOn } from "../services/authorization/authorization.ts";
 import { nodeHandlers } from "../services/upkeep/node-handlers.ts";
 import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
@@ -30,6 +30,7 @@ export function servicesOn({ configuration, clock, node, keys, trail }: ServedNo
     sendToMember: node.sendTo.bind(node),
     keys,
     accessNotes: new AccessNotes(clock),
+    callCounts: new CallCounts(clock, () => `${nodeId}/${systemEntropy.uuid()}`),
     trail,
     functionRules: functionRules(configuration.rotation),
     clock,

@@ -10,7 +10,7 @@ import { refuseCall } from "../contract/errors/errors.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { SecretLimits } from "../secrets/secret.ts";
-import type { AccessNotes } from "./access-notes.ts";
+import type { AccessNotes, CallCounts } from "./access-notes.ts";
 import type { AuthorizationParts, Authorize } from "./authorization/authorization.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { FunctionRules } from "./function-address.ts";
@@ -22,6 +22,7 @@ export interface ServiceParts {
   readonly sendToMember: (node: NodeId, request: ForwardedRequest) => Promise<ForwardedAnswer>;
   readonly keys: KeyringHolder;
   readonly accessNotes: AccessNotes;
+  readonly callCounts: CallCounts;
   readonly trail: NodeTrail;
   readonly clock: Clock;
   readonly entropy: Entropy;

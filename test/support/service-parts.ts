@@ -1,8 +1,9 @@
 // What services in tests are given besides the node that they serve on.
+import { randomUUID } from "node:crypto";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { builtInFunctionNames } from "../../src/rotation/function-at.ts";
 import type { SecretLimits } from "../../src/secrets/secret.ts";
-import { AccessNotes } from "../../src/services/access-notes.ts";
+import { AccessNotes, CallCounts } from "../../src/services/access-notes.ts";
 import { accessOn } from "../../src/services/authorization/authorization.ts";
 import type { ServiceParts } from "../../src/services/parts.ts";
 import { withReadingAdministrator } from "./reading-administrator.ts";
@@ -31,6 +32,7 @@ export function servicePartsOf(
     ...own,
     sendToMember: () => Promise.reject(refuseCall("timed_out", {})),
     accessNotes: new AccessNotes(clock),
+    callCounts: new CallCounts(clock, () => `${nodeId}/${randomUUID()}`),
     trail: new ToldTrail(),
     functionRules: { builtIn: builtInFunctionNames, plainOnLoopback: true, hosts: undefined },
     ...accessOn({ view, region: identity.region, nodeId, clock, entropy }),

@@ -3,13 +3,19 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
-import { TestRegion } from "./test-region.ts";
+import { regionName, TestRegion } from "./test-region.ts";
 
 describe("reports of a region", function () {
   this.timeout(180_000);
   let region: TestRegion;
   let clients: readonly HoldfastClient[] = [];
-  const holdfast = (...args: string[]) => runHoldfast(args, { environment: region.environment });
+  const holdfast = (...args: string[]) => {
+    const HOLDFAST_ENDPOINT = region
+      .nodes()
+      .map(({ grpc }) => grpc)
+      .join();
+    return runHoldfast(args, { environment: { ...region.environment, HOLDFAST_ENDPOINT } });
+  };
 
   before(async () => {
     region = await TestRegion.open();
@@ -53,9 +59,22 @@ describe("reports of a region", function () {
     assert.deepEqual(online, await holdfast(...search, ...folders));
   });
 
+  it("counts the calls of all nodes before they are committed", async () => {
+    assert.deepEqual((await clients[1]?.getUsage())?.tags, [
+      { name: "team=payments", secrets: 1, calls: 7 },
+    ]);
+    const [table, json] = await Promise.all([
+      holdfast("usage", "--by", "principal"),
+      holdfast("usage", "--unused", "0", "-o", "json"),
+    ]);
+    assert.match(table.stdout, /user\/\S+ +│ 1 +│ 7 /);
+    assert.match(json.stdout, /"Name": "db"/);
+  });
+
   it("names a node that is down, and returns the records of the others", async () => {
-    const down = region.nodes()[2]?.id ?? "";
+    const down = (await region.fleet.waitLeader(regionName)).id;
     await region.fleet.stop({ kind: "node", nodeId: down });
+    await region.fleet.waitLeader(regionName);
 
     const { stdout, stderr, exitCode } = await holdfast(
       "audit",
@@ -66,5 +85,23 @@ describe("reports of a region", function () {
     assert.match(stdout, /^Found {2}4\n/);
     assert.match(stderr, new RegExp(`Incomplete result. Node ${down} did not respond`));
     assert.equal(exitCode, 1);
+  });
+
+  it("has the counts of the leader that stopped", async () => {
+    const { stdout, stderr } = await holdfast("usage", "--by", "tag", "--csv");
+
+    assert.match(stdout, /^Month,Tag,Secrets,Calls\n\d{4}-\d\d,team=payments,1,7\n$/);
+    assert.match(stderr, /latest calls may be missing. Node \S+ did not respond/);
+  });
+
+  it("keeps the counts of a node that stops without a quorum", async () => {
+    const running = await region.fleet.nodes();
+    for (const { id } of running) await region.fleet.stop({ kind: "node", nodeId: id });
+    await region.fleet.start();
+    await region.fleet.waitReady();
+
+    const { stdout } = await holdfast("usage", "--by", "tag", "--csv");
+
+    assert.match(stdout, /,team=payments,1,7\n$/);
   });
 });

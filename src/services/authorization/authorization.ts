@@ -88,6 +88,7 @@ const actionsOfNodes: ReadonlySet<string> = new Set([
   "holdfast:NoteCredentialUses",
   "holdfast:NoteAuditHead",
   "holdfast:NoteCertificates",
+  "holdfast:NoteUsage",
   "holdfast:AnnounceListener",
 ]);
 

@@ -1,10 +1,12 @@
 // Validates an operation, then runs it on this node or forwards it to the leader once. Callers
 // reach it through api/pipeline.ts; the node's own jobs call it directly.
 import type { RequestFacts } from "../../access/access-facts.ts";
+import { parseSecretId } from "../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { featureLevel } from "../../machine/feature-level.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { IndexNotingGroup, provenByEntry, type NotedIndex } from "./group-in-call.ts";
 import { withKeyArn } from "../keys/find-key.ts";
@@ -23,6 +25,7 @@ import {
   policyAction,
   type DraftOf,
   type OperationName,
+  type RequestOf,
   type ResponseOf,
 } from "../../contract/operations.ts";
 import { validateRequest } from "../../contract/validate-request.ts";
@@ -127,6 +130,7 @@ export class Dispatcher {
     const request = validateRequest(operation, draft);
     const handler = this.#handlerOf(operation);
     requireKeyring(this.#parts.keys);
+    countCall(this.#parts, caller, operation, request);
     const run = (group: RaftGroup): Promise<ResponseOf<Name>> => {
       const parts = { ...this.#parts, group: new IndexNotingGroup(group, noted) };
       return handler(new CallInHand(parts, caller, request), request);
@@ -202,6 +206,31 @@ function requireFeatureLevel({ view }: RaftGroup, operation: OperationName, draf
   if (fields === undefined || featureLevel(view) >= 13) return;
   const isNew = fields === true || fields.some((field) => Reflect.get(draft, field) !== undefined);
   if (isNew) throw refuseCall("upgrade_under_way", {});
+}
+
+/**
+ * Counts what AWS bills for, whatever its outcome, on the node that runs it. Each change of a batch
+ * is a call. BatchGetSecretValue also counts each secret that it reads.
+ */
+function countCall(
+  parts: ServiceParts,
+  { principal }: Caller,
+  operation: OperationName,
+  request: object,
+): void {
+  if (isSecretOperation(operation)) {
+    const { secretId, tags } = request as DraftOf<"TagResource">;
+    parts.callCounts.count(principal, secretId === undefined ? tags : tagsOf(parts, secretId));
+  } else if (operation === "ChangeSecrets") {
+    for (const { name, tags } of (request as RequestOf<"ChangeSecrets">).changes ?? []) {
+      parts.callCounts.count(principal, tagsOf(parts, name) ?? tags);
+    }
+  }
+}
+
+function tagsOf({ identity, group }: ServiceParts, secretId: string): SecretRecord["tags"] {
+  const reference = parseSecretId(identity, secretId);
+  return reference.kind === "elsewhere" ? undefined : group.view.secret(reference.name)?.tags;
 }
 
 function isForLeader(operation: OperationName): boolean {

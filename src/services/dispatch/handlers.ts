@@ -17,6 +17,7 @@ import * as manageKeys from "../keys/manage-keys.ts";
 import * as rotateKey from "../keys/rotate-key.ts";
 import * as recoveryHold from "../recovery-hold.ts";
 import * as searchAudit from "../reports/search-audit.ts";
+import * as usage from "../reports/usage.ts";
 import * as rotationHandlers from "../rotation/rotation-handlers.ts";
 import * as rotationRegistry from "../rotation/rotation-registry.ts";
 import * as rotation from "../rotation/rotation.ts";
@@ -49,6 +50,7 @@ const exported: Exports = {
   ...rotateKey,
   ...recoveryHold,
   ...searchAudit,
+  ...usage,
   ...rotationHandlers,
   ...rotationRegistry,
   ...rotation,

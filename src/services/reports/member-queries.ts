@@ -5,10 +5,12 @@ import { textOf, utf8 } from "../../base/bytes.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../../consensus/raft-group.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
+import type { CallBatch, CallCounts } from "../access-notes.ts";
 import type { OperationCall } from "../operation-call.ts";
 
 interface Queries {
   readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };
+  readonly PendingCalls: { readonly query: object; readonly result: readonly CallBatch[] };
 }
 
 const explanations = {
@@ -77,15 +79,18 @@ const maxScans = 8;
 export class MemberQueries {
   readonly #nodeId: string;
   readonly #auditDirectory: string | undefined;
+  readonly #calls: CallCounts;
   #scans = 0;
 
-  constructor(nodeId: string, auditDirectory: string | undefined) {
+  constructor(nodeId: string, auditDirectory: string | undefined, calls: CallCounts) {
+    this.#calls = calls;
     this.#nodeId = nodeId;
     this.#auditDirectory = auditDirectory;
   }
 
   /** Nothing if the request is not a query. */
   serve({ operation, body }: ReceivedRequest): Promise<ForwardedAnswer> | undefined {
+    if (operation === "PendingCalls") return Promise.resolve(responseOf(this.#calls.pending()));
     if (operation !== "ScanAudit") return undefined;
     return this.#scan(JSON.parse(textOf(body) ?? "") as TrailScan).then(responseOf);
   }

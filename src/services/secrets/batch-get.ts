@@ -144,6 +144,7 @@ function read(call: OperationCall, { secretId, find }: SelectedItem): BatchRespo
   try {
     const secret = find();
     if (secret === undefined) return {};
+    call.parts.callCounts.count(call.caller.principal, secret.tags);
     const choice = { versionId: undefined, label: undefined };
     const caller = addressedCaller(call.parts, call.caller, secretId);
     return { secretValues: [readVersion(callWith(call, { caller }), secret, choice)] };

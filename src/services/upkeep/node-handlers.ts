@@ -2,6 +2,7 @@
 import { storedSecretArn } from "../../base/arn.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import { noteCredentialUses } from "../access/manage-credentials.ts";
+import { noteUsage } from "../reports/usage.ts";
 import { auditHeadHandlers } from "./audit-heads.ts";
 import { propose, requireAllowed, type Handler, type Handlers } from "../operation-call.ts";
 
@@ -24,5 +25,6 @@ const noteAccesses: Handler<"NoteAccesses"> = async (call, request) => {
 export const nodeHandlers: Handlers = {
   NoteAccesses: noteAccesses,
   NoteCredentialUses: noteCredentialUses,
+  NoteUsage: noteUsage,
   ...auditHeadHandlers,
 };

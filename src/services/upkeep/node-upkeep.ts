@@ -7,7 +7,9 @@ import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/curve-keys.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { FirstStartUpkeep, type FirstStartDeps } from "../access/first-start.ts";
-import { AccessReport } from "../access-notes.ts";
+import { featureLevel, usageFeatureLevel } from "../../machine/feature-level.ts";
+import { startCensus } from "../reports/count-secrets.ts";
+import { AccessReport, type CallBatch } from "../access-notes.ts";
 import { AuditHeadReport, type AuditHeadReportDeps } from "./audit-heads.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { DeletionUpkeep } from "./deletion-upkeep.ts";
@@ -40,9 +42,10 @@ export interface NodeUpkeep {
   close(): Promise<void>;
 }
 
-export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
-  const { services, dispatcher, nodeId, firstStart, onFatal, audit } = parts;
-  const { group, clock, entropy, accessNotes, access } = services;
+/** What a node reports to the leader in batches. */
+function startReports(parts: NodeUpkeepParts): readonly Pick<NodeUpkeep, "close">[] {
+  const { services, dispatcher, nodeId, onFatal } = parts;
+  const { group, clock, entropy, accessNotes, access, callCounts } = services;
   const reporting = {
     group,
     clock,
@@ -62,6 +65,25 @@ export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
     tell: (batch, options) =>
       dispatcher.call("NoteCredentialUses", nodeCaller(services, nodeId, options), batch),
   });
+  const calls = new AccessReport<CallBatch>({
+    ...reporting,
+    notes: {
+      batch: () => {
+        const batch = callCounts.batch();
+        return batch && featureLevel(group.view) >= usageFeatureLevel ? batch : undefined;
+      },
+      settle: callCounts.settle.bind(callCounts),
+    },
+    tell: (batch, options) =>
+      dispatcher.call("NoteUsage", nodeCaller(services, nodeId, options), batch),
+  });
+  return [reads, uses, calls];
+}
+
+export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
+  const { services, dispatcher, nodeId, firstStart, onFatal, audit } = parts;
+  const { group, clock } = services;
+  const reports = startReports(parts);
   const auditHeads = new AuditHeadReport({
     head: audit.head,
     committed: async (chainId, options) => {
@@ -89,6 +111,7 @@ export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
   };
   const deletions = new DeletionUpkeep({ ...parts, ...leading });
   const keys = new KeyUpkeep(leading);
+  const census = startCensus(leading);
   return {
     poll: () => {
       beginning.poll();
@@ -96,8 +119,9 @@ export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
       keys.poll();
     },
     close: async () => {
+      services.callCounts.closeBatch();
       await Promise.all(
-        [beginning, reads, uses, auditHeads, deletions, keys].map((each) => each.close()),
+        [beginning, ...reports, census, auditHeads, deletions, keys].map((each) => each.close()),
       );
     },
   };

@@ -44,6 +44,8 @@ export const recordTables = {
   authority: recordTable("authority", "RegionAuthority"),
   enrollment: recordTable("enrollment", "Enrollment"),
   firstStart: recordTable("first-start", "FirstStart"),
+  usageCalls: recordTable("usage-calls", "UsageMonth"),
+  usageSecrets: recordTable("usage-secrets", "UsageMonth"),
   auditHead: recordTable("audit-head", "AuditHead"),
   group: recordTable("group", "Group"),
   identityIssuer: recordTable("identity-issuer", "IdentityIssuer"),

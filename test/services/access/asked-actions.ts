@@ -24,6 +24,7 @@ const exceptions: Partial<Record<CallName, Row>> = {
   DescribeAccessKey: ["holdfast:ListCredentials", "nothing"],
   GetSecretHistory: ["secretsmanager:DescribeSecret", "secret"],
   ListPurgedSecrets: ["secretsmanager:ListSecrets", "nothing"],
+  ListUnusedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   LintPolicy: ["holdfast:LintPolicy", "anybody"],
   Status: ["holdfast:Status", "anybody"],
   TagKey: ["kms:TagResource", "nothing"],

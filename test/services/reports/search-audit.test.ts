@@ -61,7 +61,10 @@ describe("SearchAudit", () => {
   after(() => folder[Symbol.asyncDispose]());
 
   const sendToMember: ServiceParts["sendToMember"] = async (member, request) => {
-    const response = new MemberQueries(member, folder.path).serve({ ...request, from: member });
+    const response = new MemberQueries(member, folder.path, node.parts.callCounts).serve({
+      ...request,
+      from: member,
+    });
     return response ?? assert.fail("it is a query");
   };
 
@@ -140,7 +143,7 @@ describe("SearchAudit", () => {
     const { pages, found } = await searchAll({ since: timeOf(2_700) }, async (member, request) => {
       if (member === "n2") return { ok: false, refusal: { code: "unknown_operation", facts: {} } };
       if (member === "n1") return sendToMember(member, request);
-      const queries = new MemberQueries(member, join(folder.path, "absent"));
+      const queries = new MemberQueries(member, join(folder.path, "absent"), node.parts.callCounts);
       return queries.serve({ ...request, from: member }) ?? assert.fail("it is a query");
     });
 

@@ -1,0 +1,184 @@
+// The usage reports. Each node counts calls in memory and adds them to the month's record once a
+// minute. A report adds what the nodes have not committed yet, so it is current without a write.
+import { epochMs } from "../../base/ids.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import type { UsageMonth } from "../../generated/record-types.ts";
+import { dayMs } from "../../secrets/limits.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { monthOf, UsageTally, type CallBatch, type UsageCounts } from "../access-notes.ts";
+import { changeRecords } from "../change-records.ts";
+import { requireOwner } from "../node-caller.ts";
+import {
+  askerOf,
+  requireAllowed,
+  requireAllowedNow,
+  type Handler,
+  type OperationCall,
+} from "../operation-call.ts";
+import { openPosition, sealPosition } from "../page-token.ts";
+import { searchSecrets } from "../search/search-secrets.ts";
+import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
+import { WorkSlices } from "../search/work-slices.ts";
+import { shownDay } from "../secrets/shown-secret.ts";
+import { visiblePage } from "../stand-in.ts";
+import { countSecrets, retainedMonths } from "./count-secrets.ts";
+import { memberIds, missingNode, queryMember } from "./member-queries.ts";
+
+const { usageCalls, usageSecrets } = recordTables;
+
+/** Internal only. A node resends a batch until it knows that it is committed. */
+export const noteUsage: Handler<"NoteUsage"> = async (call, batch) => {
+  const { id, month } = batch;
+  const [owner = ""] = id.split("/");
+  requireOwner(call, "NoteUsage", { owner, resource: id });
+  await changeRecords(call, (records) => {
+    const before = records.get(usageCalls, month);
+    const known = before?.batches ?? [];
+    if (known.includes(id)) return;
+    const isOwn = (each: string): boolean => each.startsWith(`${owner}/`);
+    const others = known.filter((each) => !isOwn(each)).slice(-200);
+    records.put(usageCalls, month, {
+      ...withBatches(before, [batch]),
+      batches: [...others, ...known.filter(isOwn).slice(-3), id],
+      updatedAt: call.parts.clock.now(),
+    });
+  });
+  return {};
+};
+
+function withBatches(stored: UsageMonth | undefined, batches: readonly CallBatch[]): UsageCounts {
+  const tally = new UsageTally();
+  if (stored !== undefined) tally.addAll(stored);
+  for (const batch of batches) if (stored?.batches.includes(batch.id) !== true) tally.addAll(batch);
+  return tally.counts();
+}
+
+/** Up to this many secrets are counted for each report. More are counted every hour. */
+const maxCountedLive = 5_000;
+
+export const getUsage: Handler<"GetUsage"> = async (call, request) => {
+  await requireAllowedNow(call, "GetUsage", undefined);
+  const { parts, caller } = call;
+  const { group, clock } = parts;
+  const results = await Promise.all(
+    memberIds(call).map(
+      async (id) => [id, await queryMember(call, id, "PendingCalls", {})] as const,
+    ),
+  );
+  const pending = results.flatMap(([, result]) => (typeof result === "string" ? [] : result));
+  // A batch that a node no longer has is in the state behind this barrier.
+  await group.readBarrier(caller);
+
+  const slices = new WorkSlices(clock, caller.deadlineMs);
+  const months = await retainedUsage(call, pending, slices);
+  const { month = monthOf(clock.now()) } = request;
+  const { calls, secrets } = months.find((each) => each.month === month) ?? {};
+  // Tags often contain the names of secrets.
+  const asker = { ...askerOf(caller, undefined), isUntold: true } as const;
+  const tagsWithheld =
+    parts.authorize(asker, "secretsmanager:ListSecrets", undefined) !== undefined;
+  return {
+    months: months.map(totalsOf),
+    month,
+    principals: rowsOf("byPrincipal", calls, secrets),
+    tags: tagsWithheld ? [] : rowsOf("byTag", calls, secrets),
+    tagsWithheld,
+    missingNodes: results.flatMap(([id, result]) =>
+      typeof result === "string" ? [missingNode(id, result)] : [],
+    ),
+  };
+};
+
+interface MonthUsage {
+  readonly month: string;
+  readonly calls: UsageCounts;
+  readonly secrets: (UsageCounts & { readonly updatedAt: number }) | undefined;
+}
+
+/** Oldest first, from the first month that has a count. */
+async function retainedUsage(
+  { parts: { group, clock } }: OperationCall,
+  pending: readonly CallBatch[],
+  slices: WorkSlices,
+): Promise<readonly MonthUsage[]> {
+  const now = clock.now();
+  const months: MonthUsage[] = [];
+  for (let offset = 1 - retainedMonths; offset <= 0; offset += 1) {
+    if (slices.isOver()) await slices.rest();
+    const month = monthOf(now, offset);
+    const batches = pending.filter((batch) => batch.month === month);
+    const calls = withBatches(readRecord(group.view, usageCalls, month), batches);
+    const isLive = offset === 0 && group.view.counters().secretCount <= maxCountedLive;
+    const secrets = isLive
+      ? { ...(await countSecrets(group.view, slices)).counts(), updatedAt: now }
+      : readRecord(group.view, usageSecrets, month);
+    months.push({ month, calls, secrets });
+  }
+  // Without any count, -1 leaves the current month.
+  return months.slice(months.findIndex(({ calls, secrets }) => calls.total > 0 || secrets));
+}
+
+type Usage = Required<ResponseOf<"GetUsage">>;
+
+function totalsOf({ month, calls, secrets }: MonthUsage): NonNullable<Usage["months"]>[number] {
+  const countedDate = secrets && epochMs(secrets.updatedAt);
+  return { month, secrets: secrets?.total, calls: calls.total, countedDate };
+}
+
+function rowsOf(
+  by: "byPrincipal" | "byTag",
+  ...counts: readonly [calls: UsageCounts | undefined, secrets: UsageCounts | undefined]
+): Usage["tags"] {
+  const [calls, secrets] = counts.map(
+    (each) => each && new Map(each[by].map(({ name, count }) => [name, count])),
+  );
+  return [...new Set([...(calls?.keys() ?? []), ...(secrets?.keys() ?? [])])]
+    .sort()
+    .map((name) => ({
+      name,
+      secrets: secrets && (secrets.get(name) ?? 0),
+      calls: calls?.get(name) ?? 0,
+    }))
+    .sort((one, other) => other.calls - one.calls || (other.secrets ?? 0) - (one.secrets ?? 0));
+}
+
+const leastRecentlyRead: SortedSearch = {
+  filters: [],
+  includePlannedDeletion: false,
+  sortBy: "last-accessed-date",
+  direction: "ascending",
+};
+
+/** How many secrets one page visits. */
+const maxVisited = 1_000;
+
+export const listUnusedSecrets: Handler<"ListUnusedSecrets"> = async (call, request) => {
+  const { group, clock, accessNotes } = call.parts;
+  await group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
+  requireAllowed(call, "ListUnusedSecrets", undefined);
+  const { days = 90, maxResults = 100, nextToken } = request;
+  const listing = { operation: "ListUnusedSecrets", query: days } as const;
+  const after = openPosition(call, listing, nextToken) as SecretPosition | undefined;
+  const state = { view: group.view, slices: new WorkSlices(clock, call.caller.deadlineMs) };
+  const page = await searchSecrets(state, leastRecentlyRead, { after, limit: maxVisited });
+
+  const lastDay = Math.floor(clock.now() / dayMs) - days;
+  const isUnused = ({ accessedDay, createdAt }: SecretRecord): boolean =>
+    (accessedDay ?? Math.floor(createdAt / dayMs)) <= lastDay;
+  const { secrets, places } = visiblePage(call, page);
+  const unused = secrets.filter((secret) => isUnused(accessNotes.shown(secret)));
+  const lastShown = unused.length > maxResults ? unused[maxResults - 1] : undefined;
+  const hasMore = Number(page.next?.sortedBy) <= lastDay;
+  const rest = hasMore ? page.next : undefined;
+  const next = lastShown === undefined ? rest : places[secrets.indexOf(lastShown)];
+  return {
+    secretList: unused.slice(0, maxResults).map(({ name, arn, accessedDay, createdAt }) => ({
+      name,
+      arn,
+      lastAccessedDate: shownDay(accessedDay),
+      createdDate: createdAt,
+    })),
+    nextToken: next && sealPosition(call, listing, next),
+  };
+};
