@@ -257,6 +257,20 @@ export const publicRows: {
     audit: ["prefix"],
     action: "secretsmanager:ListSecrets",
   },
+  ListDeletedSecrets: {
+    kind: "read",
+    on: "*",
+    rate: "listSecrets",
+    audit: ["prefix", "maxResults"],
+    action: "secretsmanager:ListSecrets",
+  },
+  ListFolder: {
+    kind: "read",
+    on: "*",
+    rate: "listSecrets",
+    audit: ["prefix", "maxResults"],
+    action: "secretsmanager:ListSecrets",
+  },
 
   // Keys
   CreateKey: {
@@ -492,6 +506,7 @@ export const publicRows: {
   BindIdentity: { kind: "write", on: "arn", audit: ["provider", "principal", "claims"] },
   UnbindIdentity: { kind: "write", on: "arn", audit: ["provider", "principal", "identityId"] },
   ExplainDecision: { kind: "local", on: "*", audit: ["decisionId"] },
+  CheckPermissions: { kind: "read", on: "anyone", audit: [] },
   TestAccess: { kind: "read", on: "arn", audit: ["principal", "action", "resource"] },
 
   // Watch

@@ -40,7 +40,14 @@ export function isVisible(secret: SecretRecord, addressed: string | undefined): 
 }
 
 /** A page of a search without the secrets that do not exist for the caller. */
-export function visiblePage({ parts, caller }: OperationCall, page: SecretPage): SecretPage {
+export function visiblePage(call: OperationCall, page: SecretPage): SecretPage {
+  const visible = page.secrets.map(listableBy(call));
+  const isKept = (_entry: unknown, at: number): boolean => visible[at] === true;
+  return { ...page, secrets: page.secrets.filter(isKept), places: page.places.filter(isKept) };
+}
+
+/** Whether a listing shows a secret to the caller. */
+export function listableBy({ parts, caller }: OperationCall): (secret: SecretRecord) => boolean {
   const addressed = addressedRegion(parts.access.known, caller.principal);
   const asker = { ...caller, onAllowed: undefined, isUntold: true } as const;
   const listedBy = new Map<string, boolean>();
@@ -55,9 +62,7 @@ export function visiblePage({ parts, caller }: OperationCall, page: SecretPage):
     listedBy.set(origin, isListed);
     return isListed;
   };
-  const visible = page.secrets.map((secret) => isVisible(secret, addressed) && mayList(secret));
-  const isKept = (_entry: unknown, at: number): boolean => visible[at] === true;
-  return { ...page, secrets: page.secrets.filter(isKept), places: page.places.filter(isKept) };
+  return (secret) => isVisible(secret, addressed) && mayList(secret);
 }
 
 /**

@@ -111,6 +111,11 @@ export const requestErrors = {
     "Some nodes of the region run a release that does not support this request. Nothing was " +
       "changed; retry after every node is upgraded.",
   ),
+  index_rebuilding: error(
+    unavailable,
+    "This node is rebuilding its search index. Retry in a moment, or send the request to " +
+      "another node.",
+  ),
   records_changed: error(
     ["ABORTED", "ServiceUnavailableException"],
     "The resource was modified concurrently. Nothing was changed; retry the request.",

@@ -35,7 +35,7 @@ const requestsPerSecond = z.strictObject({
   batchGetSecretValue: rate("batchGetSecretValue").describe(
     "BatchGetSecretValue, counted per call.",
   ),
-  listSecrets: rate("listSecrets").describe("ListSecrets and ListPurgedSecrets."),
+  listSecrets: rate("listSecrets").describe("ListSecrets and the other listings of secrets."),
   listSecretVersionIds: rate("listSecretVersionIds").describe("ListSecretVersionIds."),
   getRandomPassword: rate("getRandomPassword").describe("GetRandomPassword."),
   createSecret: rate("createSecret").describe("CreateSecret."),

@@ -7,8 +7,10 @@ import {
   type Explanation,
 } from "../../access/explain-decision.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { requireAllowed, type Handler } from "../operation-call.ts";
-import type { RequestOf } from "../../contract/operations.ts";
+import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import { actionNamed, type RequestOf } from "../../contract/operations.ts";
+import type { Asker } from "../authorization/authorization.ts";
+import { WorkSlices } from "../search/work-slices.ts";
 import { requireAccess } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { questionOf } from "../authorization/question.ts";
@@ -47,6 +49,49 @@ export const testAccess: Handler<"TestAccess"> = async (call, request) => {
   const denial = [decided, ...others.map(explain)].find(({ decision }) => !decision.allowed);
   return { allowed: denial === undefined, reasons: describeExplanation(denial ?? decided) };
 };
+
+/** Tells no more than making the calls would. A denial is not kept for ExplainDecision. */
+export const checkPermissions: Handler<"CheckPermissions"> = async (call, { checks = [] }) => {
+  const { parts, caller } = call;
+  await parts.group.readBarrier(caller);
+  const { principal, sourceIp, userAgent } = caller;
+  const asker = { principal, sourceIp, userAgent, isUntold: true } as const;
+  const slices = new WorkSlices(parts.clock, caller.deadlineMs);
+  const allowed: boolean[] = [];
+  for (const check of checks) {
+    if (slices.isOver()) await slices.rest();
+    const questions = supposedQuestions(call, check);
+    const isAllowed = questions.every(
+      ({ action, resource, asked }) =>
+        parts.authorize({ ...asker, asked }, action, resource) === undefined,
+    );
+    allowed.push(
+      isAllowed || (check.resource === undefined && isAllowedSomewhere(call, asker, check.action)),
+    );
+  }
+  return { allowed };
+};
+
+/** Whether statements allow the action for some resource or under some condition. */
+function isAllowedSomewhere({ parts }: OperationCall, asker: Asker, action: string): boolean {
+  const { known, region, clock } = parts.access;
+  const now = clock.now();
+  const standing = standingOf(asker.principal, known, now);
+  if (typeof standing === "string" || actionNamed(action)?.about !== "resource") return false;
+  const asking = { asker, action, resource: undefined };
+  const { request, policies } = questionOf(asking, { known, standing, region, now });
+  const covering = explanationOf(request, policies).considered.filter(({ misses }) =>
+    misses.every(({ kind }) => kind !== "action"),
+  );
+  const isDeniedEverywhere = covering.some(
+    ({ statement: { effect, resources, conditions }, misses }) =>
+      effect === "deny" && misses.length + conditions.length === 0 && resources.sense === "these",
+  );
+  const limits = (["boundary", "session"] as const).filter((each) => policies[each] !== undefined);
+  const allows = (source: string): boolean =>
+    covering.some((each) => each.source === source && each.statement.effect === "allow");
+  return !isDeniedEverywhere && ["identity", ...limits].every(allows);
+}
 
 function withGiven(
   context: ContextKeys,

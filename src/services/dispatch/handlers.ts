@@ -23,6 +23,7 @@ import * as rotationRegistry from "../rotation/rotation-registry.ts";
 import * as rotation from "../rotation/rotation.ts";
 import * as batchChange from "../secrets/batch-change.ts";
 import * as batchGet from "../secrets/batch-get.ts";
+import * as browseSecrets from "../secrets/browse-secrets.ts";
 import * as changeSecret from "../secrets/change-secret.ts";
 import * as listSecrets from "../secrets/list-secrets.ts";
 import * as readSecret from "../secrets/read-secret.ts";
@@ -56,6 +57,7 @@ const exported: Exports = {
   ...rotation,
   ...batchChange,
   ...batchGet,
+  ...browseSecrets,
   ...changeSecret,
   ...listSecrets,
   ...readSecret,

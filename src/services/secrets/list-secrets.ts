@@ -110,7 +110,7 @@ function searchOf(request: RequestOf<"ListSecrets">): SortedSearch {
 
 type ListedSecret = NonNullable<ResponseOf<"ListSecrets">["secretList"]>[number];
 
-function listed(secret: SecretRecord): ListedSecret {
+export function listed(secret: SecretRecord): ListedSecret {
   const description = describeSecret(secret);
   return withMembers<ListedSecret>(describedMembers(description), {
     secretVersionsToStages: stagesByVersion(description),

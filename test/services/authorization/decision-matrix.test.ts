@@ -308,7 +308,7 @@ describe("the decision on every operation", () => {
         changeUser(node, nameOf(asking), (record) => ({ ...record, disabled: true })),
       );
       const looks =
-        !["WhoAmI", "LintPolicy", "ChangeSecrets"].includes(operation) &&
+        !["WhoAmI", "LintPolicy", "ChangeSecrets", "CheckPermissions"].includes(operation) &&
         operationKind(operation) !== "local";
       const wanted = looks ? "unrecognized_client" : "allowed";
       assert.equal(await decisionOn(node, operation, asking), wanted, operation);
