@@ -105,6 +105,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   no_leader: ["ServiceUnavailableException", 503],
   low_space: ["InternalServiceError", 500],
   audit_unavailable: ["ServiceUnavailableException", 503],
+  index_rebuilding: ["ServiceUnavailableException", 503],
   upgrade_under_way: ["ServiceUnavailableException", 503],
   records_changed: ["ServiceUnavailableException", 503],
   node_locked: ["ServiceUnavailableException", 503],

@@ -1,0 +1,167 @@
+// What surrounds every screen: the top bar, the navigation, breadcrumbs, messages and shortcuts.
+import AppLayout from "@cloudscape-design/components/app-layout";
+import BreadcrumbGroup from "@cloudscape-design/components/breadcrumb-group";
+import Flashbar from "@cloudscape-design/components/flashbar";
+import SideNavigation from "@cloudscape-design/components/side-navigation";
+import TopNavigation from "@cloudscape-design/components/top-navigation";
+import { Suspense, useEffect, useState, type ReactNode, type SetStateAction } from "react";
+import { Outlet, useLocation, useNavigate } from "react-router";
+import { signOut } from "../api.ts";
+import { useCall } from "../ui/calls.ts";
+import { useCan, useCanEach } from "../ui/can.ts";
+import { basename, href } from "../ui/links.ts";
+import { notifications, notifyError } from "../ui/notifications.tsx";
+import { breadcrumbs } from "../ui/page.tsx";
+import { Loading } from "../ui/states.tsx";
+import { UnsavedWarning } from "../ui/unsaved.tsx";
+import { useLiveChanges } from "./live.ts";
+import { Palette } from "./palette.tsx";
+import { useRegionBanner } from "./region-banner.ts";
+import { pathOf, screens, type ScreenRow } from "./screens.ts";
+import { toggleTheme } from "./theme.ts";
+
+export function Frame(): ReactNode {
+  const can = useCanEach(screens.flatMap(({ needs = [] }) => needs));
+  const offered = screens.filter(({ title, needs }) => title && (needs?.some(can) ?? true));
+  const [isPaletteOpen, setPaletteOpen] = useState(false);
+  const messages = [...useRegionBanner(), ...notifications.use()];
+  const mayWatch = useCan("ListSecrets");
+  useLiveChanges(mayWatch === undefined ? undefined : mayWatch ? "watch" : "poll");
+  useInternalLinks();
+  useShortcuts(setPaletteOpen);
+  return (
+    <>
+      <TopBar
+        onSearch={() => {
+          setPaletteOpen(true);
+        }}
+      />
+      <AppLayout
+        headerSelector="#top-bar"
+        toolsHide
+        stickyNotifications
+        navigationWidth={200}
+        maxContentWidth={1500}
+        ariaLabels={{ navigation: "Screens" }}
+        navigation={<Navigation offered={offered} />}
+        breadcrumbs={<Breadcrumbs />}
+        notifications={<Flashbar items={messages} />}
+        content={
+          <Suspense fallback={<Loading />}>
+            <Outlet />
+          </Suspense>
+        }
+      />
+      {isPaletteOpen && (
+        <Palette
+          offered={offered}
+          onClose={() => {
+            setPaletteOpen(false);
+          }}
+        />
+      )}
+      <UnsavedWarning />
+    </>
+  );
+}
+
+const shortcut = navigator.userAgent.includes("Mac") ? "⌘K" : "Ctrl K";
+
+function TopBar({ onSearch }: { readonly onSearch: () => void }): ReactNode {
+  const region = useCall("Status", {}).data?.region ?? "";
+  const arn = useCall("WhoAmI", {}).data?.arn ?? "";
+  return (
+    <div id="top-bar">
+      <TopNavigation
+        identity={{ title: "Holdfast", href: href("/") }}
+        utilities={[
+          { type: "button", iconName: "search", text: `Search (${shortcut})`, onClick: onSearch },
+          {
+            type: "button",
+            iconName: "globe",
+            text: region,
+            ariaLabel: `Region ${region}`,
+            href: href("/regions"),
+            disableTextCollapse: true,
+          },
+          {
+            type: "button",
+            iconName: "light-dark",
+            title: "Light or dark",
+            ariaLabel: "Switch between light and dark",
+            onClick: toggleTheme,
+          },
+          {
+            type: "menu-dropdown",
+            iconName: "user-profile",
+            text: arn.slice(arn.indexOf("/") + 1),
+            ariaLabel: `Signed in as ${arn}`,
+            description: arn,
+            items: [{ id: "sign-out", text: "Sign out", iconName: "sign-out" }],
+            onItemClick: () => void signOut().catch(notifyError),
+          },
+        ]}
+      />
+    </div>
+  );
+}
+
+function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): ReactNode {
+  const [, first = ""] = useLocation().pathname.split("/");
+  return (
+    <SideNavigation
+      activeHref={href(first === "secret" ? "/secrets" : `/${first}`)}
+      items={offered.map((row) => ({
+        type: "link",
+        text: row.title ?? "",
+        href: href(pathOf(row)),
+      }))}
+    />
+  );
+}
+
+function Breadcrumbs(): ReactNode {
+  const trail = [{ text: "Holdfast", path: "/" }, ...breadcrumbs.use()];
+  const items = trail.map(({ text, path }) => ({ text, href: href(path) }));
+  return <BreadcrumbGroup ariaLabel="Breadcrumbs" items={items} />;
+}
+
+/** A plain click on a link within the console navigates without loading the page again. */
+function useInternalLinks(): void {
+  const navigate = useNavigate();
+  useEffect(() => {
+    const onClick = (event: MouseEvent): void => {
+      const link = event.composedPath().find((each) => each instanceof HTMLAnchorElement);
+      const path = link?.getAttribute("href") ?? "";
+      const { defaultPrevented, ctrlKey, metaKey, shiftKey, altKey } = event;
+      const isSpecial = [defaultPrevented, ctrlKey, metaKey, shiftKey, altKey, link?.target];
+      if (!path.startsWith(href("/")) || isSpecial.some(Boolean)) return;
+      event.preventDefault();
+      void navigate(path.slice(basename.length));
+    };
+    addEventListener("click", onClick);
+    return () => {
+      removeEventListener("click", onClick);
+    };
+  }, [navigate]);
+}
+
+/** Ctrl-K or Cmd-K opens the palette, and a slash moves to the page's search field. */
+function useShortcuts(setPaletteOpen: (update: SetStateAction<boolean>) => void): void {
+  useEffect(() => {
+    const onKeyDown = (event: KeyboardEvent): void => {
+      const isTyping = document.activeElement?.matches("input:read-write, textarea") === true;
+      if (event.key === "k" && (event.ctrlKey || event.metaKey)) {
+        event.preventDefault();
+        setPaletteOpen((was) => !was);
+      } else if (event.key === "/" && !isTyping) {
+        event.preventDefault();
+        document.querySelector<HTMLElement>("main input[type=search]")?.focus();
+      }
+    };
+    addEventListener("keydown", onKeyDown);
+    return () => {
+      removeEventListener("keydown", onKeyDown);
+    };
+  }, [setPaletteOpen]);
+}

@@ -1,0 +1,28 @@
+// The table of screens. Each is loaded on first use, and exports `Screen`. A path that ends in `/*`
+// leaves the rest to the screen's own <Routes>.
+import type { ComponentType } from "react";
+import type { Operation } from "../api.ts";
+
+export interface ScreenRow {
+  readonly path: string;
+  /** In the side navigation and the palette. Absent: it is reached only by links. */
+  readonly title?: string;
+  /** It is offered to users who may call one of these. Absent: to all. */
+  readonly needs?: readonly Operation[];
+  readonly load: () => Promise<{ readonly Screen: ComponentType }>;
+}
+
+// prettier-ignore
+export const screens: readonly ScreenRow[] = [
+  // Home
+
+  // Secrets
+  // Operations
+
+  // Records
+];
+
+/** Without the wildcard. */
+export function pathOf({ path }: ScreenRow): string {
+  return path.replace(/\/\*$/, "");
+}

@@ -1,0 +1,39 @@
+// Light or dark: the user's choice, otherwise the system's. It is all that the console stores.
+import { applyMode, Mode } from "@cloudscape-design/global-styles";
+import { createStore } from "../ui/store.ts";
+
+const key = "holdfast-theme";
+const system = matchMedia("(prefers-color-scheme: dark)");
+
+export const theme = createStore(Mode.Light);
+
+function apply(mode: Mode): void {
+  applyMode(mode);
+  theme.set(mode);
+}
+
+function stored(): string | null {
+  try {
+    return localStorage.getItem(key);
+  } catch {
+    // The browser is set to block storage.
+    return null;
+  }
+}
+
+function applyPreferred(): void {
+  const preferred = stored() ?? (system.matches ? "dark" : "light");
+  apply(preferred === "dark" ? Mode.Dark : Mode.Light);
+}
+
+export function toggleTheme(): void {
+  apply(theme.get() === Mode.Dark ? Mode.Light : Mode.Dark);
+  try {
+    localStorage.setItem(key, theme.get());
+  } catch {
+    // Then the choice lasts until the page is loaded again.
+  }
+}
+
+applyPreferred();
+system.addEventListener("change", applyPreferred);

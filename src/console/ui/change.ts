@@ -1,0 +1,54 @@
+// Calls that a user starts. This does not use TanStack's mutations, whose cache would keep each
+// request and response, values included.
+import { useState } from "react";
+import { call, type Operation, type RequestOf, type ResponseOf } from "../api.ts";
+import { queryClient } from "./calls.ts";
+import { notify, notifyError } from "./notifications.tsx";
+
+export interface ChangeOptions<Op extends Operation> {
+  /** The notification, such as "Deleted app/db." */
+  readonly success?: string | ((response: ResponseOf<Op>, request: RequestOf<Op>) => string);
+  readonly onSuccess?: (response: ResponseOf<Op>, request: RequestOf<Op>) => void;
+  /** `inline`: the caller shows `error`, as a form or a dialog does. Default: a notification. */
+  readonly errors?: "notify" | "inline";
+}
+
+export interface Change<Op extends Operation> {
+  /** Never rejects: resolves to undefined after a failure. */
+  readonly run: (request: RequestOf<Op>) => Promise<ResponseOf<Op> | undefined>;
+  readonly isPending: boolean;
+  readonly error: Error | null;
+  readonly reset: () => void;
+}
+
+/** Refetches everything on screen, after a failure too: its outcome may be unknown. */
+export function useChange<Op extends Operation>(
+  operation: Op,
+  { success, onSuccess, errors = "notify" }: ChangeOptions<Op> = {},
+): Change<Op> {
+  const [isPending, setPending] = useState(false);
+  const [error, setError] = useState<Error | null>(null);
+  const run = async (request: RequestOf<Op>): Promise<ResponseOf<Op> | undefined> => {
+    setPending(true);
+    setError(null);
+    try {
+      const response = await call(operation, request);
+      if (success !== undefined) {
+        notify(typeof success === "string" ? success : success(response, request));
+      }
+      onSuccess?.(response, request);
+      return response;
+    } catch (failure) {
+      setError(failure as Error);
+      if (errors === "notify") notifyError(failure);
+      return undefined;
+    } finally {
+      setPending(false);
+      void queryClient.invalidateQueries();
+    }
+  };
+  const reset = (): void => {
+    setError(null);
+  };
+  return { run, isPending, error, reset };
+}

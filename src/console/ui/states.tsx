@@ -1,0 +1,116 @@
+// What a screen shows instead of its content: loading, empty, or an error.
+import Alert from "@cloudscape-design/components/alert";
+import Box from "@cloudscape-design/components/box";
+import Button from "@cloudscape-design/components/button";
+import Link from "@cloudscape-design/components/link";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import StatusIndicator from "@cloudscape-design/components/status-indicator";
+import type { UseQueryResult } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { ApiError } from "../api.ts";
+import { codeOf } from "./calls.ts";
+import { decisionPath, href } from "./links.ts";
+
+export function Loading({ children = "Loading" }: { readonly children?: string }): ReactNode {
+  return (
+    <Box textAlign="center" padding="xl">
+      <StatusIndicator type="loading">{children}</StatusIndicator>
+    </Box>
+  );
+}
+
+interface EmptyProps {
+  readonly title: string;
+  /** Why it is empty, or how to fill it. */
+  readonly children?: ReactNode;
+  readonly action?: ReactNode;
+}
+
+export function Empty({ title, children, action }: EmptyProps): ReactNode {
+  return (
+    <Box textAlign="center" padding={{ vertical: "xl" }}>
+      <SpaceBetween size="xs" alignItems="center">
+        <Box variant="strong">{title}</Box>
+        {children !== undefined && <Box color="text-body-secondary">{children}</Box>}
+        {action}
+      </SpaceBetween>
+    </Box>
+  );
+}
+
+const titles: Readonly<Record<string, string>> = {
+  access_denied: "Access denied",
+  no_leader: "The region has no leader",
+  node_locked: "This node is sealed",
+  outcome_unknown: "The change may or may not have been applied",
+  secret_not_found: "Secret not found",
+  version_conflict: "Changed by someone else",
+};
+
+export function errorTitle(error: unknown): string | undefined {
+  return titles[codeOf(error) ?? ""];
+}
+
+interface ErrorDetailsProps {
+  readonly error: unknown;
+  readonly color?: "normal" | "inverted";
+}
+
+/** The message, the request ID, and for a denial the link to its explanation. */
+export function ErrorDetails({ error, color = "normal" }: ErrorDetailsProps): ReactNode {
+  const { decisionId, requestId }: Partial<ApiError> = error instanceof ApiError ? error : {};
+  return (
+    <span className="wrap">
+      {error instanceof Error ? error.message : String(error)}{" "}
+      {decisionId !== undefined && (
+        <Link variant="primary" color={color} href={href(decisionPath(decisionId))}>
+          Why was this denied?
+        </Link>
+      )}
+      {requestId !== undefined && (
+        <Box fontSize="body-s" color="inherit" variant="span" display="block">
+          Request {requestId}
+        </Box>
+      )}
+    </span>
+  );
+}
+
+interface ErrorAlertProps {
+  readonly error: unknown;
+  readonly onRetry?: (() => void) | undefined;
+}
+
+/** Shows nothing without an error. */
+export function ErrorAlert({ error, onRetry }: ErrorAlertProps): ReactNode {
+  if (error === null || error === undefined) return null;
+  const canRetry = onRetry !== undefined && codeOf(error) !== "access_denied";
+  return (
+    <div role="alert">
+      <Alert
+        type="error"
+        header={errorTitle(error)}
+        action={canRetry && <Button onClick={onRetry}>Retry</Button>}
+      >
+        <ErrorDetails error={error} />
+      </Alert>
+    </div>
+  );
+}
+
+interface LoadedProps<Result> {
+  readonly query: UseQueryResult<Result>;
+  readonly children: (result: Result) => ReactNode;
+}
+
+/** When a refetch fails, the last result stays below the error, and with it any unsaved edits. */
+export function Loaded<Result>({ query, children }: LoadedProps<Result>): ReactNode {
+  const alert = <ErrorAlert error={query.error} onRetry={() => void query.refetch()} />;
+  if (query.data === undefined) return query.isError ? alert : <Loading />;
+  return (
+    <>
+      {query.isError && <Box margin={{ bottom: "m" }}>{alert}</Box>}
+      {children(query.data)}
+    </>
+  );
+}
