@@ -1,6 +1,7 @@
 // What a decision can rest on, as plain facts: who asks, from where, for what, and about which
 // secret. Whoever has the request collects them; nothing here looks anything up.
 import type { PolicyCaller } from "./policy-principal.ts";
+import type { Claims, WebIdentity } from "./web-identity.ts";
 
 export interface AccessFacts {
   readonly caller: CallerFacts;
@@ -28,6 +29,11 @@ export interface CallerFacts extends PolicyCaller {
   readonly tokenIssuedAt?: number | undefined;
   /** When a second factor was shown; absent when none was. */
   readonly secondFactorAt?: number | undefined;
+  readonly sourceIdentity?: string | undefined;
+  /** Of the holder of an OIDC token, and of the session that it started. */
+  readonly webIdentity?: WebIdentity | undefined;
+  /** Of the holder only: a session does not keep them. */
+  readonly claims?: Claims | undefined;
 }
 
 export interface ConnectionFacts {
@@ -65,6 +71,8 @@ export interface RequestFacts {
   readonly rotateImmediately?: boolean | undefined;
   /** Of a session that somebody wants to begin. */
   readonly sessionName?: string | undefined;
+  readonly sourceIdentity?: string | undefined;
+  readonly transitiveTagKeys?: readonly string[] | undefined;
   /** What a role's owner has given to those who may act as it, to be sure whom they act for. */
   readonly externalId?: string | undefined;
   /** Only where a KMS key is used for a secret: the caller did not ask for it in these words. */

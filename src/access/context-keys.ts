@@ -14,6 +14,7 @@ import {
   type KeyValue,
   type TagReader,
 } from "./secret-actions.ts";
+import { claimValues, isClaimKey, oidcProviderArn } from "./web-identity.ts";
 
 /**
  * `action` as in a policy. Our own have all keys of a secret: a Deny by tag would else not reach
@@ -25,12 +26,17 @@ export function contextKeysOf(action: string, facts: AccessFacts): ContextKeys {
     const read = single.get(key);
     if (read !== undefined) return textsOf(read(facts));
     const slash = key.indexOf("/");
-    const tagged = slash === -1 ? undefined : tags.get(key.slice(0, slash))?.(facts);
+    const readTags = slash === -1 ? undefined : tags.get(key.slice(0, slash));
+    if (readTags === undefined) return claimOf(key, facts.caller);
     // Tags whose keys differ in nothing but case are one key with several values.
-    return tagged
+    return readTags(facts)
       ?.filter((tag) => tag.key?.toLowerCase() === key.slice(slash + 1))
       .map(({ value = "" }) => value);
   };
+}
+
+function claimOf(key: string, { webIdentity, claims }: CallerFacts): readonly string[] | undefined {
+  return webIdentity && claimValues(key, webIdentity, claims);
 }
 
 function textsOf(value: KeyValue): readonly string[] | undefined {
@@ -41,6 +47,8 @@ function textsOf(value: KeyValue): readonly string[] | undefined {
 export const globalKeyReaders: Readonly<Record<string, KeyReader>> = {
   "aws:CurrentTime": ({ connection }) => dateText(connection.time),
   "aws:EpochTime": ({ connection }) => Math.floor(connection.time / 1000),
+  "aws:FederatedProvider": ({ caller: { account, webIdentity } }) =>
+    webIdentity && oidcProviderArn(account, webIdentity.issuer),
   "aws:MultiFactorAuthAge": ({ caller, connection }) =>
     secondsBetween(caller.secondFactorAt, connection.time),
   // Lasting credentials do not have the key at all: so AWS tells them apart.
@@ -54,6 +62,7 @@ export const globalKeyReaders: Readonly<Record<string, KeyReader>> = {
   "aws:RequestedRegion": ({ connection }) => connection.region,
   "aws:ResourceAccount": ({ secret }) => secret?.arn.split(":")[4],
   "aws:SecureTransport": ({ connection }) => connection.isSecure,
+  "aws:SourceIdentity": ({ caller }) => caller.sourceIdentity,
   "aws:SourceIp": ({ connection }) => plainAddress(connection.sourceIp),
   "aws:TokenIssueTime": ({ caller }) =>
     caller.tokenIssuedAt === undefined ? undefined : dateText(caller.tokenIssuedAt),
@@ -109,6 +118,7 @@ export const knownConditionKeys: readonly string[] = [
 ];
 
 export function isKnownConditionKey(key: string): boolean {
+  if (isClaimKey(key)) return true;
   const written = key.toLowerCase();
   return knownConditionKeys.some((known) =>
     known.endsWith("/") ? written.startsWith(known.toLowerCase()) : written === known.toLowerCase(),

@@ -17,6 +17,7 @@ import {
   type PolicyCaller,
   isCoveredBy,
   isMeantBy,
+  isWebIdentity,
   type PolicyPrincipal,
 } from "./policy-principal.ts";
 import type { AccessQuestion, ContextKeys } from "./policy-pattern.ts";
@@ -37,7 +38,8 @@ export interface AccessPolicies {
   /** The caller's own and those of its groups. */
   readonly identity: readonly AttachedPolicy[];
   readonly boundary?: AttachedPolicy | undefined;
-  readonly session?: AttachedPolicy | undefined;
+  /** Of several, one has to allow the request. */
+  readonly session?: AttachedPolicy | readonly AttachedPolicy[] | undefined;
   /** The one that is attached to the resource. */
   readonly resource?: AttachedPolicy | undefined;
 }
@@ -203,7 +205,8 @@ export function policiesOf(
 ): readonly AttachedPolicy[] {
   if (source === "identity") return policies.identity;
   const policy = policies[source];
-  return policy === undefined ? [] : [policy];
+  if (policy === undefined) return [];
+  return "policy" in policy ? [policy] : policy;
 }
 
 /** A resource without an account in its ARN belongs to the caller's account. */
@@ -233,6 +236,11 @@ export function reachOf(
   named?: readonly string[],
 ): Reach | undefined {
   const covering = items.filter((principal) => isCoveredBy(caller, principal));
+  // A public issuer gives tokens to anyone, so "*" and an account do not let their holders in.
+  if (isWebIdentity(caller)) {
+    const isNamed = sense === "these" && covering.some(({ kind }) => kind === "federated");
+    return isNamed ? "caller" : undefined;
+  }
   // AWS advises against NotPrincipal with Allow and does not say how far it goes: no further than
   // a role does.
   if (sense === "all_but_these") return covering.length === 0 ? "role" : undefined;

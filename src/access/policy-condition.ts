@@ -4,6 +4,7 @@ import { parseAddressRange } from "./policy-address.ts";
 import { shownText, type PolicyJson, type PolicyObject } from "./policy-json.ts";
 import { parseDate, parseNumber } from "./policy-number.ts";
 import type { ProblemList } from "./policy-problems.ts";
+import { isClaimKey } from "./web-identity.ts";
 
 /** One key under one operator. All conditions of a statement have to hold. */
 export interface PolicyCondition {
@@ -112,7 +113,7 @@ export function readConditions(
       problems.report("syntax", placeOfOperator, "it has no condition keys");
     }
     return members.flatMap(([key, values]) => {
-      if (!keyForm.test(key) || key.length > mostKeyCharacters) {
+      if (!(keyForm.test(key) || isClaimKey(key)) || key.length > mostKeyCharacters) {
         problems.report("syntax", placeOfOperator, `${shownText(key)} is not a condition key`);
         return [];
       }

@@ -7,6 +7,7 @@ import { malformedFindings } from "./policy-findings.ts";
 import { shownText } from "./policy-json.ts";
 import { parsePolicy, type PolicyKind } from "./policy-parse.ts";
 import { isCovered, patternOf, type MatchingAllowance } from "./policy-pattern.ts";
+import { isClaimKey } from "./web-identity.ts";
 
 export interface LintFinding {
   readonly check:
@@ -16,6 +17,7 @@ export interface LintFinding {
     | "StrayWhiteSpace"
     | "UnknownConditionKey"
     | "VariableWithoutVersion"
+    | "UnrestrictedIssuer"
     | "NoEffect";
   readonly message: string;
 }
@@ -68,8 +70,19 @@ function* lintStatement(statement: PolicyStatement, context: Context): Generator
     yield* lintConditionKey(key);
     for (const value of values) yield* lintText(value, context);
   }
+  if (admitsAnyToken(statement)) {
+    const fix = "add a condition on its sub claim, such as HOST/PATH:sub";
+    yield ["UnrestrictedIssuer", `any token of the provider may assume the role; ${fix}`];
+  }
   const deny = context.policy.statements.findIndex((other) => overrides(other, statement, context));
   if (deny !== -1) yield ["NoEffect", `Statement[${deny}] denies everything that this one allows`];
+}
+
+/** An audience restricts nothing: a public issuer lets its users choose theirs. */
+function admitsAnyToken({ effect, principals, conditions }: PolicyStatement): boolean {
+  const isFederated = principals.items.some(({ kind }) => kind === "federated");
+  if (effect !== "allow" || !isFederated) return false;
+  return !conditions.some(({ key }) => isClaimKey(key) && !/:o?aud$/i.test(key));
 }
 
 function* lintAction(item: string, statement: PolicyStatement, context: Context): Generator<Found> {

@@ -2,6 +2,7 @@
 import { shownText, type PolicyJson, type PolicyObject } from "./policy-json.ts";
 import { hasWildcard } from "./policy-pattern.ts";
 import { type ProblemList, textsOf } from "./policy-problems.ts";
+import { issuerInArn } from "./web-identity.ts";
 
 export type PolicyPrincipal =
   /** `"*"`, or `{"AWS": "*"}`, which means the same: known or not. */
@@ -125,11 +126,22 @@ export function isCoveredBy(caller: PolicyCaller, principal: PolicyPrincipal): b
       return principal.arn === caller.arn || isRoleOf(caller.arn, principal.arn);
     case "unique_id":
       return caller.userId !== undefined && idOf(caller.userId) === principal.id;
-    case "service":
     case "federated":
+      return isProviderOf(caller, principal.provider);
+    case "service":
     case "canonical_user":
       return false;
   }
+}
+
+/** Whether the caller is the holder of an OIDC token, and not yet in a session. */
+export function isWebIdentity({ arn }: PolicyCaller): boolean {
+  return arn.startsWith(":oidc-provider/", "arn:aws:iam::000000000000".length);
+}
+
+/** By its ARN, or as AWS names its built-in providers: `accounts.google.com`. */
+function isProviderOf(caller: PolicyCaller, provider: string): boolean {
+  return isWebIdentity(caller) && [caller.arn, issuerInArn(caller.arn)].includes(provider);
 }
 
 /** The ARN of a session has the name of its role, and not the role's path. */

@@ -1,6 +1,7 @@
 // Principals and role sessions: the result of authentication.
 import type { FactTag } from "./access-facts.ts";
 import type { EpochMs } from "../base/ids.ts";
+import type { Claims, WebIdentity } from "./web-identity.ts";
 
 export interface Principal {
   /** Such as `arn:aws:iam::000000000000:user/administrator`. */
@@ -10,8 +11,9 @@ export interface Principal {
   /**
    * `administrator`: from the configuration file. `user`: from the region's records. `session`: an
    * assumed role, see `session`. `node`: a node acting on its own, never on a public transport.
+   * `web_identity`: the holder of an OIDC token, which can only exchange it for a session.
    */
-  readonly kind: "administrator" | "node" | "session" | "user";
+  readonly kind: "administrator" | "node" | "session" | "user" | "web_identity";
   /** Never reused, even if the name is. Absent for principals that have no record. */
   readonly userId?: string | undefined;
   /**
@@ -24,11 +26,20 @@ export interface Principal {
   readonly session?: Session | undefined;
   /** The region that the request was signed for, if this region only stands in for it. */
   readonly signedFor?: string | undefined;
+  /** Of the kind `web_identity` only, and always there. Its `arn` is the provider's. */
+  readonly token?: { readonly identity: WebIdentity; readonly claims: Claims } | undefined;
 }
 
 /** The key under which a caller's quotas are counted: all sessions of a role share one. */
-export function shareOf({ arn, session }: Principal): string {
+export function shareOf({ arn, session, token }: Principal): string {
+  // Anyone can get a token from a public issuer, and must not use up the quota of its other users.
+  if (token !== undefined) return `${arn} ${token.identity.subject}`;
   return session?.role.id ?? arn;
+}
+
+/** Whether it is a session with a session policy, inline or managed. */
+export function hasSessionPolicy({ session }: Principal): boolean {
+  return session?.policy !== undefined || session?.managedPolicies !== undefined;
 }
 
 // A session has its role's permissions, limited by its session policy if it has one.
@@ -42,6 +53,14 @@ export interface Session {
   readonly expiresAt: EpochMs;
   /** The JSON of the session policy, if there is one. */
   readonly policy?: string | undefined;
+  /** Session policies beside `policy`, as they are at each request. Never empty. */
+  readonly managedPolicies?: readonly SessionPolicy[] | undefined;
+  /** `aws:SourceIdentity`. Chained sessions inherit it. */
+  readonly sourceIdentity?: string | undefined;
+  /** The keys of the `tags` that chained sessions inherit. */
+  readonly transitiveTagKeys?: readonly string[] | undefined;
+  /** The token that started it, or the first of its chain. Deleting the provider ends it. */
+  readonly webIdentity?: WebIdentity | undefined;
   /** `aws:PrincipalTag/<key>`; each takes the place of the role's tag of the same key. */
   readonly tags?: readonly FactTag[] | undefined;
   /**
@@ -49,6 +68,12 @@ export interface Session {
    * starters. Disabling or removing any of them ends it.
    */
   readonly begunBy?: readonly SessionRole[] | undefined;
+}
+
+/** A managed policy. A later one of the same name is another. */
+export interface SessionPolicy {
+  readonly name: string;
+  readonly createdAt: number;
 }
 
 /** A principal as it was when the session began. */

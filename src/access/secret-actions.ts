@@ -135,6 +135,8 @@ export const kmsReaders: Readonly<Record<string, KeyReader>> = {
 export const roleKeyReaders: Readonly<Record<string, KeyReader>> = {
   "sts:ExternalId": ({ request }) => request.externalId,
   "sts:RoleSessionName": ({ request }) => request.sessionName,
+  "sts:SourceIdentity": ({ request }) => request.sourceIdentity,
+  "sts:TransitiveTagKeys": ({ request }) => request.transitiveTagKeys,
 };
 
 export type TagReader = (facts: AccessFacts) => readonly FactTag[] | undefined;

@@ -152,7 +152,9 @@ export class AuditGate {
   /** Nothing if sampling drops it. */
   #failureEvent(request: AuditedRequest, error: unknown): AuditEvent | undefined {
     const isRateLimited = error instanceof RefusedError && error.refusal.code === "rate_exceeded";
-    const isSampled = request.principal === undefined || isRateLimited;
+    // The holder of a public issuer's token may be anyone.
+    const { principal } = request;
+    const isSampled = principal === undefined || principal.kind === "web_identity" || isRateLimited;
     if (isSampled && !this.#isWithinRate(request.sourceIp)) {
       this.#dropped += 1;
       return undefined;

@@ -7,6 +7,7 @@ import type {
   UserIdentity,
 } from "../audit/audit-event.ts";
 import type { Principal, Session } from "../access/principal.ts";
+import { oidcProviderArn } from "../access/web-identity.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import type { DraftChange } from "../contract/batch.ts";
@@ -117,7 +118,13 @@ function additionalDataOf(
 
 function identityOf({ principal, accessKeyId, invokedBy }: AuditedRequest): UserIdentity {
   if (principal === undefined) return { type: "Unknown", accessKeyId };
-  const { arn, account: accountId, session, userId, credential } = principal;
+  const { arn, account: accountId, session, userId, credential, token } = principal;
+  if (token !== undefined) {
+    const { audience, subject } = token.identity;
+    const userName = fittingText(subject);
+    const principalId = `${arn}:${audience}:${userName}`;
+    return { type: "WebIdentityUser", principalId, userName, identityProvider: arn };
+  }
   return {
     type: identityTypeOf(principal),
     principalId: session && userId,
@@ -132,13 +139,19 @@ function identityOf({ principal, accessKeyId, invokedBy }: AuditedRequest): User
   };
 }
 
-function contextOf({ role, issuedAt }: Session, accountId: string): SessionContext {
+function contextOf(session: Session, accountId: string): SessionContext {
+  const { role, issuedAt, sourceIdentity, webIdentity } = session;
   const { id, uniqueId: principalId } = role;
   const arn = `arn:aws:iam::${accountId}:${id}`;
   const userName = id.slice(id.indexOf("/") + 1);
   return {
     sessionIssuer: { type: "Role", principalId, arn, accountId, userName },
     attributes: { creationDate: new Date(issuedAt).toISOString(), mfaAuthenticated: "false" },
+    sourceIdentity,
+    webIdFederationData: webIdentity && {
+      federatedProvider: oidcProviderArn(accountId, webIdentity.issuer),
+      attributes: { sub: fittingText(webIdentity.subject), aud: webIdentity.audience },
+    },
   };
 }
 

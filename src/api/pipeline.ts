@@ -114,6 +114,8 @@ export interface PendingRequest extends ApiRequest {
   /** Throws `node_locked`. Authentication checks this too; call it to fail before parsing. */
   requireUnsealed(): void;
   authenticate(credential: Credential): AuthenticatedRequest | Promise<AuthenticatedRequest>;
+  /** For AssumeRoleWithWebIdentity, the only operation that the result may call. */
+  authenticateWebIdentity(token: string): SignedRequest | Promise<SignedRequest>;
   /** The half of SigV4 that needs no body. */
   readSignature(headers: RequestHeaders, service: string): SignatureClaim | Promise<never>;
   /** A signature covers one request and cannot be checked again, so it opens no stream. */
@@ -157,6 +159,8 @@ export class Pipeline {
   }
 }
 
+const webIdentityOperation = "AssumeRoleWithWebIdentity";
+
 class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   readonly requestId: string;
   index: LogIndex | undefined;
@@ -189,6 +193,23 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   }
 
   authenticate(credential: Credential): this | Promise<this> {
+    const { token } = credential;
+    const isExchange =
+      this.#operation === webIdentityOperation && token?.startsWith("eyJ") === true;
+    return isExchange ? this.authenticateWebIdentity(token) : this.#authenticate(credential);
+  }
+
+  authenticateWebIdentity(token: string): this | Promise<this> {
+    this.#operation = webIdentityOperation;
+    return this.#authenticate({
+      isPresent: true,
+      token,
+      certificate: undefined,
+      isWebIdentity: true,
+    });
+  }
+
+  #authenticate(credential: Credential): this | Promise<this> {
     this.requireUnsealed();
     const verifying = this.#deps.authenticator.prepare(credential);
     if (verifying === undefined) return this.#identify(credential);
@@ -257,6 +278,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   call(operation: UnaryName, draft: object, time: CallTime): Promise<object> {
     this.#operation = operation;
     const caller = this.#caller(time, this.#onDenied);
+    if (caller.principal.kind === "web_identity") return this.#exchange(caller, draft);
     if (operation === "Status") return this.#status(caller);
     const { signedFor } = caller.principal;
     if (signedFor === undefined) return this.#run(operation, caller, draft);
@@ -265,6 +287,20 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     return this.#run(operation, caller, withArnsIn(draft, signedFor, region)).then((response) =>
       withArnsIn(response, region, signedFor),
     );
+  }
+
+  /** Anyone can get a token from a public issuer, so a denial is throttled as a failed login. */
+  async #exchange(caller: Caller, draft: object): Promise<object> {
+    assert(this.#operation === webIdentityOperation, "a web identity calls only its own operation");
+    try {
+      return await this.#run(webIdentityOperation, caller, draft);
+    } catch (refused) {
+      if (refused instanceof RefusedError && refused.refusal.code === "access_denied") {
+        const address = caller.sourceIp;
+        await this.#deps.throttle.hold({ address, accessKeyId: undefined, refused });
+      }
+      throw refused;
+    }
   }
 
   async #run(operation: PublicOperationName, caller: Caller, draft: object): Promise<object> {

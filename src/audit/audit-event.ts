@@ -48,6 +48,9 @@ export interface UserIdentity {
   readonly signedForRegion?: string | undefined;
   readonly invokedBy?: string | undefined;
   readonly sessionContext?: SessionContext | undefined;
+  /** Of a `WebIdentityUser`: the token's subject, and its provider's ARN. */
+  readonly userName?: string | undefined;
+  readonly identityProvider?: string | undefined;
 }
 
 /** Which role somebody acted as, and since when. */
@@ -60,6 +63,11 @@ export interface SessionContext {
     readonly userName: string;
   };
   readonly attributes: { readonly creationDate: string; readonly mfaAuthenticated: "false" };
+  readonly sourceIdentity?: string | undefined;
+  /** The token that started the session, or the first of its chain. */
+  readonly webIdFederationData?:
+    | { readonly federatedProvider: string; readonly attributes: AuditFields }
+    | undefined;
 }
 
 export interface AuditedResource {

@@ -14,6 +14,7 @@ export interface ProvenKind {
 }
 
 export function mayDo({ may }: Pick<ProvenKind, "may">, operation: AskedName): boolean {
+  if (askedActions[operation][1] === "web identity") return false;
   return askedActions[operation][1] === "anybody" || may(operation);
 }
 

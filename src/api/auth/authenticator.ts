@@ -15,6 +15,7 @@ import { mayBeAsked } from "../../services/access/provider-check.ts";
 import type { AuthorizationParts } from "../../services/authorization/authorization.ts";
 import {
   principalFor,
+  webIdentityOf,
   type OutsideIdentity,
 } from "../../services/authorization/outside-identity.ts";
 import { whyRefused } from "../../services/authorization/decisions.ts";
@@ -22,6 +23,7 @@ import type { FunctionRules } from "../../services/function-address.ts";
 import { identityIn } from "./client-certificates.ts";
 import type { ConsoleSessions } from "./console-sessions.ts";
 import type { CredentialStore } from "./credentials.ts";
+import { discoverKeys } from "./oidc-discovery.ts";
 import { fetchKeys, ProviderKeys, TokenProofs } from "./oidc.ts";
 
 /** A credential that can be checked again for as long as a stream lasts. */
@@ -33,6 +35,8 @@ export interface Credential {
   readonly certificate: X509Certificate | undefined;
   /** A session of the web console, in place of a token. Only the console's transport sets it. */
   readonly cookie?: string | undefined;
+  /** The token is to be exchanged for a session: it must be a JWT, and bindings do not count. */
+  readonly isWebIdentity?: true;
 }
 
 /** What a caller that failed to authenticate had presented. */
@@ -72,7 +76,16 @@ const authenticationCodes: ReadonlySet<RefusalCode> = new Set([
   "invalid_signature",
   "unrecognized_client",
   "credentials_expired",
+  "web_identity_invalid",
+  "web_identity_expired",
+  "identity_provider_unreachable",
 ]);
+
+const webIdentityErrors = {
+  invalid: "web_identity_invalid",
+  expired: "web_identity_expired",
+  no_keys: "identity_provider_unreachable",
+} as const;
 
 export class Authenticator {
   readonly credentials: CredentialStore;
@@ -89,6 +102,7 @@ export class Authenticator {
         mayBeAsked(url, rules)
           ? fetchKeys(url, ca)
           : Promise.reject(new Error("The node's configuration does not allow this URL")),
+      discoverKeys: (provider) => discoverKeys(provider, rules),
       onError: (provider, error) => {
         const reason = error instanceof Error ? error.message : undefined;
         log.warn(`Failed to fetch the JWKS of identity provider "${provider}"`, { reason });
@@ -111,9 +125,16 @@ export class Authenticator {
   /** Throws `missing_authentication`, `unrecognized_client` or `credentials_expired`. */
   identify(credential: Credential): Principal {
     const { isPresent, certificate } = credential;
+    if (credential.isWebIdentity === true) return this.#webIdentity(credential.token ?? "");
     const principal = isPresent ? this.#byToken(credential) : this.#byCertificate(certificate);
     if (principal !== undefined) return principal;
     throw refuseCall(isPresent ? "unrecognized_client" : "missing_authentication", {});
+  }
+
+  #webIdentity(token: string): Principal {
+    const identity = this.#jwts.identityOf(token);
+    if (identity !== undefined) return webIdentityOf(identity, this.#deps.account);
+    throw refuseCall(webIdentityErrors[this.#jwts.faultKindOf(token)], {});
   }
 
   #byToken({ token, cookie }: Credential): Principal | undefined {

@@ -14,12 +14,17 @@ import {
 } from "jose";
 import { request as askPlain, type IncomingMessage } from "node:http";
 import { request as askSecurely } from "node:https";
+import type { LookupFunction } from "node:net";
+import { sessionClaims } from "../../access/web-identity.ts";
 import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
 import { LruCache } from "../../base/lru-cache.ts";
 import { jwtAlgorithms, signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
-import type { OutsideIdentity } from "../../services/authorization/outside-identity.ts";
+import {
+  audiencesOf,
+  type OutsideIdentity,
+} from "../../services/authorization/outside-identity.ts";
 
 export interface TokenProofDeps {
   /** Who issues tokens under the name, exactly. */
@@ -49,12 +54,30 @@ interface Proof {
   readonly provedAtMs: number;
 }
 
+export type FaultKind = "invalid" | "expired" | "no_keys";
+
+interface Fault {
+  readonly kind: FaultKind;
+  readonly reason: string;
+}
+
+class KeysUnavailable extends errors.JWKSNoMatchingKey {
+  constructor() {
+    super("the keys of its identity provider could not be fetched; see the node's log");
+  }
+}
+
+function faultKindOf(error: errors.JOSEError): FaultKind {
+  if (error instanceof KeysUnavailable) return "no_keys";
+  return error instanceof errors.JWTExpired ? "expired" : "invalid";
+}
+
 export class TokenProofs {
   readonly #deps: TokenProofDeps;
   /** By the digest of the token: nobody keeps tokens here. */
   readonly #proofs = new LruCache<string, Proof>(rememberedTokens);
   /** What was wrong with those that prove nothing. */
-  readonly #faults = new LruCache<string, string>(rememberedFaults);
+  readonly #faults = new LruCache<string, Fault>(rememberedFaults);
 
   constructor(deps: TokenProofDeps) {
     this.#deps = deps;
@@ -73,7 +96,11 @@ export class TokenProofs {
 
   /** Why it proves nothing, as far as that was found lately. */
   faultOf(token: string): string | undefined {
-    return this.#faults.get(digestOf(token));
+    return this.#faults.get(digestOf(token))?.reason;
+  }
+
+  faultKindOf(token: string): FaultKind {
+    return this.#faults.get(digestOf(token))?.kind ?? "invalid";
   }
 
   /** Nothing when there is nothing to wait for; else resolves once `identityOf` can tell. */
@@ -90,12 +117,12 @@ export class TokenProofs {
     this.#proofs.delete(digest);
     try {
       const found = await this.#identityIn(token);
-      if (typeof found === "string") this.#faults.set(digest, found);
+      if (typeof found === "string") this.#faults.set(digest, { kind: "invalid", reason: found });
       else this.#proofs.set(digest, { identity: found, provedAtMs });
     } catch (error) {
       // It proves nothing, and why is of no use to a stranger.
       if (!(error instanceof errors.JOSEError)) throw error;
-      this.#faults.set(digest, error.message);
+      this.#faults.set(digest, { kind: faultKindOf(error), reason: error.message });
     }
   }
 
@@ -119,7 +146,7 @@ export class TokenProofs {
     try {
       return await this.#verifyWith(token, provider, "usual");
     } catch (error) {
-      if (!(error instanceof errors.JWKSNoMatchingKey) || provider.keysUrl === undefined) {
+      if (!(error instanceof errors.JWKSNoMatchingKey) || provider.keys !== undefined) {
         throw error;
       }
       return this.#verifyWith(token, provider, "missing");
@@ -132,10 +159,10 @@ export class TokenProofs {
     wanted: "usual" | "missing",
   ): Promise<JWTVerifyResult> {
     const keys = await this.#deps.keys.of(provider, wanted);
-    if (keys === undefined) throw new errors.JWKSNoMatchingKey();
+    if (keys === undefined) throw new KeysUnavailable();
     return verifyWithAny(token, keys, {
       issuer: provider.issuer,
-      audience: provider.audience,
+      audience: audiencesOf(provider),
       algorithms: [...jwtAlgorithms],
       clockTolerance: leewaySeconds,
       maxTokenAge: longestSeconds,
@@ -197,7 +224,19 @@ function claimsIn(payload: JWTPayload): OutsideIdentity["claims"] {
   };
   for (const [name, value] of Object.entries(payload)) add(name, value);
   addNested("", payload);
+  for (const [name, value] of flatSessionTags(payload[sessionClaims.tags])) add(name, value);
   return claims;
+}
+
+/** AWS accepts session tags in one nested claim, or in the flat claims that this returns. */
+function flatSessionTags(nested: unknown): (readonly [string, unknown])[] {
+  const { principal_tags: tags, transitive_tag_keys: keys } = Object(nested) as JWTPayload;
+  return [
+    ...Object.entries(Object(tags) as object).map(
+      ([key, value]) => [`${sessionClaims.tagPrefix}${key}`, value as unknown] as const,
+    ),
+    [sessionClaims.transitiveTagKeys, keys],
+  ];
 }
 
 function digestOf(token: string): string {
@@ -211,6 +250,8 @@ export interface ProviderKeysDeps {
   readonly clock: Pick<Clock, "monotonicMs">;
   /** Told the URL and the authorities to trust there. Rejects when there are no keys to be had. */
   readonly fetchKeys: (url: string, ca: string | undefined) => Promise<string>;
+  /** For a provider with neither keys nor their URL. */
+  readonly discoverKeys: (provider: IdentityProvider) => Promise<string>;
   /** Told why the keys of a provider could not be had. */
   readonly onError: (provider: string, error: unknown) => void;
 }
@@ -242,7 +283,7 @@ export class ProviderKeys {
     const nowMs = this.#deps.clock.monotonicMs();
     const kept = this.#kept.get(provider.name);
     const goodMs = wanted === "missing" ? askedAgainMs : keptMs;
-    const isInline = provider.keysUrl === undefined;
+    const isInline = provider.keys !== undefined;
     if (kept?.changedAt === provider.changedAt && (isInline || nowMs - kept.askedAtMs < goodMs)) {
       return kept.keys;
     }
@@ -253,13 +294,15 @@ export class ProviderKeys {
 
   /** An issuer that does not answer is taken at the last word it gave, until it does. */
   async #keysOf(
-    { name, keys, keysUrl, authorities, changedAt }: IdentityProvider,
+    provider: IdentityProvider,
     before: Kept | undefined,
   ): Promise<JWTVerifyGetKey | undefined> {
-    const { fetchKeys, onError } = this.#deps;
+    const { name, keys, keysUrl, authorities, changedAt } = provider;
+    const { fetchKeys, discoverKeys, onError } = this.#deps;
     try {
       const ca = authorities === "" ? undefined : authorities;
-      const text = keysUrl === undefined ? (keys ?? "") : await fetchKeys(keysUrl, ca);
+      const text =
+        keys ?? (await (keysUrl === undefined ? discoverKeys(provider) : fetchKeys(keysUrl, ca)));
       const published = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
       return createLocalJWKSet({ keys: signingKeysOf(published.keys) });
     } catch (error) {
@@ -275,14 +318,28 @@ export class ProviderKeys {
 const answerWithinMs = 5_000;
 const answerBytesMost = 256 * 1024;
 
+export interface FetchOptions {
+  readonly signal?: AbortSignal;
+  readonly lookup?: LookupFunction;
+  readonly autoSelectFamily?: boolean;
+  /** Whether `ca` may be an intermediate or a leaf. */
+  readonly allowPartialTrustChain?: boolean;
+}
+
 /** Rejects when there is no answer, or another than the keys. `ca`: PEM, in place of the usual. */
-export function fetchKeys(url: string, ca: string | undefined): Promise<string> {
+export function fetchKeys(
+  url: string,
+  ca: string | undefined,
+  options: FetchOptions = {},
+): Promise<string> {
   const ask = url.startsWith("https:") ? askSecurely : askPlain;
   return new Promise((resolve, reject) => {
     const asked = ask(url, {
       agent: false,
-      headers: { accept: "application/json" },
+      // Kubernetes serves its JWKS only as the second.
+      headers: { accept: "application/json, application/jwk-set+json" },
       signal: AbortSignal.timeout(answerWithinMs),
+      ...options,
       ...(ca === undefined ? {} : { ca }),
     });
     asked.on("error", reject);

@@ -1,6 +1,8 @@
 // `holdfast access`: access keys, tokens, role sessions and identity providers.
+import { Option } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import {
+  collect,
   collectTag,
   command,
   group,
@@ -14,8 +16,13 @@ import { reply } from "../core/output.ts";
 import { principalArgument } from "./access-policies.ts";
 
 type ProviderOptions = Partial<
-  Record<"issuer" | "audience" | "keys" | "keysUrl" | "authorities", string>
+  Record<"issuer" | "keys" | "keysUrl" | "authorities", string> &
+    Record<"audience" | "thumbprint", string[]>
 >;
+
+type ProviderChanges = Partial<
+  Record<"addAudience" | "removeAudience" | "thumbprint" | "removeTag", string[]>
+> & { readonly authorities?: string; readonly tag?: readonly KeyValue[] };
 
 interface AssumeOptions {
   readonly sessionName: string;
@@ -23,6 +30,10 @@ interface AssumeOptions {
   readonly policy?: string;
   readonly externalId?: string;
   readonly tag?: readonly KeyValue[];
+  readonly policyArn?: readonly string[];
+  readonly transitiveTagKey?: readonly string[];
+  readonly sourceIdentity?: string;
+  readonly webIdentity?: true;
 }
 
 /** A session policy or a trust policy. */
@@ -74,6 +85,7 @@ export const credentialCommands = [
     "access assume-role",
     "print temporary credentials for a role as shell exports",
     'eval "$(holdfast access assume-role deployer)"',
+    "shop --web-identity --token-file /var/run/secrets/holdfast/token",
   )
     .argument("<role>", "the role's name or ARN")
     .option("--session-name <name>", "identifies the session in the audit log", "holdfast")
@@ -81,13 +93,42 @@ export const credentialCommands = [
     .option("--policy <file>", "a session policy that further limits the permissions")
     .option("--external-id <text>", "the external ID, if the trust policy requires one")
     .option("--tag <key=value>", "a session tag; repeatable", collectTag)
+    .option(
+      "--transitive-tag-key <key>",
+      "a tag that chained sessions inherit; repeatable",
+      collect,
+    )
+    .option("--policy-arn <name>", "a managed policy as a session policy; repeatable", collect)
+    .option("--source-identity <name>", "who started the session, for policies and the audit log")
+    .addOption(
+      new Option(
+        "--web-identity",
+        "exchange the OIDC token that is given as the token, without a binding",
+      ).conflicts(["externalId", "tag", "transitiveTagKey", "sourceIdentity"]),
+    )
     .call(async (client, name: string, options: AssumeOptions) => {
-      const { sessionName, duration: durationSeconds, externalId, tag: tags = [] } = options;
+      const { sessionName, duration: durationSeconds, policyArn: policyArns } = options;
+      const {
+        externalId,
+        tag: tags,
+        transitiveTagKey: transitiveTagKeys,
+        sourceIdentity,
+      } = options;
       const policy =
         options.policy === undefined ? undefined : await readText(options.policy, inlinePolicy);
-      const request = { sessionName, durationSeconds, externalId, tags, policy };
-      const message = await client.assumeRole({ role: idOf("role", name), ...request });
-      await warnOfPolicy(client, "session", policy);
+      const request = {
+        role: idOf("role", name),
+        sessionName,
+        durationSeconds,
+        policy,
+        policyArns,
+      };
+      const more = { externalId, tags, transitiveTagKeys, sourceIdentity };
+      const message = await (options.webIdentity
+        ? client.assumeRoleWithWebIdentity(request)
+        : client.assumeRole({ ...request, ...more }));
+      // An unbound token cannot call LintPolicy.
+      if (!options.webIdentity) await warnOfPolicy(client, "session", policy);
       // No credential contains a quote.
       const lines = Object.entries({
         AWS_ACCESS_KEY_ID: message.accessKeyId,
@@ -105,24 +146,70 @@ export const credentialCommands = [
   command(
     "access provider put",
     "trust an OIDC issuer, or a CA for client certificates",
-    `github --issuer ${github} --audience holdfast \\\n    --keys-url ${github}/.well-known/jwks`,
+    `github --issuer ${github} --audience holdfast`,
     "mesh --authorities mesh-ca.pem",
   )
     .argument(...providerArgument)
     .option("--issuer <url>", "the iss claim of its tokens")
-    .option("--audience <text>", "the aud claim; a token must have no other audience")
+    .option("--audience <text>", "an accepted aud claim; repeatable", collect)
     .option("--keys <file>", "its public keys, as a JSON Web Key Set (JWKS)")
-    .option("--keys-url <url>", "the JWKS URL, instead of --keys")
-    .option("--authorities <file>", "the CA bundle for client certificates, or for --keys-url")
+    .option("--keys-url <url>", "the JWKS URL; without this or --keys, it is discovered")
+    .option(
+      "--authorities <file>",
+      "the CA bundle for client certificates, or for the issuer's TLS",
+    )
+    .option("--thumbprint <sha1>", "a certificate to trust for discovery; repeatable", collect)
     .call(async (client, name: string, options: ProviderOptions) => {
-      const read = async (file: string | undefined, what: string): Promise<string | undefined> =>
-        file === undefined ? undefined : readText(file, { what, limitBytes: 65_536 });
       const keys = await read(options.keys, "the keys");
       const authorities = await read(options.authorities, "the CA bundle");
       const provider = idOf("provider", name);
-      const request = { provider, ...options, keys, authorities };
-      const text = `${provider} is trusted. Bind it to a principal with "holdfast access provider bind".`;
-      return reply("PutIdentityProviderResponse", await client.putIdentityProvider(request), text);
+      const { issuer, keysUrl, audience: [audience, ...audiences] = [] } = options;
+      const tokens = {
+        issuer,
+        audience,
+        audiences,
+        keys,
+        keysUrl,
+        thumbprints: options.thumbprint,
+      };
+      const message = await client.putIdentityProvider({ provider, authorities, ...tokens });
+      const arn = message.provider?.arn;
+      const text =
+        `${provider} is trusted. Bind it to a principal with "holdfast access provider bind"` +
+        (arn === undefined ? "." : `, or name ${arn} in a role's trust policy.`);
+      return reply("PutIdentityProviderResponse", message, text);
+    }),
+
+  command("access provider describe", "show a provider and its bindings", "github")
+    .argument(...providerArgument)
+    .call(async (client, name: string) => {
+      const message = await client.describeIdentityProvider({ provider: idOf("provider", name) });
+      return reply("DescribeIdentityProviderResponse", message);
+    }),
+
+  command(
+    "access provider update",
+    "change an OIDC provider's audiences, trusted certificates or tags",
+    "kubernetes --add-audience sts.amazonaws.com --authorities cluster-ca.pem",
+  )
+    .argument(...providerArgument)
+    .option("--add-audience <text>", "an aud claim to accept; repeatable", collect)
+    .option("--remove-audience <text>", "an aud claim to accept no longer; repeatable", collect)
+    .option("--authorities <file>", "the CA bundle for the issuer's TLS; an empty file removes it")
+    .option("--thumbprint <sha1>", "replaces the thumbprints; repeatable", collect)
+    .option("--tag <key=value>", "a tag to add or replace; repeatable", collectTag)
+    .option("--remove-tag <key>", "a tag to remove; repeatable", collect)
+    .call(async (client, name: string, options: ProviderChanges) => {
+      const message = await client.updateIdentityProvider({
+        provider: idOf("provider", name),
+        addAudiences: options.addAudience,
+        removeAudiences: options.removeAudience,
+        authorities: await read(options.authorities, "the CA bundle"),
+        thumbprints: options.thumbprint,
+        tags: options.tag,
+        removeTags: options.removeTag,
+      });
+      return reply("UpdateIdentityProviderResponse", message);
     }),
 
   command("access provider list", "list the providers and their bindings", "").call(
@@ -174,6 +261,10 @@ export const credentialCommands = [
       return reply("UnbindIdentityResponse", message, `Removed the binding of ${principal}.`);
     }),
 ];
+
+async function read(file: string | undefined, what: string): Promise<string | undefined> {
+  return file === undefined ? undefined : readText(file, { what, limitBytes: 65_536 });
+}
 
 export function idOf(kind: "user" | "role" | "group" | "provider", name: string): string {
   return name.includes("/") ? name : `${kind}/${name}`;

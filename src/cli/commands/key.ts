@@ -159,6 +159,15 @@ export const commands = [
       );
     }),
 
+  command("key alias list", "list the aliases", "")
+    .option("--key <key>", "only the aliases of this key")
+    .call(async (client, { key: keyId }: { key?: string }) => {
+      const page = (marker?: string) => client.listAliases({ keyId, marker });
+      return reply("ListAliasesResponse", await allPages("aliases", page, "nextMarker"), {
+        columns: ["Aliases", "AliasName", "TargetKeyId"],
+      });
+    }),
+
   command("key alias delete", "delete an alias", example)
     .argument(...aliasArgument)
     .call(async (client, aliasName: string) => {

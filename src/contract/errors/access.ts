@@ -83,6 +83,26 @@ export const accessErrors = {
     ["UNAUTHENTICATED", "ExpiredTokenException"],
     "The security token included in the request is expired",
   ),
+  web_identity_invalid: error<Decided>(
+    ["UNAUTHENTICATED", "InvalidIdentityTokenException"],
+    ({ decision }) =>
+      "The web identity token could not be validated. Check that an identity provider has its " +
+      `issuer and accepts its audience${decisionNote(decision)}.`,
+  ),
+  web_identity_expired: error<Decided>(
+    ["UNAUTHENTICATED", "ExpiredTokenException"],
+    ({ decision }) => `The web identity token has expired. Get a new one${decisionNote(decision)}.`,
+  ),
+  identity_provider_unreachable: error<Decided>(
+    ["UNAVAILABLE", "IDPCommunicationErrorException"],
+    ({ decision }) =>
+      "The keys of the token's identity provider could not be fetched. The node's log has the " +
+      `reason; it tries again within a minute${decisionNote(decision)}.`,
+  ),
+  identity_claim_rejected: error<{ reason: string }>(
+    ["INVALID_ARGUMENT", "IDPRejectedClaimException"],
+    ({ reason }) => `The token's session tags or source identity are invalid. ${reason}`,
+  ),
 
   access_denied: error<Denial>(
     accessDenied,

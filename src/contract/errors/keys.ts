@@ -35,6 +35,12 @@ export const keyErrors = {
     ["FAILED_PRECONDITION", "UnsupportedOperationException"],
     "The region's default key can only be rotated. Create a key of your own to manage it.",
   ),
+  kms_key_unsupported: error<{ parameter: string }>(
+    ["INVALID_ARGUMENT", "UnsupportedOperationException"],
+    ({ parameter }) =>
+      `This value of ${parameter} is not supported: Holdfast has only symmetric, single-region ` +
+      "encryption keys whose material it generates. Omit the parameter.",
+  ),
   /** `unnamed`: how many secrets there are besides those listed. */
   kms_key_in_use: error<{ secrets: readonly string[]; unnamed: number }>(
     invalidKeyState,

@@ -2,6 +2,7 @@
 // boundary grants permissions only to principals under the same boundary. A caller without one must
 // be able to give itself any policy before it gives one to others or acts as them.
 import { recordNamed } from "../../access/policy-principal.ts";
+import { hasSessionPolicy } from "../../access/principal.ts";
 import {
   describeRefusal,
   refuseCall,
@@ -106,7 +107,7 @@ function noteReplacedAdministrator(records: PlannedRecords, { now: at }: ChangeS
 
 /** Throws `limited_session`: what such a session granted would outlive its limits. */
 function requireNoSessionPolicy(call: OperationCall, target: EntityName): void {
-  if (call.caller.principal.session?.policy === undefined) return;
+  if (!hasSessionPolicy(call.caller.principal)) return;
   throw denyCall(call, "limited_session", { target: entityId(target) });
 }
 
@@ -118,7 +119,7 @@ export function requireUnlimited(call: OperationCall, records: PlannedRecords): 
   const { principal } = call.caller;
   if (principal.kind === "administrator") return;
   const target = callerId(call);
-  if (principal.session?.policy !== undefined) throw denyCall(call, "limited_session", { target });
+  if (hasSessionPolicy(principal)) throw denyCall(call, "limited_session", { target });
   const boundary = boundaryOfCaller(call, records);
   if (boundary !== undefined) throw denyCall(call, "beyond_boundary", { target, boundary });
   requireOwnPolicies(call);

@@ -1,56 +1,179 @@
 // The operations on who is known elsewhere: whose word the region takes, and for whom.
+import { issuerInArn, oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
+import { featureLevel, federationFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import type { Handler } from "../operation-call.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
+import type { AccessOperationName, RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
-import { entityId, parseEntity } from "./names.ts";
-import { issuerId, nodeNames } from "../authorization/outside-identity.ts";
+import { entityId, parseEntity, type EntityName } from "./names.ts";
+import { audiencesOf, issuerId, nodeNames } from "../authorization/outside-identity.ts";
 import { needPrincipal } from "./plan-entities.ts";
-import { describedProvider } from "./provider-check.ts";
+import {
+  describedProvider,
+  invalid,
+  requireAuthorities,
+  storedAudiences,
+} from "./provider-check.ts";
 
 /** Of one provider: all are read with each of its tokens. */
 const identitiesMost = 200;
+const maxTags = 50;
 
 /** Whoever may change whose word counts could become anybody who is bound: it gives rights. */
 export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, request) => {
   const { functionRules, identity } = call.parts;
-  const target = parseEntity(identity.account, "provider", request.provider);
   const described = describedProvider(request, functionRules);
+  const isNew = request.provider === undefined;
+  if (isNew && described.kind !== "oidc") throw invalid("provider", "not be null without issuer");
+  const target = isNew
+    ? namedAfter(withoutScheme(described.issuer))
+    : parseEntity(identity.account, "provider", request.provider);
   const change = { action: "PutIdentityProvider", target, effect: "gives" } as const;
   const provider = await changeAccess(call, change, (records, { now }) => {
     const { name } = target;
     const before = records.get(recordTables.identityProvider, name);
+    if (before !== undefined && isNew) throw refuseCall("entity_exists", target);
     if (before !== undefined) records.remove(recordTables.identityIssuer, issuerId(before.issuer));
     const holder = records.get(recordTables.identityIssuer, issuerId(described.issuer));
     if (holder !== undefined && holder.provider !== name) {
       throw refuseCall("entity_exists", { kind: "provider", name: holder.provider });
     }
-    const { createdAt = now, identities = [] } = before ?? {};
-    // Never the same again: it tells what was proved before from what is proved now.
-    const changedAt = Math.max(now, (before?.changedAt ?? 0) + 1);
-    const put: IdentityProvider = { name, ...described, createdAt, changedAt, identities };
+    const put = { name, ...described, ...carriedOver(before, request, now) };
+    if (needsUpgrade(put)) requireUpgraded(call);
     records.put(recordTables.identityProvider, name, put);
     records.put(recordTables.identityIssuer, issuerId(described.issuer), { provider: name });
     return put;
   });
-  return { provider: shownProvider(provider) };
+  return { provider: shownProvider(call, provider) };
 };
+
+function carriedOver(
+  before: IdentityProvider | undefined,
+  request: RequestOf<"PutIdentityProvider">,
+  now: number,
+): Pick<IdentityProvider, "createdAt" | "changedAt" | "identities" | "tags"> {
+  const { createdAt = now, changedAt = 0, identities = [], tags = [] } = before ?? {};
+  // Never the same again: it tells what was proved before from what is proved now.
+  const next = Math.max(now, changedAt + 1);
+  return { createdAt, changedAt: next, identities, tags: changedTags(tags, request) };
+}
+
+export const describeIdentityProvider: Handler<"DescribeIdentityProvider"> = async (
+  call,
+  request,
+) => {
+  const target = await providerNamed(call, "DescribeIdentityProvider", request.provider);
+  await requireAccess(call, "DescribeIdentityProvider", target);
+  const provider = call.parts.access.known.identityProvider(target.name);
+  if (provider === undefined) throw refuseCall("entity_not_found", target);
+  return { provider: shownProvider(call, provider) };
+};
+
+export const updateIdentityProvider: Handler<"UpdateIdentityProvider"> = async (call, request) => {
+  const target = await providerNamed(call, "UpdateIdentityProvider", request.provider);
+  const change = { action: "UpdateIdentityProvider", target, effect: "gives" } as const;
+  const provider = await changeAccess(call, change, (records, { now }) => {
+    const before = needProvider(records, target.name);
+    if (before.kind !== "oidc") throw invalid("provider", "be an OIDC provider");
+    requireUpgraded(call);
+    const trust = changedTrust(before, request);
+    // A change of tags alone does not interrupt the provider's callers.
+    const isSame = JSON.stringify(trust) === JSON.stringify(changedTrust(before, {}));
+    const changedAt = isSame ? before.changedAt : Math.max(now, before.changedAt + 1);
+    const changed = { ...before, ...trust, changedAt, tags: changedTags(before.tags, request) };
+    records.put(recordTables.identityProvider, target.name, changed);
+    return changed;
+  });
+  return { provider: shownProvider(call, provider) };
+};
+
+type Update = Partial<RequestOf<"UpdateIdentityProvider">>;
+
+function changedTrust(
+  before: IdentityProvider,
+  update: Update,
+): Pick<IdentityProvider, "audience" | "moreAudiences" | "thumbprints" | "authorities"> {
+  const { addAudiences = [], removeAudiences = [], thumbprints = [] } = update;
+  const { authorities = before.authorities } = update;
+  if (authorities !== "") requireAuthorities(authorities);
+  const kept = audiencesOf(before).filter((each) => !removeAudiences.includes(each));
+  const isReplaced = thumbprints.length > 0 || update.clearThumbprints === true;
+  return {
+    ...storedAudiences([...kept, ...addAudiences]),
+    thumbprints: isReplaced ? [...thumbprints] : before.thumbprints,
+    authorities,
+  };
+}
+
+function changedTags(
+  before: IdentityProvider["tags"],
+  { tags = [], removeTags = [] }: Pick<Update, "tags" | "removeTags">,
+): IdentityProvider["tags"] {
+  const added = completeTags(tags);
+  requireDistinctKeys(added);
+  const replaced = new Set([...removeTags, ...added.map(({ key }) => key)]);
+  const merged = [...before.filter(({ key }) => !replaced.has(key)), ...added];
+  if (merged.length <= maxTags) return merged;
+  throw refuseCall("access_limit", { what: "principal_tags", limit: maxTags });
+}
+
+/** A 0.1.0 node cannot discover keys, and drops the other fields when it rewrites the record. */
+function needsUpgrade(provider: IdentityProvider): boolean {
+  const { kind, keys, keysUrl, moreAudiences, thumbprints, tags } = provider;
+  const isDiscovered = kind === "oidc" && (keys ?? keysUrl) === undefined;
+  return isDiscovered || [moreAudiences, thumbprints, tags].some(({ length }) => length > 0);
+}
+
+function requireUpgraded({ parts }: OperationCall): void {
+  if (featureLevel(parts.group.view) >= federationFeatureLevel) return;
+  throw refuseCall("upgrade_under_way", {});
+}
+
+/** From `provider/<name>`, or the ARN by which trust policies name an OIDC provider. */
+async function providerNamed(
+  call: OperationCall,
+  action: AccessOperationName,
+  text: string,
+): Promise<EntityName> {
+  const { parts, caller } = call;
+  const { account } = parts.identity;
+  const issuer = issuerInArn(text);
+  if (issuer === undefined || text !== oidcProviderArn(account, issuer)) {
+    return parseEntity(account, "provider", text);
+  }
+  await parts.group.readBarrier(caller);
+  const { known } = parts.access;
+  const found =
+    known.identityProviderOf(`https://${issuer}`) ?? known.identityProviderOf(`http://${issuer}`);
+  if (found !== undefined) return { kind: "provider", name: found.name };
+  const target = namedAfter(issuer);
+  await requireAccess(call, action, target);
+  throw refuseCall("entity_not_found", target);
+}
+
+/** The name of a provider that was given none. `issuer` is without its scheme. */
+function namedAfter(issuer: string): EntityName {
+  const plain = issuer.replace(/[^\w.-]/g, "_").slice(0, 100);
+  const name = plain === issuer ? plain : `${plain}-${issuerId(issuer).slice(0, 8)}`;
+  return { kind: "provider", name };
+}
 
 export const listIdentityProviders: Handler<"ListIdentityProviders"> = async (call, request) => {
   await requireAccess(call, "ListIdentityProviders", undefined);
   const { identityProvider: table } = recordTables;
   const page = await readPage(call, "ListIdentityProviders", table, request);
-  return { providers: page.records.map(shownProvider), nextToken: page.nextToken };
+  const providers = page.records.map((each) => shownProvider(call, each));
+  return { providers, nextToken: page.nextToken };
 };
 
 export const deleteIdentityProvider: Handler<"DeleteIdentityProvider"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "provider", request.provider);
+  const target = await providerNamed(call, "DeleteIdentityProvider", request.provider);
   const change = { action: "DeleteIdentityProvider", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
     const { name, issuer } = needProvider(records, target.name);
@@ -125,11 +248,15 @@ function requireOneName(claims: readonly { readonly key: string; readonly value:
 
 type ProviderDescription = NonNullable<ResponseOf<"PutIdentityProvider">["provider"]>;
 
-function shownProvider(provider: IdentityProvider): ProviderDescription {
+function shownProvider({ parts }: OperationCall, provider: IdentityProvider): ProviderDescription {
   const { name, issuer, audience, keysUrl, identities } = provider;
   return {
     provider: entityId({ kind: "provider", name }),
     kind: provider.kind,
+    arn: provider.kind === "oidc" ? oidcProviderArn(parts.identity.account, issuer) : undefined,
+    audiences: audiencesOf(provider),
+    thumbprints: provider.thumbprints,
+    tags: provider.tags,
     issuer,
     keysUrl,
     audience: audience === "" ? undefined : audience,

@@ -1,18 +1,28 @@
 // The operations on sessions: somebody becomes a role for a while, and all such are ended at once.
+import type { FactTag } from "../../access/access-facts.ts";
 import { recordNamed } from "../../access/policy-principal.ts";
-import type { Principal, Session, SessionRole } from "../../access/principal.ts";
+import type { Principal, Session, SessionPolicy, SessionRole } from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
+import { featureLevel, federationFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../authorization/authorization.ts";
-import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import {
+  askerOf,
+  callWith,
+  requireAllowed,
+  type Handler,
+  type OperationCall,
+} from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess, denyCall } from "./change-access.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
-import { entityArn, entityId, parseEntity, type EntityName } from "./names.ts";
+import { entityArn, entityId, entityNamed, parseEntity, type EntityName } from "./names.ts";
 import { needPrincipal } from "./plan-entities.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
+import { withSessionClaims } from "./web-session.ts";
 
 const usualSeconds = 3_600;
 /** Of a session that was begun in another one (AWS: role chaining). */
@@ -24,30 +34,38 @@ const chainMost = 5;
  * The role's trust policy has to let the caller in; the policies of the caller have a say too, as
  * AWS weighs them. A role that is not there is one that trusts nobody.
  */
-export const assumeRole: Handler<"AssumeRole"> = async (call, request) => {
-  const { clock, entropy, group, identity, access } = call.parts;
+export const assumeRole: Handler<"AssumeRole"> = (call, request) =>
+  beginSession(call, "AssumeRole", withInherited(request, call.caller.principal.session));
+
+/** Only the trust policy has a say, and only a statement that names the token's provider. */
+export const assumeRoleWithWebIdentity: Handler<"AssumeRoleWithWebIdentity"> = async (
+  call,
+  request,
+) => {
+  const { arn, token } = call.caller.principal;
+  const claimed = withSessionClaims(request, token?.claims ?? new Map());
+  const begun = await beginSession(call, "AssumeRoleWithWebIdentity", claimed);
+  const { subject, audience } = token?.identity ?? {};
+  return { ...begun, subject, audience, provider: arn };
+};
+
+type SessionRequest = RequestOf<"AssumeRole">;
+type SessionAction = "AssumeRole" | "AssumeRoleWithWebIdentity";
+
+async function beginSession(
+  call: OperationCall,
+  action: SessionAction,
+  request: SessionRequest,
+): Promise<ResponseOf<"AssumeRole">> {
+  const { entropy, group, identity, access } = call.parts;
   const target = parseEntity(identity.account, "role", request.role);
   await group.readBarrier(call.caller);
   const role = usableRole(access.known, target);
-  requireTrusted(call, request.tags, roleResource(call.parts, request.role));
+  requireTrusted(callWith(call, { asked: request }), action, request);
   if (role === undefined) throw refuseCall("entity_not_found", target);
 
-  const tags = completeTags(request.tags ?? []);
-  requireDistinctKeys(tags);
-  const begunBy = beginnersOf(call.caller.principal, access.known);
-  const { durationSeconds = usualSeconds, sessionName: name, policy } = request;
-  requireShortChain(begunBy, durationSeconds, call.caller.principal);
-  requireWithinMaximum(role, durationSeconds);
-  const issuedAt = clock.now();
-  const session: Session = {
-    name,
-    role: asNow(role),
-    policy,
-    begunBy,
-    issuedAt,
-    expiresAt: epochMs(issuedAt + durationSeconds * 1_000),
-    tags: tags.length === 0 ? undefined : tags,
-  };
+  const session = newSession(call, role, request);
+  requireUpgraded(call, session);
   const credentials = sessionCredentials(session, { keyring: call.keyring, entropy });
   const made = sessionPrincipal(identity.account, session, credentials.accessKeyId);
   return {
@@ -55,8 +73,95 @@ export const assumeRole: Handler<"AssumeRole"> = async (call, request) => {
     expiresDate: session.expiresAt,
     assumedRoleArn: made.arn,
     assumedRoleId: made.userId,
+    sourceIdentity: session.sourceIdentity,
   };
-};
+}
+
+function newSession(call: OperationCall, role: PrincipalRecord, request: SessionRequest): Session {
+  const { principal } = call.caller;
+  const { durationSeconds = usualSeconds, sessionName: name, policy, sourceIdentity } = request;
+  const tags = completeTags(request.tags ?? []);
+  requireDistinctKeys(tags);
+  const begunBy = beginnersOf(principal, call.parts.access.known);
+  requireShortChain(begunBy, durationSeconds, principal);
+  requireWithinMaximum(role, durationSeconds);
+  const issuedAt = call.parts.clock.now();
+  return {
+    name,
+    role: asNow(role),
+    policy,
+    managedPolicies: unlessEmpty(request.policyArns?.map((arn) => managedPolicy(call, arn))),
+    begunBy,
+    issuedAt,
+    expiresAt: epochMs(issuedAt + durationSeconds * 1_000),
+    tags: unlessEmpty(tags),
+    transitiveTagKeys: unlessEmpty(transitiveKeysOf(request)),
+    sourceIdentity,
+    webIdentity: principal.token?.identity ?? principal.session?.webIdentity,
+  };
+}
+
+function unlessEmpty<Item>(items: readonly Item[] | undefined): readonly Item[] | undefined {
+  return items?.length === 0 ? undefined : items;
+}
+
+/** A 0.1.0 node would accept such a session and ignore what limits it. */
+function requireUpgraded({ parts }: OperationCall, session: Session): void {
+  const { managedPolicies, transitiveTagKeys, sourceIdentity, webIdentity } = session;
+  if ((managedPolicies ?? transitiveTagKeys ?? sourceIdentity ?? webIdentity) === undefined) return;
+  if (featureLevel(parts.group.view) >= federationFeatureLevel) return;
+  throw refuseCall("upgrade_under_way", {});
+}
+
+/** By name or ARN. Throws `policy_malformed`, as AWS does. */
+function managedPolicy({ parts }: OperationCall, named: string): SessionPolicy {
+  const isOurs = named.startsWith(`arn:aws:iam::${parts.identity.account}:policy/`);
+  const name = isOurs ? named.slice(named.lastIndexOf("/") + 1) : named;
+  const isName = entityNamed(parts.identity.account, `policy/${name}`) !== undefined;
+  const found = isName ? parts.access.known.managedPolicy(name) : undefined;
+  if (found !== undefined) return { name, createdAt: found.createdAt };
+  const problem = `Policy ${named} does not exist or is not attachable.`;
+  throw refuseCall("policy_malformed", { problems: [problem] });
+}
+
+/** Tag keys are compared without case. Returns them as the tags spell them. */
+function transitiveKeysOf({ tags = [], transitiveTagKeys = [] }: SessionRequest): string[] {
+  const keys = transitiveTagKeys.map((wanted) => {
+    const found = tags.find(({ key }) => isSameKey(key, wanted))?.key;
+    if (found !== undefined) return found;
+    throw invalid("The specified transitive tag key must be included in the requested tags");
+  });
+  return [...new Set(keys)];
+}
+
+function isSameKey(one: string | undefined, other: string | undefined): boolean {
+  return one?.toLowerCase() === other?.toLowerCase();
+}
+
+/** A chained session keeps its parent's source identity and transitive tags, unchanged. */
+function withInherited(request: SessionRequest, parent: Session | undefined): SessionRequest {
+  if (parent === undefined) return request;
+  const { sourceIdentity = request.sourceIdentity, transitiveTagKeys: keys = [] } = parent;
+  if ((request.sourceIdentity ?? sourceIdentity) !== sourceIdentity) {
+    throw invalid("The source identity is already set for this assume role session");
+  }
+  const { tags = [], transitiveTagKeys = [] } = request;
+  const isInherited = ({ key }: FactTag): boolean => keys.some((each) => isSameKey(each, key));
+  if (tags.some(isInherited)) {
+    throw invalid("A session tag has the key of a transitive tag of the calling session");
+  }
+  const inherited = completeTags(parent.tags ?? []).filter(isInherited);
+  return {
+    ...request,
+    sourceIdentity,
+    tags: unlessEmpty([...inherited, ...tags]),
+    transitiveTagKeys: unlessEmpty([...keys, ...transitiveTagKeys]),
+  };
+}
+
+function invalid(violation: string): RefusedError {
+  return refuseCall("validation_failed", { violations: [violation] });
+}
 
 /** What is decided on when somebody wants to act as a role, named by its id or ARN. */
 export function roleResource(
@@ -87,21 +192,31 @@ export const endSessions: Handler<"EndSessions"> = async (call, request) => {
 };
 
 /** Throws `access_denied`. The administrator of the configuration file is nobody else, ever. */
-function requireTrusted(call: OperationCall, tags: readonly object[] = [], role: Resource): void {
+function requireTrusted(call: OperationCall, action: SessionAction, request: SessionRequest): void {
   const { principal } = call.caller;
-  if (principal.kind === "administrator") {
+  const role = roleResource(call.parts, request.role);
+  const isWrongKind = (principal.kind === "web_identity") !== (action !== "AssumeRole");
+  if (principal.kind === "administrator" || isWrongKind) {
     const facts = { principal: principal.arn, resource: role.named };
-    throw denyCall(call, "access_denied", { ...facts, action: "sts:AssumeRole" });
+    throw denyCall(call, "access_denied", { ...facts, action: `sts:${action}` });
   }
-  requireAllowed(call, "AssumeRole", role);
-  if (tags.length === 0) return;
-  const asker = { ...call.caller, asked: call.asked };
-  const refusal = call.parts.authorize(asker, "sts:TagSession", role);
-  if (refusal !== undefined) throw new RefusedError(refusal);
+  requireAllowed(call, action, role);
+  const further = [
+    ...(unlessEmpty(request.tags) === undefined ? [] : ["sts:TagSession"]),
+    ...(request.sourceIdentity === undefined ? [] : ["sts:SetSourceIdentity"]),
+  ];
+  for (const each of further) {
+    const refusal = call.parts.authorize(askerOf(call.caller, call.asked), each, role);
+    if (refusal !== undefined) throw new RefusedError(refusal);
+  }
 }
 
 /** Whose end is the end of the session too: the caller, and by whom it came to be what it is. */
-function beginnersOf({ arn, session }: Principal, known: KnownPrincipals): readonly SessionRole[] {
+function beginnersOf(
+  { arn, session, token }: Principal,
+  known: KnownPrincipals,
+): readonly SessionRole[] {
+  if (token !== undefined) return [];
   if (session !== undefined) return [session.role, ...(session.begunBy ?? [])];
   const record = known.principal(recordNamed(arn))?.record;
   return record === undefined ? [] : [asNow(record)];

@@ -110,7 +110,7 @@ function whyUnknown(id: string, known: KnownPrincipals): string {
   if (id.startsWith("ASIA")) {
     return (
       `${id} belongs to a session. The session expired or was revoked, its role was deleted or ` +
-      "disabled, or the request used another session's secret or token."
+      "disabled, its identity provider was deleted, or the request used another session's secret or token."
     );
   }
   if (id.startsWith("identity:")) {

@@ -14,6 +14,7 @@ import type {
   IdentityProvider,
   NamedPolicy,
   PrincipalRecord,
+  SharedPolicy,
   AccessTag,
 } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
@@ -21,7 +22,8 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import type { FactTag } from "../../access/access-facts.ts";
-import type { Principal, Session, SessionRole } from "../../access/principal.ts";
+import type { Principal, Session, SessionPolicy, SessionRole } from "../../access/principal.ts";
+import type { WebIdentity } from "../../access/web-identity.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
 
@@ -50,6 +52,7 @@ export class KnownPrincipals {
   readonly #keys = new LruCache<string, AccessKeyRecord | "none">(rememberedRecords);
   readonly #tokens = new LruCache<string, AccessTokenRecord | "none">(rememberedRecords);
   readonly #providers = new LruCache<string, IdentityProvider | "none">(rememberedProviders);
+  readonly #policies = new LruCache<string, SharedPolicy | "none">(rememberedRecords);
   #standsInFor: readonly string[] | undefined;
   readonly #compiled = new LruCache<string, CompiledPolicy>(rememberedTexts);
 
@@ -67,6 +70,12 @@ export class KnownPrincipals {
 
   accessKey(id: string): AccessKeyRecord | undefined {
     return this.#remembered(this.#keys, id, (view) => readRecord(view, recordTables.accessKey, id));
+  }
+
+  managedPolicy(name: string): SharedPolicy | undefined {
+    return this.#remembered(this.#policies, name, (view) =>
+      readRecord(view, recordTables.policy, name),
+    );
   }
 
   /** Who vouches for callers, by name. */
@@ -157,9 +166,8 @@ export class KnownPrincipals {
     if (revision !== this.#revision) this.#standsInFor = undefined;
     if (this.#revision === revision) return;
     this.#revision = revision;
-    for (const memory of [this.#principals, this.#keys, this.#tokens, this.#providers]) {
-      memory.clear();
-    }
+    const caches = [this.#principals, this.#keys, this.#tokens, this.#providers, this.#policies];
+    for (const cache of caches) cache.clear();
   }
 
   #known(view: RecordsView, record: PrincipalRecord): KnownPrincipal {
@@ -201,7 +209,7 @@ export interface Standing {
   readonly boundary: AttachedPolicy | undefined;
   readonly tags: readonly FactTag[];
   /** What a session was limited to when it was begun. */
-  readonly session?: AttachedPolicy | undefined;
+  readonly session?: readonly AttachedPolicy[] | undefined;
   /** Of a session, its role's. */
   readonly roleArn?: string | undefined;
 }
@@ -238,11 +246,19 @@ export function standingOf(
       return inSession(principal, known, now);
     case "user":
       return asUser(principal, known, now);
+    case "web_identity":
+      return principal.token && isTrusted(principal.token.identity, known) ? noPolicies : "revoked";
     // What a node may is asked before, and a newer release has kinds that are not known here.
     case "node":
     default:
       return "unknown";
   }
+}
+
+const noPolicies: Standing = { identity: [], boundary: undefined, tags: [] };
+
+function isTrusted({ provider, providerCreatedAt }: WebIdentity, known: KnownPrincipals): boolean {
+  return known.identityProvider(provider)?.createdAt === providerCreatedAt;
 }
 
 function asUser(principal: Principal, known: KnownPrincipals, now: EpochMs): Standing | NoStanding {
@@ -280,14 +296,27 @@ function inSession(
   if (session === undefined || role === undefined) return "revoked";
   const end = credential === undefined ? undefined : endOf(session, known, now);
   if (end !== undefined) return end;
-  const { policy, tags = [] } = session;
+  const { tags = [] } = session;
   return {
     identity: role.identity,
     boundary: role.boundary,
     tags: mergedTags(role.record.tags, tags),
-    session: policy === undefined ? undefined : known.compiled("session policy", policy, "session"),
+    session: sessionPolicies(session, known),
     roleArn: role.record.arn,
   };
+}
+
+/** A managed policy that has been deleted denies everything: it may have had a Deny. */
+function sessionPolicies(
+  { policy, managedPolicies = [] }: Session,
+  known: KnownPrincipals,
+): readonly AttachedPolicy[] {
+  const managed = managedPolicies.map(({ name, createdAt }: SessionPolicy) => {
+    const found = known.managedPolicy(name);
+    return known.compiled(name, found?.createdAt === createdAt ? found.document : "", "identity");
+  });
+  if (policy === undefined) return managed;
+  return [known.compiled("session policy", policy, "session"), ...managed];
 }
 
 /** Those of the session take the place of those of the role with the same key. */
@@ -298,7 +327,7 @@ function mergedTags(ofRole: readonly AccessTag[], given: readonly FactTag[]): re
 
 /** Whether its time is over, or it was ended before, with its role's others or who began it. */
 export function endOf(
-  { expiresAt, role, begunBy = [] }: Session,
+  { expiresAt, role, begunBy = [], webIdentity }: Session,
   known: KnownPrincipals,
   now: EpochMs,
 ): "expired" | "revoked" | undefined {
@@ -307,6 +336,7 @@ export function endOf(
     return found !== undefined && (found.record.sessionsEnded ?? 0) === then.sessionsEnded;
   };
   if (expiresAt <= now) return "expired";
+  if (webIdentity !== undefined && !isTrusted(webIdentity, known)) return "revoked";
   return [role, ...begunBy].every(isAsThen) ? undefined : "revoked";
 }
 

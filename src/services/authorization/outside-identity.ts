@@ -3,6 +3,7 @@
 // here.
 import { createHash } from "node:crypto";
 import type { Principal } from "../../access/principal.ts";
+import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
@@ -44,6 +45,24 @@ export function principalFor(
   if (record?.uniqueId !== best.uniqueId || record.disabled) return undefined;
   const credential = credentialOf({ provider, identity: best.id, expiresAt });
   return { arn: record.arn, kind: "user", userId: record.uniqueId, account, credential };
+}
+
+export function audiencesOf({ audience, moreAudiences }: IdentityProvider): string[] {
+  return audience === "" ? [] : [audience, ...moreAudiences];
+}
+
+/** The holder of a verified OIDC token, whatever is bound to it. */
+export function webIdentityOf({ provider, claims }: OutsideIdentity, account: string): Principal {
+  const accepted = audiencesOf(provider);
+  const identity = {
+    provider: provider.name,
+    providerCreatedAt: provider.createdAt,
+    issuer: withoutScheme(provider.issuer),
+    subject: claims.get("sub")?.[0] ?? "",
+    audience: claims.get("aud")?.find((each) => accepted.includes(each)) ?? "",
+  };
+  const arn = oidcProviderArn(account, provider.issuer);
+  return { arn, account, kind: "web_identity", token: { identity, claims } };
 }
 
 /** Tells all that has to be looked up again with each decision. */

@@ -73,9 +73,21 @@ function questionIn(asking: Asking, grounds: Grounds, region: string): Question 
 }
 
 function callerFactsOf(principal: Principal, { tags, roleArn }: Standing): CallerFacts {
-  const { arn, account, userId, session } = principal;
-  const tokenIssuedAt = session?.issuedAt;
-  return { arn, account, userId, userName: userNameOf(arn), roleArn, tags, tokenIssuedAt };
+  const { arn, account, userId, session, token } = principal;
+  // As in AWS, a token's keys do not pass on to chained sessions.
+  const isFirst = session?.begunBy?.length === 0;
+  return {
+    arn,
+    account,
+    userId,
+    userName: userNameOf(arn),
+    roleArn,
+    tags,
+    tokenIssuedAt: session?.issuedAt,
+    sourceIdentity: session?.sourceIdentity,
+    webIdentity: isFirst ? session.webIdentity : token?.identity,
+    claims: token?.claims,
+  };
 }
 
 /** The same request with the ARNs and service names of another region. */

@@ -2,12 +2,22 @@
 // key was chosen by such a name follow it with their next value.
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { checkNewAlias } from "../../keys/key-name.ts";
+import { aliasArn, checkNewAlias } from "../../keys/key-name.ts";
+import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
-import { requireAllowed, type Handler } from "../operation-call.ts";
-import { changeKey, putKey, requireChangeable, requireOwn, requireUnlinked } from "./change-key.ts";
-import { findKey, keyResource, keySearch } from "./find-key.ts";
+import { requireAllowed, requireAllowedNow, type Handler } from "../operation-call.ts";
+import { openPosition, sealPosition } from "../page-token.ts";
+import type { ServiceParts } from "../parts.ts";
+import {
+  changeKey,
+  noSuchKey,
+  putKey,
+  requireChangeable,
+  requireOwn,
+  requireUnlinked,
+} from "./change-key.ts";
+import { defaultKey, findKey, keyResource, keySearch } from "./find-key.ts";
 
 const aliasesMax = 50;
 const { keyAlias } = recordTables;
@@ -53,6 +63,51 @@ export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) =
   });
   return {};
 };
+
+/** AWS: ListAliases. */
+export const listAliases: Handler<"ListAliases"> = async (call, request) => {
+  const { keyId, marker, limit = 100 } = request;
+  const { parts } = call;
+  await requireAllowedNow(call, "ListAliases", undefined);
+  const listing = { operation: "ListAliases", query: [keyId] } as const;
+  // The token was encrypted by this function.
+  const after = openPosition(call, listing, marker) as string | undefined;
+  const found =
+    keyId === undefined
+      ? await allAliases(parts, after, limit + 1)
+      : aliasesOfKey(parts, keyId).filter(({ aliasName }) => aliasName > (after ?? ""));
+  const aliases = found
+    .slice(0, limit)
+    .map((entry) => ({ ...entry, aliasArn: aliasArn(parts.identity, entry.aliasName) }));
+  const last = found.length > limit ? aliases.at(-1)?.aliasName : undefined;
+  return { aliases, nextMarker: last && sealPosition(call, listing, last) };
+};
+
+interface AliasEntry {
+  readonly aliasName: string;
+  readonly targetKeyId: string;
+}
+
+/** The default key's alias has no record, and comes first. */
+async function allAliases(
+  parts: ServiceParts,
+  after: string | undefined,
+  limit: number,
+): Promise<readonly AliasEntry[]> {
+  const from = after === defaultKeyAlias ? undefined : after;
+  const range = { table: keyAlias.name, prefix: "", after: from, limit };
+  const others = (await parts.group.view.records(range)).map(({ id, content }) => {
+    return { aliasName: id, targetKeyId: keyAlias.decode(content).keyId };
+  });
+  if (after !== undefined) return others;
+  return [{ aliasName: defaultKeyAlias, targetKeyId: defaultKey(keySearch(parts)).id }, ...others];
+}
+
+function aliasesOfKey(parts: ServiceParts, keyId: string): readonly AliasEntry[] {
+  const key = findKey(keySearch(parts), keyId);
+  if (key === undefined) throw noSuchKey(parts, keyId);
+  return key.aliases.map((aliasName) => ({ aliasName, targetKeyId: key.id }));
+}
 
 /** The key with one more name. Throws what `createAlias` does. */
 export function giveAlias(records: PlannedRecords, key: Key, alias: string): Key {

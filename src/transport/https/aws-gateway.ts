@@ -16,6 +16,7 @@ import {
 } from "./aws-json.ts";
 import { signedService, unsupportedCall, unsupportedResponse } from "./aws-unsupported.ts";
 import { iamProtocol } from "./iam.ts";
+import { kmsProtocol } from "./kms.ts";
 import { expectsContinue } from "./listen.ts";
 import {
   BodyBudget,
@@ -40,7 +41,7 @@ export interface AwsGatewayDeps {
 }
 
 /** The AWS APIs on this endpoint. The first that matches serves a request; the last matches all. */
-const protocols = [iamProtocol, stsProtocol, secretsManagerProtocol];
+const protocols = [iamProtocol, stsProtocol, kmsProtocol, secretsManagerProtocol];
 
 function protocolFor(headers: IncomingHttpHeaders): AwsProtocol {
   const service = signedService(headers);
@@ -65,6 +66,8 @@ function unsupportedProtocol(service: string, headers: IncomingHttpHeaders): Aws
 
 /** A 64 KiB secret with every byte written as a six-byte JSON escape, and space for the rest. */
 export const bodyLimitBytes: number = 512 * 1024;
+/** For a call without a signature: the longest web identity token, and session policies. */
+const unsignedLimitBytes = 32 * 1024;
 const defaultDeadlineMs = 10_000;
 const defaultBodiesBytes = 64 * 1024 * 1024;
 /** One network may use an eighth of `bodiesBytes`. */
@@ -115,7 +118,8 @@ export class AwsGateway {
     sendResponse(http, response, result, request);
   };
 
-  async #serve({ http, response, protocol, request, address }: Exchange): Promise<AwsResponse> {
+  async #serve(exchange: Exchange): Promise<AwsResponse> {
+    const { http, response, protocol, request } = exchange;
     const { clock, deadlineMs: timeoutMs = defaultDeadlineMs } = this.#deps;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     request.requireUnsealed();
@@ -127,15 +131,20 @@ export class AwsGateway {
       );
     }
     const decode = protocol.decoderFor(http.headers);
-    const claim = request.readSignature(headers, protocol.service);
-    if (claim instanceof Promise) return claim;
+    const { decodeUnsigned } = protocol;
+    let verified: VerifiedCall | Promise<VerifiedCall> | undefined;
+    if (decodeUnsigned !== undefined && http.headers.authorization === undefined) {
+      using body = await this.#readBody(exchange, unsignedLimitBytes);
+      verified = withWebIdentity(request, decodeUnsigned(body.bytes));
+    }
+    if (verified === undefined) {
+      const claim = request.readSignature(headers, protocol.service);
+      if (claim instanceof Promise) return claim;
+      verified = verify(request, claim, await this.#readBody(exchange, bodyLimitBytes), decode);
+    }
 
-    if (expectsContinue(http)) response.writeContinue();
-    const limits = { limitBytes: bodyLimitBytes, budget: this.#budget, leftMs: timeoutMs, address };
-    const verified = verify(request, claim, await readBody(http, limits), decode);
-    if (verified instanceof Promise) return verified;
-
-    const { signed, operation, draft, encode } = verified;
+    const { signed, operation, draft, encode } =
+      verified instanceof Promise ? await verified : verified;
     const signal = hangUp(response);
     const result = await withinDeadline(signed.call(operation, draft, { deadlineMs, signal }), {
       operation,
@@ -144,6 +153,25 @@ export class AwsGateway {
     });
     return encode(result, request.requestId);
   }
+
+  #readBody({ http, response, address }: Exchange, limitBytes: number): Promise<Body> {
+    const { deadlineMs: leftMs = defaultDeadlineMs } = this.#deps;
+    checkBodyLength(http, limitBytes);
+    if (expectsContinue(http)) response.writeContinue();
+    return readBody(http, { limitBytes, budget: this.#budget, leftMs, address });
+  }
+}
+
+type VerifiedCall = DecodedCall & { readonly signed: SignedRequest };
+
+/** Nothing unless the call carries a web identity token, which then names the caller. */
+function withWebIdentity(
+  request: PendingRequest,
+  call: DecodedCall | undefined,
+): Promise<VerifiedCall> | undefined {
+  if (call?.webIdentityToken === undefined) return undefined;
+  const authenticated = request.authenticateWebIdentity(call.webIdentityToken);
+  return Promise.resolve(authenticated).then((signed) => ({ ...call, signed }));
 }
 
 /** Wipes the body and frees its budget before the call or the throttling delay begins. */
@@ -152,12 +180,13 @@ function verify(
   claim: SignatureClaim,
   body: Body,
   decode: ReturnType<AwsProtocol["decoderFor"]>,
-): (DecodedCall & { readonly signed: SignedRequest }) | Promise<never> {
+): VerifiedCall | Promise<VerifiedCall> {
   using held = body;
   const signed = request.verifySignature(claim, held.bytes);
   if (signed instanceof Promise) return signed;
-  const { operation, draft, encode } = decode(held.bytes, signed.principal.arn);
-  return { signed, operation, draft, encode };
+  const call = decode(held.bytes, signed.principal.arn);
+  const { operation, draft, encode } = call;
+  return withWebIdentity(request, call) ?? { signed, operation, draft, encode };
 }
 
 /** The name without its port, brackets and final dot: `[::1]:8443` is `::1`. */

@@ -15,6 +15,8 @@ import { secretOperationNamed, type PublicOperationName } from "../../contract/o
 export interface DecodedCall {
   readonly operation: PublicOperationName;
   readonly draft: object;
+  /** Authenticates the call in place of a signature. */
+  readonly webIdentityToken?: string;
   /** Writes the operation's response as that of the AWS call. */
   readonly encode: (response: object, requestId: string) => AwsResponse;
 }
@@ -38,6 +40,8 @@ export interface AwsProtocol {
   operationOf(headers: IncomingHttpHeaders): PublicOperationName | undefined;
   /** Checks the headers and returns the decoder of the body. Both throw `RefusedError`. */
   decoderFor(headers: IncomingHttpHeaders): (body: Uint8Array, callerArn?: string) => DecodedCall;
+  /** Decodes a call that needs no signature. Returns nothing for any other call. */
+  readonly decodeUnsigned?: (body: Uint8Array) => DecodedCall | undefined;
   /** Without a refusal: an internal error, which reveals nothing. */
   encodeError(refusal: Refusal | undefined, requestId: string): AwsResponse;
 }

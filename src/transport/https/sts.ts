@@ -1,8 +1,17 @@
 // AWS STS, so that the role providers of AWS SDKs and the AWS CLI work with an endpoint setting
 // (`AWS_ENDPOINT_URL_STS`).
+import type { RefusalCode } from "../../contract/errors/errors.ts";
 import type { DraftOf, ResponseOf } from "../../contract/operations.ts";
-import type { AwsProtocol, DecodedCall } from "./aws-json.ts";
-import { isQuery, Query, QueryResponses, xmlDate, type XmlElements } from "./aws-query.ts";
+import type { AwsProtocol, AwsResponse, DecodedCall } from "./aws-json.ts";
+import {
+  invalidQuery,
+  isQuery,
+  Query,
+  QueryResponses,
+  xmlDate,
+  type QueryError,
+  type XmlElements,
+} from "./aws-query.ts";
 import { unsupportedCall } from "./aws-unsupported.ts";
 
 const responses = new QueryResponses("https://sts.amazonaws.com/doc/2011-06-15/");
@@ -13,7 +22,17 @@ export const stsProtocol: AwsProtocol = {
   // The body names it.
   operationOf: () => undefined,
   decoderFor: () => decode,
-  encodeError: (refusal, requestId) => responses.error(refusal, requestId),
+  decodeUnsigned(body) {
+    const query = new Query(body);
+    return query.action === "AssumeRoleWithWebIdentity" ? webIdentityCall(query) : undefined;
+  },
+  encodeError: (refusal, requestId) =>
+    responses.error(refusal, requestId, refusal && ownErrors[refusal.code]),
+};
+
+const ownErrors: Partial<Record<RefusalCode, QueryError>> = {
+  web_identity_expired: { code: "ExpiredTokenException" },
+  identity_claim_rejected: { code: "IDPRejectedClaim", http: 403 },
 };
 
 function decode(body: Uint8Array): DecodedCall {
@@ -26,6 +45,7 @@ function decode(body: Uint8Array): DecodedCall {
       encode: (response, requestId) => responses.result(action, assumedRole(response), requestId),
     };
   }
+  if (action === "AssumeRoleWithWebIdentity") return webIdentityCall(query);
   if (action !== "GetCallerIdentity") throw unsupportedCall("sts", action);
   query.requireNoneLeft();
   return {
@@ -35,19 +55,45 @@ function decode(body: Uint8Array): DecodedCall {
   };
 }
 
-function assumeRoleDraft(query: Query): DraftOf<"AssumeRole"> {
-  const draft = {
+const maxTokenLength = 20_000;
+
+function webIdentityCall(query: Query): DecodedCall {
+  const operation = "AssumeRoleWithWebIdentity";
+  // SDKs send a token file as it is, with its final line feed.
+  const webIdentityToken = query.required("WebIdentityToken").trim();
+  if (webIdentityToken.length > maxTokenLength) {
+    throw invalidQuery(`WebIdentityToken must have at most ${maxTokenLength} characters.`);
+  }
+  const draft = sessionDraft(query);
+  query.requireNoneLeft();
+  const encode = (response: ResponseOf<typeof operation>, requestId: string): AwsResponse => {
+    const { subject, audience, provider } = response;
+    const token = { SubjectFromWebIdentityToken: subject, Audience: audience, Provider: provider };
+    return responses.result(operation, { ...assumedRole(response), ...token }, requestId);
+  };
+  return { operation, draft, webIdentityToken, encode };
+}
+
+function sessionDraft(query: Query): DraftOf<"AssumeRoleWithWebIdentity"> {
+  return {
     role: query.text("RoleArn"),
     sessionName: query.text("RoleSessionName"),
     durationSeconds: query.integer("DurationSeconds"),
     policy: query.text("Policy"),
+    policyArns: query.list("PolicyArns", (prefix) => query.text(`${prefix}.arn`)),
+  };
+}
+
+function assumeRoleDraft(query: Query): DraftOf<"AssumeRole"> {
+  const draft = {
+    ...sessionDraft(query),
+    sourceIdentity: query.text("SourceIdentity"),
+    transitiveTagKeys: query.texts("TransitiveTagKeys"),
     externalId: query.text("ExternalId"),
     tags: query.tags(),
   };
   // Accepted only when empty.
-  for (const list of ["PolicyArns", "TransitiveTagKeys", "ProvidedContexts"]) {
-    query.list(list, () => undefined);
-  }
+  query.list("ProvidedContexts", () => undefined);
   query.requireNoneLeft();
   return draft;
 }
@@ -65,6 +111,7 @@ function assumedRole(response: ResponseOf<"AssumeRole">): XmlElements {
       AssumedRoleId: response.assumedRoleId ?? "",
       Arn: response.assumedRoleArn ?? "",
     },
+    SourceIdentity: response.sourceIdentity,
   };
 }
 

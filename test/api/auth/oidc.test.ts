@@ -64,6 +64,9 @@ describe("TokenProofs", () => {
       createdAt: 1,
       changedAt: 1,
       identities: [],
+      moreAudiences: [],
+      thumbprints: [],
+      tags: [],
     };
     proofs = proofsWith();
   });
@@ -72,7 +75,8 @@ describe("TokenProofs", () => {
     const onError = (name: string, error: unknown): void => {
       troubles.push(`${name}: ${String(error)}`);
     };
-    const keys = new ProviderKeys({ clock, fetchKeys, onError });
+    const discoverKeys = () => assert.fail("every provider here has keys or their URL");
+    const keys = new ProviderKeys({ clock, fetchKeys, discoverKeys, onError });
     const providerOf = (claimed: string): IdentityProvider | undefined =>
       claimed === provider.issuer ? provider : undefined;
     return new TokenProofs({ providerOf, keys, clock });

@@ -10,11 +10,15 @@ import {
 /** The names of the RPCs. */
 export type AskedName = PublicOperationName | "Create" | "Status" | "Watch";
 
-/** `anybody`: any authenticated caller is served. `secret`: its tags and resource policy count. */
-type Row = readonly [action: string, about: "anybody" | "nothing" | "secret"];
+/**
+ * `anybody`: any authenticated caller is served. `secret`: its tags and resource policy count.
+ * `web identity`: every caller but the holder of an OIDC token is denied, whatever its policies.
+ */
+type Row = readonly [action: string, about: "anybody" | "nothing" | "secret" | "web identity"];
 
 const exceptions: Partial<Record<CallName, Row>> = {
   AssumeRole: ["sts:AssumeRole", "nothing"],
+  AssumeRoleWithWebIdentity: ["sts:AssumeRoleWithWebIdentity", "web identity"],
   ChangeSecrets: ["holdfast:ChangeSecrets", "anybody"],
   CreatePolicy: ["holdfast:PutPolicy", "nothing"],
   CreatePolicyVersion: ["holdfast:PutPolicy", "nothing"],

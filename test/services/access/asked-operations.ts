@@ -47,6 +47,7 @@ const written: Partial<Drafts> = {
   ReplaceMember: { nodeId: "none", replacementId: "other" },
   AddToGroup: { ...user, group: "group/none" },
   AssumeRole: { role: "role/target", sessionName: "run" },
+  AssumeRoleWithWebIdentity: { role: "role/target", sessionName: "run" },
   BindIdentity: { ...user, provider: "provider/none", claims: [{ key: "sub", value: "a" }] },
   PutIdentityProvider: { provider: "provider/new", issuer, audience: "a", keys: someKeys() },
   UnbindIdentity: { ...user, provider: "provider/none", identityId: missing },

@@ -164,7 +164,7 @@ describe("PutIdentityProvider", () => {
       { ...good, issuer: "http://tokens.example.com" },
       { ...good, issuer: "tokens.example.com" },
       { issuer, keys },
-      keyless,
+      { ...keyless, issuer: `${issuer}?tenant=a` },
       { ...good, keysUrl: "https://tokens.example.com/keys" },
       { ...keyless, keysUrl: "http://tokens.example.com/keys" },
       { ...keyless, keysUrl: "https://me:you@tokens.example.com/keys" },

@@ -21,10 +21,12 @@ import { actingAs, addRole } from "../access/known-role.ts";
 import { addUser, callOn, changeUser } from "../access/known-user.ts";
 
 const givingRights = "holdfast:PutPolicy";
+/** For the holder of an OIDC token alone: see transport/https/web-identity.test.ts. */
+const exchange = "AssumeRoleWithWebIdentity";
 
 // The tests of replication/ and api/callers.test.ts cover the others.
 const operations = publicOperationNames.filter(
-  (name) => rows[name].service !== "Regions" && name !== "RecreateSecret",
+  (name) => rows[name].service !== "Regions" && name !== "RecreateSecret" && name !== exchange,
 );
 
 const refusals = ["access_denied", "unrecognized_client", "credentials_expired"] as const;
@@ -277,7 +279,7 @@ describe("the decision on every operation", () => {
     }
     await addUser(node, "target");
     const Principal = { AWS: administrator.account };
-    const trustPolicy = policyText({ Effect: "Allow", Principal, Action: "sts:AssumeRole" });
+    const trustPolicy = policyText({ Effect: "Allow", Principal, Action: "sts:AssumeRole*" });
     await node.call("CreatePrincipal", { principal: "role/target", trustPolicy });
     await node.call("CreateGroup", { group: "group/there" });
   });
@@ -290,6 +292,8 @@ describe("the decision on every operation", () => {
         const wanted = isForAnybody ? "allowed" : expected(operation);
         assert.equal(await decisionOn(node, operation, asking), wanted, operation);
       }
+      const asking = await principal(node, askedActions[exchange][0]);
+      assert.equal(await decisionOn(node, exchange, asking), "access_denied", exchange);
     });
   }
 

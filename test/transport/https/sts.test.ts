@@ -54,6 +54,9 @@ describe("the face of AWS STS", () => {
       DurationSeconds: "900",
       ExternalId: "x 1",
       Policy: "{}",
+      "PolicyArns.member.1.arn": "limit",
+      SourceIdentity: "alice",
+      "TransitiveTagKeys.member.1": "team",
       "Tags.member.1.Key": "team",
       "Tags.member.1.Value": "red",
     });
@@ -65,6 +68,9 @@ describe("the face of AWS STS", () => {
       durationSeconds: 900,
       externalId: "x 1",
       policy: "{}",
+      policyArns: ["limit"],
+      sourceIdentity: "alice",
+      transitiveTagKeys: ["team"],
       tags: [{ key: "team", value: "red" }],
     });
     assert.equal(http, "200");
@@ -103,7 +109,7 @@ describe("the face of AWS STS", () => {
     const role = "Action=AssumeRole&RoleArn=role/reader&RoleSessionName=run";
     const before = endpoint.calls.length;
     for (const [body, expected] of [
-      [`${role}&PolicyArns.member.1.arn=x`, "ValidationError"],
+      [`${role}&SerialNumber=x`, "ValidationError"],
       [`${role}&PolicyArns=x`, "ValidationError"],
       [`${role}&RoleArn=role/other`, "ValidationError"],
       [`${role}&DurationSeconds=1e3`, "ValidationError"],

@@ -1,0 +1,106 @@
+// Finds an issuer's JWKS by OpenID Connect Discovery 1.0. The node makes these requests from its
+// own place in the network, so each host is checked and each address is resolved only once.
+import type { LookupAddress } from "node:dns";
+import { lookup } from "node:dns/promises";
+import { once } from "node:events";
+import { isIP, type LookupFunction } from "node:net";
+import { connect, type DetailedPeerCertificate } from "node:tls";
+import { X509Certificate } from "node:crypto";
+import type { IdentityProvider } from "../../generated/record-types.ts";
+import { discoveryProblem, hostOf } from "../../services/access/provider-check.ts";
+import { mayBeAt, type FunctionRules } from "../../services/function-address.ts";
+import { fetchKeys, type FetchOptions } from "./oidc.ts";
+
+type Provider = Pick<IdentityProvider, "issuer" | "authorities" | "thumbprints">;
+
+/** For all requests together. */
+const timeoutMs = 5_000;
+const maxChainLength = 8;
+
+/** The text of the JWKS. Rejects with the reason. */
+export async function discoverKeys(provider: Provider, rules: FunctionRules): Promise<string> {
+  const { issuer } = provider;
+  const signal = AbortSignal.timeout(timeoutMs);
+  const get = async (url: string): Promise<string> => {
+    const problem = discoveryProblem(url, rules);
+    if (problem !== undefined) throw new Error(`The URL ${url.slice(0, 200)} must ${problem}`);
+    // An administrator chose the issuer's host, which may be this machine. The issuer chose others.
+    const plainOnLoopback = rules.plainOnLoopback || hostOf(url) === hostOf(issuer);
+    const addresses = await checkedAddresses(hostOf(url), { ...rules, plainOnLoopback }, signal);
+    const lookup: LookupFunction = (_host, _options, found) => {
+      found(null, addresses);
+    };
+    return fetchTrusting(url, provider, { signal, lookup, autoSelectFamily: true });
+  };
+  const text = await get(`${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
+  return get(keysUrlIn(text, issuer));
+}
+
+function keysUrlIn(text: string, issuer: string): string {
+  let document: { readonly issuer?: unknown; readonly jwks_uri?: unknown } | null;
+  try {
+    document = JSON.parse(text) as typeof document;
+  } catch {
+    throw new Error("The discovery document is not JSON");
+  }
+  // Discovery 1.0, section 4.3.
+  if (document?.issuer !== issuer) throw new Error("The discovery document names another issuer");
+  if (typeof document.jwks_uri === "string") return document.jwks_uri;
+  throw new Error("The discovery document has no jwks_uri");
+}
+
+async function checkedAddresses(
+  host: string,
+  rules: FunctionRules,
+  signal: AbortSignal,
+): Promise<LookupAddress[]> {
+  signal.throwIfAborted();
+  const timeout = once(signal, "abort").then(() => undefined);
+  const addresses = await Promise.race([lookup(host, { all: true }), timeout]);
+  if (addresses === undefined) throw new Error(`Looking up ${host} timed out`);
+  if (addresses.every(({ address }) => mayBeAt(address, host, rules))) return addresses;
+  throw new Error(
+    `The host ${host} resolves to this machine or a link-local address. To allow that, list it in rotation.functionHosts`,
+  );
+}
+
+/** As in AWS, thumbprints count only if the usual CAs do not verify the server. */
+async function fetchTrusting(
+  url: string,
+  { authorities, thumbprints }: Provider,
+  options: FetchOptions,
+): Promise<string> {
+  if (authorities !== "") return fetchKeys(url, authorities, options);
+  if (thumbprints.length === 0 || !url.startsWith("https:")) {
+    return fetchKeys(url, undefined, options);
+  }
+  const pinned = await pinnedCertificate(url, thumbprints, options);
+  // A new connection verifies the name, the dates and the chain up to the pinned certificate.
+  return fetchKeys(url, pinned, { ...options, allowPartialTrustChain: pinned !== undefined });
+}
+
+/** The PEM of the server's certificate that has one of the thumbprints. Sends no data. */
+async function pinnedCertificate(
+  url: string,
+  thumbprints: readonly string[],
+  { signal, ...route }: FetchOptions,
+): Promise<string | undefined> {
+  const host = hostOf(url);
+  const port = Number(new URL(url).port || 443);
+  const name = isIP(host) === 0 ? { servername: host } : {};
+  const socket = connect({ host, port, ...name, ...route, rejectUnauthorized: false });
+  try {
+    await once(socket, "secureConnect", { signal });
+    if (socket.authorized) return undefined;
+    let certificate = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate>;
+    for (let depth = 0; depth < maxChainLength && certificate.raw !== undefined; depth++) {
+      const parsed = new X509Certificate(certificate.raw);
+      const thumbprint = parsed.fingerprint.replaceAll(":", "").toLowerCase();
+      if (thumbprints.some((each) => each.toLowerCase() === thumbprint)) return parsed.toString();
+      certificate = certificate.issuerCertificate ?? {};
+    }
+    throw new Error(`The certificate of ${host} is not trusted, and matches no thumbprint`);
+  } finally {
+    socket.destroy();
+  }
+}
