@@ -397,8 +397,14 @@ export const publicRows: {
   },
 
   // Rotation
-  ListRotations: { kind: "read", on: "*", audit: ["failed", "maxResults"] },
+  ListRotations: { kind: "read", on: "*", audit: ["failed", "overdue", "maxResults"] },
   DescribeRotation: { kind: "read", on: "secret", audit: ["secretId"] },
+  PreviewRotation: {
+    kind: "read",
+    on: "secret",
+    audit: ["secretId", "rotationRules"],
+    action: "holdfast:DescribeRotation",
+  },
   CheckRotation: {
     kind: "lead",
     on: "secret",

@@ -2,15 +2,16 @@
 import { epochMs, logIndex, term } from "../base/ids.ts";
 import { packageVersion } from "../base/package-folder.ts";
 import type { Member } from "../consensus/membership/region-membership.ts";
+import type { PeerReport } from "../consensus/peers/peer-codec.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
-import type { RotationCounts } from "../rotation/rotation-counts.ts";
+import type { RotationCounts } from "../services/rotation/rotation-counts.ts";
 import { shownMember } from "../services/cluster/change-members.ts";
 import type { KeyringHolder } from "../services/parts.ts";
 import { holdOf } from "../services/recovery-hold.ts";
 import { digestBytes } from "../storage/codecs/state-digest.ts";
 import { backupStatusOf, type BackupStatusDeps } from "./backups/scheduled-backups.ts";
-import type { NodeCertificates } from "./certificates/live-certificates.ts";
+import { earliestExpiry, type NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
 import type { NodeHealth } from "../transport/https/monitoring.ts";
 
@@ -44,7 +45,6 @@ export function healthOf(deps: StandingDeps): NodeHealth {
 export function statusOf(deps: StandingDeps & BackupStatusDeps): StatusResponse {
   const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(deps);
   const { clusterId, members } = deps.node.membership.members();
-  const expiries = deps.certificates.states().map(({ expiresAt }) => expiresAt);
   const [backup, hold] = [backupStatusOf(deps), holdOf(deps.node.view)];
   return {
     nodeId,
@@ -57,7 +57,7 @@ export function statusOf(deps: StandingDeps & BackupStatusDeps): StatusResponse 
     stateDigest: Buffer.from(digestBytes(deps.node.stateDigest())).toString("hex"),
     clusterId,
     members: membersOf(deps, members),
-    certificateExpiresAt: epochMs(Math.min(...expiries)),
+    certificateExpiresAt: epochMs(earliestExpiry(deps.certificates)),
     ...(backup && { backup }),
     ...(hold && { hold }),
   };
@@ -66,7 +66,8 @@ export function statusOf(deps: StandingDeps & BackupStatusDeps): StatusResponse 
 function membersOf(deps: StandingDeps, members: readonly Member[]): ClusterMember[] {
   const { node } = deps;
   const { nodeId: self, locked, space } = healthOf(deps);
-  const own = { isLocked: locked, space, version: packageVersion() };
+  const certificateExpiresAt = earliestExpiry(deps.certificates);
+  const own = { isLocked: locked, space, version: packageVersion(), certificateExpiresAt };
   const [skews, reports] = [node.regionClock.skews(), node.peerReports()];
   return members.map((member) => {
     const clockSkewMs = skews.get(member.nodeId);
@@ -76,9 +77,20 @@ function membersOf(deps: StandingDeps, members: readonly Member[]): ClusterMembe
       ...shownMember(member),
       ...(clockSkewMs !== undefined && { clockSkewMs }),
       reachable: report !== undefined,
-      ...(report && { sealed: report.isLocked, lowSpace: report.space === "low" }),
-      ...(report?.version !== undefined && { version: report.version }),
+      ...(report && reportedFields(report)),
       ...(featureLevel !== undefined && { featureLevel }),
     };
   });
+}
+
+function reportedFields(
+  report: Pick<PeerReport, "isLocked" | "space" | "version" | "certificateExpiresAt">,
+): ClusterMember {
+  const { isLocked, space, version, certificateExpiresAt: expiresAt } = report;
+  return {
+    sealed: isLocked,
+    lowSpace: space === "low",
+    ...(version !== undefined && { version }),
+    ...(expiresAt !== undefined && { certificateExpiresAt: epochMs(expiresAt) }),
+  };
 }

@@ -19,6 +19,7 @@ import { RaftNode } from "../consensus/runtime/raft-node.ts";
 import { ownFeatureLevel } from "../machine/feature-level.ts";
 import { diskSizeAt, type SpaceSettings } from "../storage/disk-space.ts";
 import { markOfLimits } from "./config/sections.ts";
+import { earliestExpiry } from "./certificates/live-certificates.ts";
 import type { NodeContext } from "./assembly.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import type { RecoveryWindowsDeps } from "../services/upkeep/recovery-windows.ts";
@@ -114,10 +115,11 @@ type RaftCallbacks = Pick<
 >;
 
 export async function startRaft(
-  { configuration, log, clock, metrics, certificates: { peer: certificates } }: NodeContext,
+  { configuration, log, clock, metrics, certificates: all }: NodeContext,
   callbacks: RaftCallbacks,
 ): Promise<RaftNode> {
   const { clusterId, region, nodeId, listen, advertise } = configuration;
+  const certificates = all.peer;
   const { founders, peers } = await foundOrJoin({ configuration, certificates, log, clock });
   return RaftNode.start({
     ...callbacks,
@@ -134,6 +136,7 @@ export async function startRaft(
     promotion: configuration.promotion,
     featureLevel: Math.min(configuration.maxFeatureLevel ?? Infinity, ownFeatureLevel),
     certificates,
+    certificateExpiresAt: () => earliestExpiry(all),
     timing: configuration.raft,
     compaction: compactionLimits,
     commonSettings: markOfLimits(configuration.limits),

@@ -5,7 +5,7 @@ import { RefusedError } from "../contract/errors/errors.ts";
 import type { IndexPlace } from "../machine/state-view.ts";
 import type { SecretTarget } from "../secrets/secret.ts";
 import { isOnHold } from "../services/recovery-hold.ts";
-import { countRotations, type RotationCounts } from "./rotation-counts.ts";
+import { countRotations, type RotationCounts } from "../services/rotation/rotation-counts.ts";
 import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
 import { targetPlace, Turns, turnsMost, type TargetPlace } from "./turns.ts";
 

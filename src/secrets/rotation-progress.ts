@@ -208,7 +208,7 @@ function rulesOf({ rules }: SecretRotation): Parameters<typeof nextWindow>[0] {
   return parsed.ok ? parsed.reply : { schedule: undefined, durationHours: undefined };
 }
 
-function lastValueAt({ labels, versions, createdAt, rotation }: SecretRecord): EpochMs {
+export function lastValueAt({ labels, versions, createdAt, rotation }: SecretRecord): EpochMs {
   const current = versions.get(labels.get(currentLabel) ?? "");
   const valueAt = current?.createdAt ?? createdAt;
   const rotatedAt = rotation?.rotatedAt ?? valueAt;

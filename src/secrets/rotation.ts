@@ -124,7 +124,7 @@ const spread = 4;
  * Spreads out secrets that share a window. The time depends only on the secret, so a new leader
  * computes the same one.
  */
-function momentIn({ opensAt, closesAt }: RotationWindow, arn: string): EpochMs {
+export function momentIn({ opensAt, closesAt }: RotationWindow, arn: string): EpochMs {
   const offset = numberHash(arn) % Math.max(1, Math.floor((closesAt - opensAt) / spread));
   return (opensAt + offset) as EpochMs;
 }

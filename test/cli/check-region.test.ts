@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs } from "../../src/base/ids.ts";
-import { checkRegion } from "../../src/cli/commands/doctor-region.ts";
+import { checkRegion, surveyFrom } from "../../src/contract/local/region-health.ts";
 import type { ClusterMember, StatusResponse } from "../../src/generated/public-contract.ts";
 
 const now = Date.UTC(2026, 0, 1);
@@ -24,6 +24,7 @@ function problemsWith({ status, third, silent = [], ids = ["n1", "n2", "n3"] }: 
     reachable: !silent.includes(nodeId),
     version: "0.2.0",
     clockSkewMs: 10_000,
+    certificateExpiresAt: inDays(90),
     ...(nodeId === "n3" && third),
   }));
   const first = { nodeId: "n1", leader: "n1", members, backup, ...status };
@@ -77,4 +78,31 @@ describe("the doctor's checks of a region", () => {
       assert.match(problemsWith(changes), expected);
     });
   }
+});
+
+describe("the checks of a region from one node's status", () => {
+  const up = { standing: "voter", reachable: true, certificateExpiresAt: inDays(90) };
+  const problems = (third: ClusterMember): string => {
+    const members = [
+      { ...up, nodeId: "n1" },
+      { ...up, nodeId: "n2" },
+      { ...third, nodeId: "n3" },
+    ];
+    return checkRegion(surveyFrom({ nodeId: "n1", leader: "n1", members, backup }), now)
+      .filter(({ status }) => status !== "ok")
+      .map(({ status, check, message }) => `${status} ${check}: ${message}`)
+      .join("\n");
+  };
+
+  it("trusts the reports of the other members", () => {
+    assert.equal(problems(up), "");
+    assert.match(problems({ ...up, certificateExpiresAt: inDays(3) }), /^warning cert.* of n3 /);
+  });
+
+  it("does not call the certificates of a silent member valid", () => {
+    assert.match(
+      problems({ standing: "voter", reachable: false }),
+      /\nerror members: n3 .* n1 has no report from it\.\nskipped certificates: Not checked on n3/,
+    );
+  });
 });

@@ -44,6 +44,19 @@ describe("readiness for the loss of a region", () => {
     assert.deepEqual([ready, secrets, inSync, ruleInSync], [true, 25, 25, 25]);
   });
 
+  it("returns a recent assessment with its age on request, and never a stale one", async () => {
+    await america.call("CheckReadiness", { to });
+    await regions.create("db");
+    const cachedAfter = async (ms: number) => {
+      regions.fleet.clock.advance(ms);
+      const { ready, ageSeconds } = await america.call("CheckReadiness", { to, cached: true });
+      return [ready, ageSeconds];
+    };
+
+    assert.deepEqual(await cachedAfter(5_000), [true, 5]);
+    assert.deepEqual(await cachedAfter(20_000), [false, undefined]);
+  });
+
   it("names a replica that failed, and one that lags by more than is tolerated", async () => {
     await europe.call("CreateSecret", { name: "taken", clientRequestToken: versionToken(1) });
     await regions.create("taken");

@@ -6,7 +6,7 @@ import {
   type RotationFunction,
 } from "../../src/rotation/functions/rotation-function.ts";
 import type { DraftOf } from "../../src/contract/operations.ts";
-import { token, type ServiceNode } from "../services/service-node.ts";
+import { assertRefused, token, type ServiceNode } from "../services/service-node.ts";
 import { points, RotatingNode, rotatingNode, ScriptedTarget } from "./scripted-rotation.ts";
 
 const hour = 3_600_000;
@@ -41,6 +41,32 @@ describe("the schedule", () => {
     await leader.assertInStep();
     const { nextRotationDate } = await node.call("DescribeSecret", { secretId: "db" });
     assert.equal(nextRotationDate, Date.UTC(2026, 0, 2, 11, 59, 59));
+  });
+
+  it("is previewed with the windows that it then has, and the preview saves nothing", async () => {
+    const request = { secretId: "db", rotationRules: { scheduleExpression: "rate(6 hours)" } };
+    const { windows = [] } = await node.call("PreviewRotation", {
+      ...request,
+      rotateImmediately: true,
+    });
+    assert.equal(windows.length, 5);
+    assert.deepEqual((await node.call("PreviewRotation", { secretId: "db" })).windows, []);
+
+    await scheduled(request);
+    for (const { endDate = 0 } of windows) {
+      const { nextRotationDate } = await node.call("DescribeSecret", { secretId: "db" });
+      assert.equal(nextRotationDate, endDate - 1_000);
+      await leader.after(endDate - hour / 2 - node.clock.now());
+      await leader.after(60_000);
+    }
+  });
+
+  it("is not previewed if RotateSecret would reject it", async () => {
+    const rotationRules = { scheduleExpression: "rate(1 hours)" };
+    await assertRefused(
+      node.call("PreviewRotation", { secretId: "db", rotationRules }),
+      "rotation_rules_invalid",
+    );
   });
 
   it("makes up for three days of silence with one rotation", async () => {

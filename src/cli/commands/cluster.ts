@@ -17,7 +17,8 @@ import { isCallError } from "../core/errors.ts";
 import { confirm, confirmPlan, planOptions, yesOption, type PlanOptions } from "../core/input.ts";
 import { isoDate, reply, type Output } from "../core/output.ts";
 import { runOffline } from "../local/subprocess.ts";
-import { surveyRegion, type MemberSurvey, type RegionSurvey } from "./doctor-region.ts";
+import type { MemberSurvey, RegionSurvey } from "../../contract/local/region-health.ts";
+import { surveyRegion } from "./doctor-region.ts";
 import { statusCommand } from "./seal.ts";
 import { joinCommand } from "./server-flags.ts";
 

@@ -11,6 +11,7 @@ import {
   type Finding,
   type NodeDiagnosis,
 } from "../../contract/local/doctor-finding.ts";
+import { checkRegion } from "../../contract/local/region-health.ts";
 import { variablesIn } from "../../base/env-file.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
 import { oneLine } from "../../base/terminal.ts";
@@ -23,7 +24,7 @@ import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/err
 import { print } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
 import { askNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
-import { checkRegion, surveyRegion } from "./doctor-region.ts";
+import { surveyRegion } from "./doctor-region.ts";
 
 interface DoctorOptions {
   readonly config?: string;

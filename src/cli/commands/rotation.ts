@@ -7,6 +7,12 @@ import { UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
 
+interface ListOptions {
+  readonly failed?: true;
+  readonly overdue?: true;
+  readonly limit?: number;
+  readonly nextToken?: string;
+}
 type RegisterOptions = Partial<Record<"url" | "grpc" | "builtin" | "trust", string>>;
 
 const risk = "The target may already have the new password and reject the current one.";
@@ -14,12 +20,13 @@ const risk = "The target may already have the new password and reject the curren
 export const commands = [
   command("rotation list", "list the region's rotations, the next due first", "--failed")
     .option("--failed", "only failed rotations")
+    .option("--overdue", "only rotations past their deadline, the longest overdue first")
     .option("--limit <count>", "print one page of 1 to 100; all by default", wholeNumber)
     .option("--next-token <token>", "continue from a NextToken")
-    .call(async (client, options: { failed?: true; limit?: number; nextToken?: string }) => {
-      const { failed, limit, nextToken } = options;
+    .call(async (client, options: ListOptions) => {
+      const { failed, overdue, limit, nextToken } = options;
       const page = (token = nextToken) =>
-        client.listRotations({ failed, maxResults: limit, nextToken: token });
+        client.listRotations({ failed, overdue, maxResults: limit, nextToken: token });
       const message = await (limit === undefined ? allPages("rotations", page) : page());
       const fields = ["Name", "Enabled", "State", "Step", "DueDate", "NextRotationDate", "Problem"];
       return reply("ListRotationsResponse", message, { columns: ["Rotations", ...fields] });
@@ -30,6 +37,27 @@ export const commands = [
     .call(async (client, secretId: string) => {
       const message = await client.describeRotation({ secretId });
       return reply("DescribeRotationResponse", message, rotationText(message));
+    }),
+
+  command(
+    "rotation preview",
+    "show the next windows of a schedule without saving it",
+    "prod/db --schedule 'cron(0 2 ? * SUN *)'",
+  )
+    .argument(...secretArgument)
+    .option("--schedule <expression>", "a UTC schedule; the secret's own by default")
+    .option("--duration <hours>", "with --schedule: the length of the window, such as 3h")
+    .call(async (client, secretId: string, options: { schedule?: string; duration?: string }) => {
+      const { schedule: scheduleExpression, ...window } = options;
+      if (scheduleExpression === undefined && window.duration !== undefined) {
+        throw new UsageError("--duration needs --schedule");
+      }
+      const rotationRules =
+        scheduleExpression === undefined ? undefined : { scheduleExpression, ...window };
+      const message = await client.previewRotation({ secretId, rotationRules });
+      return reply("PreviewRotationResponse", message, {
+        columns: ["Windows", "StartDate", "EndDate"],
+      });
     }),
 
   command("rotation run", "rotate a secret now, with its current settings", "prod/db")

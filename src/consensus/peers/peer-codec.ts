@@ -202,6 +202,8 @@ export interface PeerReport {
   readonly wallClockMs?: number;
   /** Its release; absent from 0.1.0. */
   readonly version?: string;
+  /** The earliest expiry of its certificates; absent from 0.1.0. */
+  readonly certificateExpiresAt?: number | undefined;
 }
 
 /** Nobody tells more than a few; more are somebody's mistake. */
@@ -215,6 +217,7 @@ export function encodeReport(report: PeerReport): Fields<"PeerFrame"> {
       commonSettings,
       wallClockMs,
       version,
+      certificateExpiresAtMs: report.certificateExpiresAt,
       lowSpace: space === "low",
       locked: isLocked,
       checkpoints: checkpoints.map(({ index, digest }) => ({ index, digest: digestBytes(digest) })),
@@ -225,20 +228,25 @@ export function encodeReport(report: PeerReport): Fields<"PeerFrame"> {
 /** Throws `MalformedBytesError` for anything but a report. */
 export function decodeReport(report: Fields<"PeerReport">): PeerReport {
   const { lowSpace, locked, checkpoints, commonSettings } = report;
-  const told = checkpoints ?? [];
-  if (told.length > checkpointsMax) {
-    throw new MalformedBytesError("Cannot read a report: it has too many checkpoints");
-  }
   const wallClockMs = counterOf(report.wallClockMs, "a wall clock");
   const version = report.version?.slice(0, maxVersionLength) ?? "";
+  const certificateExpiresAt = counterOf(report.certificateExpiresAtMs, "an expiry");
   return {
+    ...(certificateExpiresAt > 0 && { certificateExpiresAt }),
     ...(wallClockMs > 0 && { wallClockMs }),
     ...(version !== "" && { version }),
     space: lowSpace === true ? "low" : "enough",
     isLocked: locked === true,
-    checkpoints: told.map(checkpointFrom),
+    checkpoints: checkpointsFrom(checkpoints ?? []),
     commonSettings: Uint8Array.from(commonSettings ?? []),
   };
+}
+
+function checkpointsFrom(reported: readonly Fields<"Checkpoint">[]): Checkpoint[] {
+  if (reported.length > checkpointsMax) {
+    throw new MalformedBytesError("Cannot read a report: it has too many checkpoints");
+  }
+  return reported.map(checkpointFrom);
 }
 
 function checkpointFrom({ index, digest }: Fields<"Checkpoint">): Checkpoint {

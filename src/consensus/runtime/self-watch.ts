@@ -55,6 +55,7 @@ export interface SelfWatchDeps {
   readonly onClockSkew: RegionClockDeps["onSkew"];
   /** This node is without the region's keys. */
   readonly isLocked: () => boolean;
+  readonly certificateExpiresAt?: WatchedNode["certificateExpiresAt"];
   /** This node leads, and is locked or low on space: somebody else had better lead. */
   readonly onBetterLeader: (isFit: (node: NodeId) => boolean) => void;
   readonly onSpace: (space: Space) => void;
@@ -84,6 +85,8 @@ export interface WatchedNode {
   readonly watch?: WatchSettings | undefined;
   /** Whether this node is without the region's keys: another leads better then. */
   readonly isLocked?: (() => boolean) | undefined;
+  /** The earliest expiry of this node's certificates, for its reports. */
+  readonly certificateExpiresAt?: (() => number) | undefined;
   /** The disk has become nearly full, or is no more. */
   readonly onSpace?: ((space: Space) => void) | undefined;
   /** Tells apart how nodes are configured where all of a region should be alike. */
@@ -129,6 +132,7 @@ export class SelfWatch {
       monotonicMs: () => clock.monotonicMs(),
       clock,
       onClockSkew: node.onClockSkew,
+      certificateExpiresAt: node.certificateExpiresAt,
       isLocked: () => isLocked?.() === true,
       onSpace: (space) => onSpace?.(space),
       commonSettings: new CommonSettings(node.commonSettings ?? new Uint8Array(), (other) =>
@@ -232,6 +236,7 @@ export class SelfWatch {
       commonSettings: this.#deps.commonSettings.own,
       wallClockMs: clock.now(),
       version: packageVersion(),
+      certificateExpiresAt: this.#deps.certificateExpiresAt?.(),
     });
     for (const peer of peers) {
       if (peer !== self) send(peer, frame, reportBytes);

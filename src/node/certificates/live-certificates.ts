@@ -219,3 +219,7 @@ function asInUse(
     },
   };
 }
+
+export function earliestExpiry(certificates: Pick<NodeCertificates, "states">): number {
+  return Math.min(...certificates.states().map(({ expiresAt }) => expiresAt));
+}

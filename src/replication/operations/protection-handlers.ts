@@ -82,11 +82,14 @@ const listProtection: Handler<"ListProtection"> = async (call) => {
 
 /** The findings name secrets, so it takes the right to list them too. */
 function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness"> {
-  return async (call, { to, maxLagSeconds }) => {
+  return async (call, { to, maxLagSeconds, cached }) => {
     await requireAllowedNow(call, "CheckReadiness", undefined);
     await requireAllowedNow(call, "ListSecrets", undefined);
     const { region } = call.parts.identity;
-    const readiness = await protection.assess(call, requireKnown(call, to), maxLagSeconds);
+    const known = requireKnown(call, to);
+    const isCached = cached === true && maxLagSeconds === undefined;
+    const recent = isCached ? protection.recentAssessment(to) : undefined;
+    const readiness = recent ?? (await protection.assess(call, known, maxLagSeconds));
     const findings = explained(readiness.findings, { from: region, to });
     return { ...readiness, region, to, ready: findings.length === 0, findings };
   };

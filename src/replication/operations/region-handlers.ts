@@ -61,7 +61,7 @@ export function regionHandlers(parts: RegionHandlerDeps): Handlers {
 }
 
 function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegions"> {
-  return async (call) => {
+  return async (call, { history }) => {
     await requireAllowedNow(call, "ListRegions", undefined);
     const { view } = call.parts.group;
     const regions = (await knownRegions(view)).map(async (known) => {
@@ -78,6 +78,7 @@ function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegion
           identityTrouble(view, known.region, remote),
         hasOrphans: remote?.hasOrphans,
         ...lag,
+        ...(history === true && { lagHistory: links.lagHistoryOf(known.region) }),
         behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
       };
     });

@@ -62,6 +62,20 @@ export class RegionProtection {
     return this.#targets.get(region)?.assessment?.readiness;
   }
 
+  /**
+   * The last assessment with its age, unless the background job should have replaced it by now,
+   * as after a time without leadership.
+   */
+  recentAssessment(region: string): (Readiness & { readonly ageSeconds: number }) | undefined {
+    const { group, clock } = this.#deps.service.services;
+    const last = this.#targets.get(region)?.assessment;
+    if (last === undefined) return undefined;
+    const { idleMs, perSecretMs } = assessmentInterval;
+    const ageMs = clock.monotonicMs() - last.atMs;
+    if (ageMs > 2 * (idleMs + perSecretMs * group.view.counters().secretCount)) return undefined;
+    return { ...last.readiness, ageSeconds: Math.floor(ageMs / 1_000) };
+  }
+
   /** Assesses now. With the default lag, the metrics and the other region get the result too. */
   async assess(
     call: OperationCall,

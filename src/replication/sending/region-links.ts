@@ -5,7 +5,8 @@ import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
 import { knownRegions, type RegionServiceParts } from "../known-regions.ts";
 import { isLinkError, type RegionWire } from "../region-wire.ts";
-import { retryFailedReplicas } from "./failed-replicas.ts";
+import { lagOf, retryFailedReplicas } from "./failed-replicas.ts";
+import { LagHistory, type LagSample } from "./lag-history.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { pushRound, type PushParts, type PushRound } from "./push-documents.ts";
 import { repairCopies, type Comparison } from "./repair-copies.ts";
@@ -50,6 +51,7 @@ interface Link {
   remote: LinkState["remote"];
   failures: number;
   readonly comparison: CopyComparison;
+  readonly history: LagHistory;
   goOnAfter: IndexPlace | undefined;
   /** When failed replicas are retried next, and the delay before that; absent: none has failed. */
   retry: { readonly atMs: number; readonly delayMs: number } | undefined;
@@ -84,6 +86,10 @@ export class RegionLinks {
   /** Why the last round failed. Unlike `stateOf`, without what a comparison has found. */
   errorOf(region: string): string | undefined {
     return this.#linkTo(region).trouble;
+  }
+
+  lagHistoryOf(region: string): readonly LagSample[] {
+    return this.#linkTo(region).history.samples();
   }
 
   onHeard(region: string): void {
@@ -173,6 +179,9 @@ export class RegionLinks {
     const options = { deadlineMs: clock.monotonicMs() + timeoutMs };
     const call = { parts: service.services, caller: service.caller(options) };
     await group.readBarrier(options);
+    if (link.history.isDue()) {
+      link.history.record(await lagOf(region, group.view), { failing: link.failures > 0 });
+    }
     const own = await ownLinkKeys(call, keyring);
     const parts: PushParts = { call, clusterId: service.clusterId, keys: own, wire };
     const round = await pushRound(parts, known, link.goOnAfter);
@@ -218,6 +227,7 @@ export class RegionLinks {
       remote: undefined,
       failures: 0,
       comparison: new CopyComparison(this.#parts),
+      history: new LagHistory(this.#parts.service.services.clock),
       goOnAfter: undefined,
       retry: undefined,
       underWay: undefined,

@@ -17,7 +17,12 @@ import { requireAllowedNow, type Handler, type OperationCall } from "../operatio
 const defaultLifetimeSeconds = 900;
 
 /** A member as the contract has it. */
-export function shownMember({ nodeId: id, standing, addresses, progress }: Member): ClusterMember {
+export function shownMember({
+  nodeId: id,
+  standing,
+  addresses,
+  progress,
+}: Member): Omit<ClusterMember, "certificateExpiresAt"> {
   return {
     nodeId: id,
     ...(addresses === undefined

@@ -1,19 +1,27 @@
-// Lists, describes, retries and abandons rotations. CheckRotation is in rotation/, with the
-// functions.
-import { refuseCall } from "../../contract/errors/errors.ts";
-import { epochMs } from "../../base/ids.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
+// Lists, describes, previews, retries and abandons rotations. CheckRotation is in rotation/, with
+// the functions.
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { epochMs, type EpochMs } from "../../base/ids.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import type { PastRotation } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
-import { failed, isOpen } from "../../secrets/rotation-progress.ts";
-import { nextRotationDate, rotationDueAt, unfinishedVersion } from "../../secrets/rotation.ts";
+import { failed, isOpen, lastValueAt } from "../../secrets/rotation-progress.ts";
+import { parseRotationRules } from "../../secrets/rotation-rules.ts";
+import { nextWindow } from "../../secrets/rotation-window.ts";
+import {
+  momentIn,
+  nextRotationDate,
+  rotationDueAt,
+  unfinishedVersion,
+} from "../../secrets/rotation.ts";
 import { pendingLabel, type SecretRecord, type VersionId } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { requireAllowedNow, type Handler } from "../operation-call.ts";
+import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { findOwnSecret, findSecret } from "../secrets/find-secret.ts";
 import { changeRotation } from "./change-rotation.ts";
+import { byDeadline, troubledRotations, type OverdueRotation } from "./rotation-counts.ts";
 import { withEndByHand } from "./rotation-history.ts";
 import { tryAgain } from "./rotation.ts";
 
@@ -23,19 +31,64 @@ const standardPageSize = 100;
 export const listRotations: Handler<"ListRotations"> = async (call, request) => {
   const { view } = call.parts.group;
   await requireAllowedNow(call, "ListRotations", undefined);
+  if (request.overdue === true) return listOverdue(call, request);
   const index = request.failed === true ? "rotation-failed" : "rotation";
   const listing = { operation: "ListRotations", query: index } as const;
   // Sealed by this very function, for this very index.
   const after = openPosition(call, listing, request.nextToken) as IndexPlace | undefined;
   const limit = request.maxResults ?? standardPageSize;
   const places = await view.indexed({ index, prefix: "", direction: "ascending", after, limit });
-  const rotations = places.flatMap(({ name }) => {
-    const secret = view.secret(name);
-    return secret?.rotation === undefined ? [] : [summaryOf(secret)];
-  });
+  const rotations = summariesOf(call, places);
   const last = places.length < limit ? undefined : places.at(-1);
   const goesOnAt = last && { term: last.term, order: last.order };
   return { rotations, nextToken: goesOnAt && sealPosition(call, listing, goesOnAt) };
+};
+
+async function listOverdue(
+  call: OperationCall,
+  { failed: isFailedOnly, maxResults = standardPageSize, nextToken }: RequestOf<"ListRotations">,
+): Promise<ResponseOf<"ListRotations">> {
+  const { group, clock } = call.parts;
+  const listing = { operation: "ListRotations", query: ["overdue", isFailedOnly] } as const;
+  const after = openPosition(call, listing, nextToken) as OverdueRotation | undefined;
+  const hasFailed = (name: string): boolean =>
+    group.view.secret(name, "once")?.rotation?.run?.state === "failed";
+  const rest = (await troubledRotations(group.view, clock.now())).overdue
+    .filter((each) => after === undefined || byDeadline(each, after) > 0)
+    .filter(({ name }) => isFailedOnly !== true || hasFailed(name));
+  const page = rest.slice(0, maxResults);
+  const hasMore = rest.length > page.length;
+  return {
+    rotations: summariesOf(call, page),
+    nextToken: hasMore ? sealPosition(call, listing, page.at(-1)) : undefined,
+  };
+}
+
+function summariesOf({ parts }: OperationCall, found: readonly { name: string }[]): Summary[] {
+  return found.flatMap(({ name }) => {
+    const secret = parts.group.view.secret(name);
+    return secret?.rotation === undefined ? [] : [summaryOf(secret, parts.clock.now())];
+  });
+}
+
+const previewedWindows = 5;
+
+/** Throws `rotation_rules_invalid`, as RotateSecret would. */
+export const previewRotation: Handler<"PreviewRotation"> = async (call, request) => {
+  const secret = await findSecret(call, "PreviewRotation", request.secretId);
+  const rules = parseRotationRules(request.rotationRules ?? secret.rotation?.rules ?? {});
+  if (!rules.ok) throw new RefusedError(rules.refusal);
+  const now = call.parts.clock.now();
+  const changedAt = request.rotateImmediately === true ? now : lastValueAt(secret);
+  const windows = [];
+  let window = nextWindow(rules.reply, { changedAt, now });
+  while (window !== undefined && windows.length < previewedWindows) {
+    const { opensAt, closesAt } = window;
+    windows.push({ startDate: opensAt, endDate: closesAt });
+    const rotatedAt = momentIn(window, secret.arn);
+    window = nextWindow(rules.reply, { changedAt: rotatedAt, now: rotatedAt });
+  }
+  return { windows };
 };
 
 /** Of a secret that was never rotated there is nothing to tell but its name. */
@@ -44,7 +97,7 @@ export const describeRotation: Handler<"DescribeRotation"> = async (call, { secr
   const { rotation } = secret;
   const history = readRecord(call.parts.group.view, recordTables.rotationHistory, secret.arn);
   return {
-    rotation: summaryOf(secret),
+    rotation: summaryOf(secret, call.parts.clock.now()),
     rotationLambdaArn: rotation?.functionArn,
     rotationRules: rotation?.rules,
     timelines: history && withEndByHand(history, rotation?.run).rotations.map(timelineOf),
@@ -53,21 +106,23 @@ export const describeRotation: Handler<"DescribeRotation"> = async (call, { secr
 
 type Summary = NonNullable<ResponseOf<"DescribeRotation">["rotation"]>;
 
-function summaryOf(secret: SecretRecord): Summary {
+function summaryOf(secret: SecretRecord, now: EpochMs): Summary {
   const { name, arn, rotation } = secret;
   const run = rotation?.run;
   return {
     name,
     arn,
     enabled: rotation?.isEnabled ?? false,
-    state: run?.state,
-    step: run?.step,
-    attempts: run?.attempt,
-    problem: run?.problem,
+    ...(run && { state: run.state, step: run.step, attempts: run.attempt, problem: run.problem }),
     dueDate: rotationDueAt(secret),
     nextRotationDate: rotation && nextRotationDate(rotation),
     lastRotatedDate: rotation?.rotatedAt,
+    ...(isOverdue(secret, now) && { overdue: true }),
   };
+}
+
+function isOverdue({ rotation }: SecretRecord, now: EpochMs): boolean {
+  return (rotation?.dueBy ?? now) < now;
 }
 
 type Timeline = NonNullable<ResponseOf<"DescribeRotation">["timelines"]>[number];

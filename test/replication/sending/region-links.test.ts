@@ -69,6 +69,29 @@ describe("the links of a region", () => {
     assert.ok(isCopied("db"));
   });
 
+  it("sample their lag every ten seconds, and keep an hour of it", async () => {
+    const after = async (ms: number) => {
+      fleet.clock.advance(ms);
+      await look();
+      return links
+        .lagHistoryOf(there)
+        .map(({ behindMs, pending, failing }) => [behindMs, pending, failing]);
+    };
+    fleet.network = () => Promise.reject(new RegionUnreachable("it is away"));
+    await look();
+    await createCopied("db");
+
+    assert.deepEqual(await after(9_000), [[0, 0, false]]);
+    assert.deepEqual(await after(1_000), [
+      [0, 0, false],
+      [10_000, 1, true],
+    ]);
+    assert.deepEqual(await after(3_595_000), [
+      [10_000, 1, true],
+      [3_605_000, 1, true],
+    ]);
+  });
+
   it("show an answer that cannot be read as their trouble, and ask again", async () => {
     await createCopied("db");
     fleet.network = () => Promise.resolve(Uint8Array.of(0xff));

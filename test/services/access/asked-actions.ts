@@ -33,6 +33,7 @@ const exceptions: Partial<Record<CallName, Row>> = {
   ListPurgedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   ListUnusedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   LintPolicy: ["holdfast:LintPolicy", "anybody"],
+  PreviewRotation: ["holdfast:DescribeRotation", "secret"],
   Status: ["holdfast:Status", "anybody"],
   TagKey: ["kms:TagResource", "nothing"],
   UntagKey: ["kms:UntagResource", "nothing"],

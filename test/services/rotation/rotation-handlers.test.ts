@@ -47,6 +47,36 @@ describe("the rotations of a region", () => {
     assert.deepEqual((await node.call("ListRotations", { failed: true })).rotations, []);
   });
 
+  it("are listed as overdue once their window has closed, the longest overdue first", async () => {
+    for (const [name, days] of [
+      ["a", 3],
+      ["b", 2],
+      ["c", 2],
+      ["d", 30],
+    ] as const) {
+      await node.call("CreateSecret", { name, clientRequestToken: token(20), secretString: "x" });
+      await rotate({ secretId: name, rotationRules: { automaticallyAfterDays: days } });
+      await node.call("AbandonRotation", { secretId: name });
+    }
+    assert.deepEqual((await node.call("ListRotations", { overdue: true })).rotations, []);
+    node.clock.advance(5 * 86_400_000);
+
+    const first = await node.call("ListRotations", { overdue: true, maxResults: 2 });
+    const second = await node.call("ListRotations", { overdue: true, nextToken: first.nextToken });
+
+    const names = [first, second].map(({ rotations }) => rotations?.map(({ name }) => name));
+    assert.deepEqual([names, second.nextToken], [[["b", "c"], ["a"]], undefined]);
+    const { rotations = [] } = await node.call("ListRotations", {});
+    assert.deepEqual(
+      rotations.map(({ overdue }) => overdue),
+      [true, true, true, undefined],
+    );
+    assert.deepEqual(
+      (await node.call("ListRotations", { overdue: true, failed: true })).rotations,
+      [],
+    );
+  });
+
   it("are described with what happened", async () => {
     const unrotated = await node.call("DescribeRotation", { secretId });
     assert.deepEqual([unrotated.rotation?.enabled, unrotated.timelines], [false, undefined]);
