@@ -8,3 +8,6 @@ export const pendingWindowDays = { standard: 30 } as const;
 
 /** As in IAM, except that names are case-sensitive. */
 export const entityNamePattern = "[\\w+=,.@-]{1,128}";
+
+/** Replication is asynchronous: a pending change that is younger than this is not a problem. */
+export const defaultMaxLagSeconds = 5;

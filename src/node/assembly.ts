@@ -8,7 +8,7 @@ import { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
 import { Dispatcher } from "../services/dispatch/dispatcher.ts";
-import { MemberQueries } from "../services/reports/member-queries.ts";
+import { MemberQueries, serveDecision } from "../services/reports/member-queries.ts";
 import { startUpkeep, type NodeUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-change.ts";
 import type { ServiceParts } from "../services/parts.ts";
@@ -229,7 +229,9 @@ function answerForwarded(
   if (isEnrollment(request)) return enrollNode(configuration, running.services, request);
   return isSealProposal(request)
     ? answerSealProposal(running.node, request)
-    : (running.queries.serve(request) ?? running.dispatcher.serveForwarded(request));
+    : (running.queries.serve(request) ??
+        serveDecision(running.services.access.decisions, request) ??
+        running.dispatcher.serveForwarded(request));
 }
 
 // The part of a node that rotates secrets while it leads, with what the log and the audit trail

@@ -98,7 +98,7 @@ export const policyCommands = [
   command("access explain", "explain why a request was denied", "us-east-1-n2/4f9c2a61b7d0e358")
     .argument("<decision>", "the decision ID in the error message")
     .call(async (client, decisionId: string, _options: object, self: Command) => {
-      // Only the node that made the decision has it.
+      // A node of 0.1.0 explains only its own decisions.
       const [nodeId = ""] = decisionId.split("/");
       const { members } = await client.clusterStatus();
       const address = members.find((member) => member.nodeId === nodeId)?.grpcAddress;

@@ -1,8 +1,8 @@
 // `holdfast region switchover`, `failover` and `failback`: they change secrets' primary region.
-import { setTimeout as pause } from "node:timers/promises";
 import { Option, type Command } from "commander";
 import { printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { defaultMoveWaitSeconds, moveScope, untilComplete } from "../../contract/region-moves.ts";
 import type {
   FailBackRequest,
   FailBackResponse,
@@ -32,7 +32,7 @@ const moveOptions = [
   ...planOptions,
   new Option("--wait <seconds>", "how long to wait for completion")
     .argParser(wholeNumber)
-    .default(300),
+    .default(defaultMoveWaitSeconds),
 ];
 
 export const failoverCommands = [
@@ -46,7 +46,7 @@ export const failoverCommands = [
     .call(async (client, flags: FailoverFlags) => {
       const { to } = flags;
       await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
-      const moved = await untilComplete(flags, (scope) => client.switchOver({ to, ...scope }));
+      const moved = await move(flags, (scope) => client.switchOver({ to, ...scope }));
       return moveOutput("SwitchOverResponse", flags, moved, movedText(flags, moved, to));
     }, regionTimeout),
 
@@ -81,7 +81,7 @@ export const failoverCommands = [
       const { to } = await client.failBack({ ...scopeOf(flags), dryRun: true });
       const back = to.join(", ");
       if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
-      const moved = await untilComplete(flags, (scope) => client.failBack(scope));
+      const moved = await move(flags, (scope) => client.failBack(scope));
       return moveOutput("FailBackResponse", flags, { ...moved, to }, movedText(flags, moved, back));
     }, regionTimeout),
 ];
@@ -91,7 +91,7 @@ async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<O
   const preview = await client.failOver({ from, ...scopeOf(flags), dryRun: true });
   printErr(`${reportText(preview)}${riskText(preview)}`);
   await confirm(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
-  const moved = await untilComplete(flags, (scope) => client.failOver({ from, ...scope }));
+  const moved = await move(flags, (scope) => client.failOver({ from, ...scope }));
   return moveOutput(
     "FailOverResponse",
     flags,
@@ -100,29 +100,17 @@ async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<O
   );
 }
 
-/** A name is sent as a prefix too: a release that knows only those must not move everything. */
-function scopeOf({ prefix, secret, dryRun }: MoveFlags): FailBackRequest {
-  return { prefix: secret ?? prefix, name: secret, dryRun };
+function scopeOf({ prefix, secret: name, dryRun }: MoveFlags): FailBackRequest {
+  return moveScope({ prefix, name, dryRun });
 }
 
 type Moved = SwitchOverResponse | FailOverResponse | FailBackResponse;
 
-/** Each call continues where the last one stopped. Lagging replicas get time to catch up. */
-async function untilComplete<Response extends Moved>(
+async function move<Response extends Moved>(
   flags: MoveFlags,
   send: (scope: FailBackRequest) => Promise<Response>,
 ): Promise<Response> {
-  const { dryRun, wait } = flags;
-  const end = performance.now() + wait * 1_000;
-  let secrets = 0;
-  for (;;) {
-    const response = await send(scopeOf(flags));
-    secrets += response.secrets ?? 0;
-    if (response.complete === true || dryRun === true || performance.now() > end) {
-      return { ...response, secrets };
-    }
-    await pause(200);
-  }
+  return untilComplete(() => send(scopeOf(flags)), flags.dryRun === true ? -1 : flags.wait);
 }
 
 function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {

@@ -124,11 +124,13 @@ export const accessErrors = {
       `A session with a session policy cannot change ${target}, because the permissions would ` +
       `outlive the session. Use credentials without a session policy${decisionNote(decision)}.`,
   ),
-  decision_unknown: error<{ decision: string }>(
+  decision_unknown: error<{ decision: string; isSilent?: boolean }>(
     noSuchEntity,
-    ({ decision }) =>
-      `This node has no record of the decision ${decision}. Send the request to the node named ` +
-      "at the start of the ID, which keeps only its recent decisions.",
+    ({ decision, isSilent }) =>
+      isSilent === true
+        ? `Cannot get the decision ${decision} from the node named at the start of the ID. Check that node.`
+        : `There is no record of the decision ${decision}. A node keeps only its recent denials, ` +
+          "until it restarts. Repeat the denied request to get a new ID.",
   ),
 
   /** Each problem is a complete message with its position. */

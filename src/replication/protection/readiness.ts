@@ -27,9 +27,6 @@ import type { OperationCall } from "../../services/operation-call.ts";
 import { principalIn } from "../../services/principal-codec.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 
-/** Replication is asynchronous: a change that is younger than this is not a finding. */
-export const defaultMaxLagSeconds = 5;
-
 export interface Readiness {
   /** Secrets whose primary region this is. */
   readonly secrets: number;

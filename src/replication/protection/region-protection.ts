@@ -1,6 +1,7 @@
 // The leader's background work for each other region: apply the protection rules, and keep an
 // assessment of readiness current for the metrics and for that region's failover. Both are driven
 // by the rounds of the region's link, so they run only where and when replication does.
+import { defaultMaxLagSeconds } from "../../contract/limits.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
@@ -8,12 +9,7 @@ import { requireKeyring } from "../../services/parts.ts";
 import { isLinkError } from "../region-wire.ts";
 import type { RegionLinksDeps } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";
-import {
-  assessReadiness,
-  defaultMaxLagSeconds,
-  reportFindings,
-  type Readiness,
-} from "./readiness.ts";
+import { assessReadiness, reportFindings, type Readiness } from "./readiness.ts";
 
 export interface RegionProtectionDeps extends Omit<RegionLinksDeps, "onRound"> {
   /** The last error of the link to a region. */

@@ -15,12 +15,19 @@ import { requireAccess } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { questionOf } from "../authorization/question.ts";
 import { standingOf } from "../authorization/known-principals.ts";
+import { memberIds, queryMember } from "../reports/member-queries.ts";
 import { supposedQuestions, type SupposedQuestion } from "./supposed-request.ts";
 
 export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisionId }) => {
   requireAllowed(call, "ExplainDecision", undefined);
-  const found = call.parts.access.decisions.find(decisionId);
-  if (found === undefined) throw refuseCall("decision_unknown", { decision: decisionId });
+  // A write is decided on the leader, and a browser or a load balancer cannot choose its node.
+  const node = memberIds(call).find((each) => decisionId.startsWith(`${each}/`));
+  const found =
+    call.parts.access.decisions.find(decisionId) ??
+    (node === undefined ? null : await queryMember(call, node, "FindDecision", decisionId));
+  if (found === null || typeof found === "string") {
+    throw refuseCall("decision_unknown", { decision: decisionId, isSilent: found !== null });
+  }
   return { decidedDate: found.decidedAt, reasons: found.reasons };
 };
 

@@ -7,8 +7,10 @@ import type { ForwardedAnswer, ReceivedRequest } from "../../consensus/raft-grou
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { CallBatch, CallCounts } from "../access-notes.ts";
 import type { OperationCall } from "../operation-call.ts";
+import type { Decisions, KeptDecision } from "../authorization/decisions.ts";
 
 interface Queries {
+  readonly FindDecision: { readonly query: string; readonly result: KeptDecision | null };
   readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };
   readonly PendingCalls: { readonly query: object; readonly result: readonly CallBatch[] };
 }
@@ -108,6 +110,16 @@ export class MemberQueries {
       this.#scans -= 1;
     }
   }
+}
+
+/** Nothing if the request is not for a decision. */
+export function serveDecision(
+  decisions: Decisions,
+  { operation, body }: ReceivedRequest,
+): Promise<ForwardedAnswer> | undefined {
+  if (operation !== "FindDecision") return undefined;
+  const id = JSON.parse(textOf(body) ?? "") as string;
+  return Promise.resolve(responseOf(decisions.find(id) ?? null));
 }
 
 function responseOf(result: unknown): ForwardedAnswer {
