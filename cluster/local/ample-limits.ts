@@ -15,7 +15,9 @@ export const ampleLimits: NonNullable<ConfigurationFile["limits"]> = {
 };
 
 /** What the nodes of a local fleet may be told besides what they have to know. */
-export type NodeSettings = Partial<Pick<ConfigurationFile, "limits" | "grpcServer" | "console">>;
+export type NodeSettings = Partial<
+  Pick<ConfigurationFile, "backup" | "limits" | "grpcServer" | "console">
+>;
 
 /** For the nodes of a fleet that is yet to be founded in this home. */
 export function giveAmpleLimits(home: string, more: NodeSettings = {}): void {

@@ -1,5 +1,8 @@
 // References rendered from the tables that the server itself runs on.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
+import { parse } from "yaml";
 import { globalKeyReaders } from "../../src/access/context-keys.ts";
 import { operatorNames } from "../../src/access/policy-condition.ts";
 import {
@@ -9,6 +12,7 @@ import {
   roleKeyReaders,
   secretTagReaders,
 } from "../../src/access/secret-actions.ts";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { NodeMetrics } from "../../src/observability/node-metrics.ts";
 import { backupFigures, type BackupStatusDeps } from "../../src/node/backups/scheduled-backups.ts";
 import { limitsSection } from "../../src/node/config/sections.ts";
@@ -75,6 +79,27 @@ export function metricReference(): string {
       return [code(`${name}${labels}`), type, help];
     });
   return table(["Metric", "Type", "Description"], rows);
+}
+
+interface AlertRule {
+  readonly alert: string;
+  readonly for?: string;
+  readonly labels: { readonly severity: string };
+  readonly annotations: { readonly summary: string; readonly runbook: string };
+}
+
+export function alertReference(): string {
+  const text = readFileSync(join(packageFolder(), "cluster/monitoring/alerts.yml"), "utf8");
+  const { groups } = parse(text) as { groups: { rules: AlertRule[] }[] };
+  const rows = groups
+    .flatMap(({ rules }) => rules)
+    .map(({ alert, for: after = "", labels, annotations: { summary, runbook } }) => {
+      const meaning = summary
+        .replaceAll(/\{\{ \$(?:labels\.)?(\w+) \}\}/g, "_$1_")
+        .replace("_value_", "_N_");
+      return [code(alert), labels.severity, after, meaning, runbook];
+    });
+  return table(["Alert", "Severity", "After", "Meaning", "What to do"], rows);
 }
 
 export function rateReference(): string {

@@ -5,6 +5,7 @@ import { configurationReference } from "./configuration.ts";
 import type { Sections } from "./pages.ts";
 import {
   actionReference,
+  alertReference,
   conditionKeyReference,
   errorReference,
   limitReference,
@@ -15,6 +16,7 @@ import {
 export const sections: Sections = {
   actions: actionReference,
   "agent-configuration": () => configurationReference(serviceSchema),
+  alerts: alertReference,
   commands: commandReference,
   "condition-keys": conditionKeyReference,
   configuration: configurationReference,

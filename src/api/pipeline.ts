@@ -171,6 +171,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   #principal: Principal | undefined;
   #credential: Credential | undefined;
   #claim: SignatureClaim | undefined;
+  /** When the call began, on the monotonic clock. */
+  #startMs: number | undefined;
   /** The last error that was reported. */
   #failure: { readonly error: unknown } | undefined;
 
@@ -304,7 +306,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   }
 
   async #run(operation: PublicOperationName, caller: Caller, draft: object): Promise<object> {
-    const { audit, handlers, metrics } = this.#deps;
+    const { audit, handlers, metrics, clock } = this.#deps;
+    this.#startMs = clock.monotonicMs();
     try {
       const record = audit.begin(operation, caller, draft);
       let response: object;
@@ -316,7 +319,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
         throw error;
       }
       await record.succeeded(response);
-      metrics.countRequest(operation, "ok");
+      metrics.countRequest(operation, "ok", this.#durationMs());
       return response;
     } catch (error) {
       wipeBinary(draft);
@@ -438,10 +441,15 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     return this.#failure !== undefined && this.#failure.error === error;
   }
 
+  #durationMs(): number | undefined {
+    return this.#startMs === undefined ? undefined : this.#deps.clock.monotonicMs() - this.#startMs;
+  }
+
   #count(error: unknown): void {
     const { metrics, clock } = this.#deps;
     const refusal = error instanceof RefusedError ? error.refusal : undefined;
-    metrics.countRequest(this.#operation ?? "unknown", refusal?.code ?? "internal_error");
+    const outcome = refusal?.code ?? "internal_error";
+    metrics.countRequest(this.#operation ?? "unknown", outcome, this.#durationMs());
     for (const limit of refusal === undefined ? [] : refusedLimits(refusal)) {
       metrics.countLimit(limit === "deadline" ? deadlineLimit(this.#head.deadline, clock) : limit);
     }

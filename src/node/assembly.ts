@@ -104,7 +104,7 @@ export async function startNode(
   const context: NodeContext = { configuration, log, clock, certificates, metrics, onFatal };
   const components = await startComponents(context);
   loadPendingUsage(context, components.services.callCounts);
-  addNodeFigures(metrics, { ...components, certificates, clock });
+  addNodeFigures(metrics, { ...components, certificates, clock, nodeId: configuration.nodeId });
   for (const figure of backupFigures({ ...context, ...components })) metrics.add(figure);
   const listeners = await openListeners({ ...context, ...components }, administrator);
   const webhooks = new WebhookDelivery({

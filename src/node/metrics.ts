@@ -10,7 +10,8 @@ import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import type { LinkFigures, NodeRegions } from "./open-regions.ts";
 
 export interface FiguredNode {
-  readonly node: Pick<RaftNode, "status" | "regionClock">;
+  readonly node: Pick<RaftNode, "status" | "regionClock" | "membership" | "peerReports">;
+  readonly nodeId: string;
   readonly keys: Pick<KeyringHolder, "status">;
   readonly audit: Pick<NodeAudit, "health">;
   readonly certificates: Pick<NodeCertificates, "states">;
@@ -36,7 +37,7 @@ export function addNodeFigures(
 
 const roles = ["leader", "follower", "candidate"] as const;
 
-function raftFigures({ node }: FiguredNode): readonly Figure[] {
+function raftFigures({ node, nodeId: self }: FiguredNode): readonly Figure[] {
   const roleNow = (): string => node.status().role.replace("pre_", "");
   return [
     gauge("holdfast_raft_role", "1 for the node's current Raft role.", {
@@ -57,6 +58,16 @@ function raftFigures({ node }: FiguredNode): readonly Figure[] {
       "The index of the last applied log entry.",
       () => node.status().applied,
     ),
+    gauge("holdfast_member_reachable", "Whether this node has recent contact with a member.", {
+      labels: ["member"],
+      read: () =>
+        node.membership
+          .members()
+          .members.map(({ nodeId: member }) => [
+            { member },
+            Number(member === self || node.peerReports().has(member)),
+          ]),
+    }),
     gauge("holdfast_clock_skew_seconds", "A member's clock minus the majority's time.", {
       labels: ["member"],
       read: () => [...node.regionClock.skews()].map(([member, ms]) => [{ member }, ms / 1_000]),

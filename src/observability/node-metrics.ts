@@ -31,10 +31,20 @@ const lagBuckets = [1, 2, 3, 5, 7.5, 10, 15, 20, 30, 50, 75, 100, 150, 250, 500,
   (ms) => ms / 1_000,
 );
 
+/** In milliseconds: from a cached read to a call that reaches its deadline. */
+const durationBuckets = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000, Infinity];
+
+interface OperationCounts {
+  readonly outcomes: Map<string, number>;
+  /** Not cumulative, so that a request increments only one. */
+  readonly buckets: Float64Array;
+  sumMs: number;
+}
+
 export class NodeMetrics {
   readonly #registry = new Registry();
-  /** By operation, then by outcome: the library would make a key of both for every request. */
-  readonly #requests = new Map<string, Map<string, number>>();
+  /** By operation. The library's metrics would build a key from the labels for every request. */
+  readonly #requests = new Map<string, OperationCounts>();
   readonly #limits: Counter;
   readonly #syncs: Histogram;
   readonly #lags: Histogram;
@@ -47,10 +57,19 @@ export class NodeMetrics {
       kind: "counter",
       labels: ["operation", "outcome"],
       read: () =>
-        [...this.#requests].flatMap(([operation, counts]) =>
-          Array.from(counts, ([outcome, count]): Sample => [{ operation, outcome }, count]),
+        [...this.#requests].flatMap(([operation, { outcomes }]) =>
+          Array.from(outcomes, ([outcome, count]): Sample => [{ operation, outcome }, count]),
         ),
     });
+    const durations = {
+      name: "holdfast_request_duration_seconds",
+      help: "The time from a call's authentication to its result, forwarding and audit included.",
+      type: "histogram",
+      labelNames: ["operation"],
+    };
+    // The registry needs only `get`, which its type does not say.
+    const collector = { ...durations, get: () => ({ ...durations, values: this.#durations() }) };
+    this.#registry.registerMetric(collector as unknown as Histogram);
     this.#limits = new Counter({
       name: "holdfast_limits_hit_total",
       help: "The number of times that each limit was hit.",
@@ -73,9 +92,37 @@ export class NodeMetrics {
     for (const limit of limitNames) this.#limits.inc({ limit }, 0);
   }
 
-  countRequest(operation: string, outcome: string): void {
-    const counts = this.#requests.get(operation) ?? new Map<string, number>();
-    this.#requests.set(operation, counts.set(outcome, (counts.get(outcome) ?? 0) + 1));
+  /** A stream has no duration, nor has a request that was rejected before it became a call. */
+  countRequest(operation: string, outcome: string, durationMs?: number): void {
+    let counts = this.#requests.get(operation);
+    if (counts === undefined) {
+      counts = { outcomes: new Map(), buckets: new Float64Array(durationBuckets.length), sumMs: 0 };
+      this.#requests.set(operation, counts);
+    }
+    counts.outcomes.set(outcome, (counts.outcomes.get(outcome) ?? 0) + 1);
+    if (durationMs === undefined) return;
+    let bucket = 0;
+    while (durationMs > (durationBuckets[bucket] ?? Infinity)) bucket += 1;
+    counts.buckets[bucket] = (counts.buckets[bucket] ?? 0) + 1;
+    counts.sumMs += durationMs;
+  }
+
+  #durations(): readonly object[] {
+    const sample = (suffix: string, labels: object, value: number): object => ({
+      metricName: `holdfast_request_duration_seconds_${suffix}`,
+      labels,
+      value,
+    });
+    return [...this.#requests].flatMap(([operation, { buckets, sumMs }]) => {
+      let count = 0;
+      const cumulative = durationBuckets.map((ms, at) => {
+        count += buckets[at] ?? 0;
+        return sample("bucket", { operation, le: ms === Infinity ? "+Inf" : ms / 1_000 }, count);
+      });
+      if (count === 0) return [];
+      const labels = { operation };
+      return [...cumulative, sample("sum", labels, sumMs / 1_000), sample("count", labels, count)];
+    });
   }
 
   readonly countLimit = (limit: LimitName): void => {

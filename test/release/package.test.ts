@@ -56,7 +56,7 @@ describe("the package, installed from its tarball", function () {
   });
 
   it("has the .proto files, the systemd unit and the manual", () => {
-    for (const folder of ["proto", "cluster/systemd", "docs"]) {
+    for (const folder of ["proto", "cluster/systemd", "cluster/monitoring", "docs"]) {
       const list = (root: string): unknown[] =>
         readdirSync(join(root, folder), { recursive: true }).sort();
       assert.deepEqual(list(installed.folder), list(packageFolder()));

@@ -62,7 +62,14 @@ function installedIn(project: string): InstalledPackage {
 
 function packedContentsDigest(): string {
   const hash = createHash("sha256").update(readFileSync(join(checkout, "package.json")));
-  for (const folder of ["dist/bundled", "dist/client", "proto", "docs", "cluster/systemd"]) {
+  for (const folder of [
+    "dist/bundled",
+    "dist/client",
+    "proto",
+    "docs",
+    "cluster/systemd",
+    "cluster/monitoring",
+  ]) {
     const entries = readdirSync(join(checkout, folder), { recursive: true, withFileTypes: true });
     for (const entry of entries.filter((each) => each.isFile())) {
       hash.update(entry.name).update(readFileSync(join(entry.parentPath, entry.name)));

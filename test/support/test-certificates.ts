@@ -15,14 +15,17 @@ const loopbackNames: readonly x509.JsonGeneralName[] = [
 ];
 
 /** Good for `localhost` and `127.0.0.1`, or for other names, from 2020 to 2050. */
-export async function loopbackCertificate(names = loopbackNames): Promise<TestCertificate> {
+export async function loopbackCertificate(
+  names = loopbackNames,
+  notAfter = new Date("2050-01-01T00:00:00Z"),
+): Promise<TestCertificate> {
   const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned(
     {
       name: "CN=localhost",
       notBefore: new Date("2020-01-01T00:00:00Z"),
-      notAfter: new Date("2050-01-01T00:00:00Z"),
+      notAfter,
       keys,
       signingAlgorithm: algorithm,
       extensions: [

@@ -56,6 +56,20 @@ async function ask(
 }
 
 describe("GET /metrics", () => {
+  it("has cumulative duration buckets, whose bounds are inclusive", async () => {
+    const metrics = new NodeMetrics();
+    for (const ms of [0.1, 1, 1.1, 60_000]) metrics.countRequest("GetSecretValue", "ok", ms);
+    metrics.countRequest("Watch", "ok");
+
+    const { text } = await metrics.page();
+
+    const buckets = [...text.matchAll(/duration_seconds_bucket.*le="(.*)"\} (\d+)/g)];
+    const counts = buckets.map(([, le, count]) => `${le} ${count}`);
+    assert.deepEqual(counts.slice(0, 3), ["0.0005 1", "0.001 2", "0.0025 3"]);
+    assert.deepEqual(counts.slice(12), ["10 3", "+Inf 4"]);
+    assert.match(text, /^# TYPE holdfast_request_duration_seconds histogram$/m);
+  });
+
   it("is answered to the machine itself, and to whoever shows a token", async () => {
     for (const local of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
       assert.equal((await ask(local)).status, 200);

@@ -70,6 +70,15 @@ describe("the metrics of a whole node", function () {
     assert.equal(value('holdfast_limits_hit_total{limit="page_size"}'), 1);
   });
 
+  it("has the duration of calls that succeed and of calls that fail", () => {
+    const series = (suffix: string, labels: string) =>
+      value(`holdfast_request_duration_seconds_${suffix}{operation=${labels}}`);
+    assert.equal(series("count", '"CreateSecret"'), 1);
+    assert.equal(series("bucket", '"CreateSecret",le="+Inf"'), 1);
+    assert.ok(series("sum", '"CreateSecret"') > 0);
+    assert.equal(series("count", '"ListSecrets"'), 1);
+  });
+
   it("tells of rotations, the audit trail and certificates", () => {
     for (const figure of ["due", "failed", "overdue", "oldest_overdue_seconds"]) {
       assert.equal(value(`holdfast_rotations_${figure}`), 0);

@@ -1,17 +1,20 @@
 // A webhook on three real nodes, created from the command line, while the leader is killed.
+// Starting a region costs more than these tests, so they run on that of monitoring.test.ts.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { after, before, describe, it } from "mocha";
+import { after, before, it } from "mocha";
+import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { loopbackCertificate } from "../support/test-certificates.ts";
 import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
-import { regionName, TestRegion, until } from "./test-region.ts";
+import { regionName, until, type TestRegion } from "./test-region.ts";
 
-describe("a webhook of a real region", function () {
-  this.timeout(120_000);
+/** Call it inside a `describe`. It leaves one node with a certificate that no client trusts. */
+export function webhookTests(regionOf: () => TestRegion): void {
   const path = "/path-is-a-credential";
   let region: TestRegion;
   let receiver: WebhookReceiver;
@@ -27,7 +30,7 @@ describe("a webhook of a real region", function () {
   }
 
   before(async () => {
-    [region, receiver] = await Promise.all([TestRegion.open(), WebhookReceiver.start()]);
+    [region, receiver] = [regionOf(), await WebhookReceiver.start()];
     const endpoints = region.nodes().map(({ grpc }) => grpc);
     const token = region.environment["HOLDFAST_TOKEN"] ?? "";
     client = new HoldfastClient({ endpoints, ca: region.ca, token });
@@ -37,22 +40,35 @@ describe("a webhook of a real region", function () {
     });
     const file = join(region.home, "url");
     writeFileSync(file, `${receiver.url}${path}\n`);
-    const printed = await holdfast("create", "hook", "--url-file", file, "--event", "secret.*");
+    const printed = await holdfast(
+      "create",
+      "hook",
+      "--url-file",
+      file,
+      "--event",
+      "secret.*",
+      "--event",
+      "certificate.expiring",
+    );
     writeFileSync(file, "");
     signingKey = /whsec_\S+/.exec(printed)?.[0] ?? "";
   });
 
   after(async () => {
     client[Symbol.dispose]();
-    await Promise.all([region[Symbol.asyncDispose](), receiver[Symbol.asyncDispose]()]);
+    await receiver[Symbol.asyncDispose]();
   });
 
   it("is delivered by the next leader, with the same ID, when the leader dies in an attempt", async () => {
-    await client.createSecret({ name: "db", secretString: "one" });
+    await client.createSecret({ name: "hooked", secretString: "one" });
     await receiver.next("secret.created");
     receiver.respond = () => "hang";
-    await client.putSecretValue({ secretId: "db", secretString: "two", versionStages: ["blue"] });
-    await client.putSecretValue({ secretId: "db", secretString: "three" });
+    await client.putSecretValue({
+      secretId: "hooked",
+      secretString: "two",
+      versionStages: ["blue"],
+    });
+    await client.putSecretValue({ secretId: "hooked", secretString: "three" });
     await until("the attempt has begun", () => receiver.attempts.length > 1);
     const interrupted = receiver.attempts[1];
 
@@ -78,6 +94,22 @@ describe("a webhook of a real region", function () {
     await assert.rejects(holdfast("test", "hook"), { code: 1, stdout: /HTTP 500/ });
   });
 
+  it("announces the expiring certificate of a follower", async () => {
+    receiver.respond = () => 200;
+    await region.fleet.waitReady({ part: { kind: "region", region: regionName } });
+    const leader = await region.fleet.waitLeader(regionName);
+    const follower = region.nodes().find(({ id }) => id !== leader.id)?.id ?? "";
+    const files = nodePlaces(region.home, regionName, follower).server;
+    const { cert, key } = await loopbackCertificate(undefined, new Date(Date.now() + 3_600_000));
+    writeFileSync(files.cert, cert);
+    writeFileSync(files.key, key);
+
+    await region.fleet.kill(follower, "SIGHUP");
+
+    const { detail = {} } = (await receiver.next("certificate.expiring", 60_000)).event;
+    assert.deepEqual([detail["nodeId"], detail["certificate"]], [follower, "server"]);
+  });
+
   it("leaves its URL and signing key in no log, audit record or data file", () => {
     const files = readdirSync(region.home, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
@@ -89,4 +121,4 @@ describe("a webhook of a real region", function () {
     );
     assert.ok(!files.some((text) => text.includes(path) || text.includes(signingKey)));
   });
-});
+}

@@ -1,0 +1,206 @@
+# Prometheus alert rules for Holdfast. Adjust the thresholds to your traffic and disks.
+# HoldfastNodeDown expects "holdfast" in the name of the scrape job.
+groups:
+  - name: holdfast-availability
+    rules:
+      - alert: HoldfastNodeDown
+        expr: up{job=~".*holdfast.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook: "Start the node and read its log. If it runs, check the scrape's token and CA."
+      - alert: HoldfastMemberUnreachable
+        expr: >-
+          holdfast_member_reachable == 0
+          and on (job, instance) holdfast_raft_role{role="leader"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader has no contact with member {{ $labels.member }}."
+          runbook: "Run `holdfast status`. Restart the member or repair its network; replace it if its disk is lost."
+      - alert: HoldfastMetricsAbsent
+        expr: absent(holdfast_raft_has_leader)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No Holdfast node reports metrics."
+          runbook: "Run `holdfast status`. If the region is up, check the scrape's targets, token and CA."
+      - alert: HoldfastNoLeader
+        expr: holdfast_raft_has_leader == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader, and serves no requests."
+          runbook: "Bring back a majority of the voters. If only this node is affected, check its peer port and certificate."
+      - alert: HoldfastFrequentElections
+        expr: changes(holdfast_raft_term[15m]) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has seen more than five elections in 15 minutes."
+          runbook: "Look for restarts, a slow disk, a saturated CPU or packet loss between the nodes."
+      - alert: HoldfastSealed
+        expr: holdfast_sealed == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is sealed."
+          runbook: "Run `holdfast unseal` on the node, or repair the key source that its log names."
+      - alert: HoldfastOnHold
+        expr: holdfast_on_hold == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "A recovered cluster is on hold, so it runs no rotations, backups or webhooks."
+          runbook: "Make sure that the original cluster is stopped, then run `holdfast cluster resume`."
+  - name: holdfast-requests
+    rules:
+      - alert: HoldfastServerErrors
+        expr: >-
+          sum by (job, instance) (rate(holdfast_requests_total{outcome=~"internal_error|no_leader|timed_out|outcome_unknown|overloaded|low_space|audit_unavailable|node_locked"}[5m]))
+          / sum by (job, instance) (rate(holdfast_requests_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Over 5% of the requests to {{ $labels.instance }} fail on the server."
+          runbook: "Group `holdfast_requests_total` by `outcome`, and run `holdfast doctor`."
+      - alert: HoldfastSlowReads
+        expr: >-
+          histogram_quantile(0.99,
+          sum by (job, instance, le) (rate(holdfast_request_duration_seconds_bucket{operation=~"GetSecretValue|DescribeSecret"}[5m]))) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 1% of the reads on {{ $labels.instance }} take longer than 250 ms."
+          runbook: "Check the node's event loop lag, the audit log's disk and the latency to the leader."
+      - alert: HoldfastSlowWrites
+        expr: >-
+          histogram_quantile(0.99,
+          sum by (job, instance, le) (rate(holdfast_request_duration_seconds_bucket{operation=~"CreateSecret|PutSecretValue|UpdateSecret"}[5m]))) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 1% of the writes on {{ $labels.instance }} take longer than 1 s."
+          runbook: "Check `holdfast_log_sync_seconds` on every voter, and the latency between them."
+      - alert: HoldfastLimitHit
+        expr: >-
+          sum by (job, limit) (rate(holdfast_limits_hit_total{limit=~".*_rate|connections|connections_per_address"}[5m])) > 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Clients keep hitting the limit {{ $labels.limit }}."
+          runbook: "Find the client in the audit log, and make it cache; or raise the limit."
+  - name: holdfast-nodes
+    rules:
+      - alert: HoldfastDiskLow
+        expr: holdfast_disk_low == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full, and writes are about to be rejected."
+          runbook: "Enlarge the volume, or lower `audit.keptMiB`. Delete nothing in the data directory."
+      - alert: HoldfastSlowDisk
+        expr: >-
+          histogram_quantile(0.99,
+          sum by (job, instance, le) (rate(holdfast_log_sync_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 1% of the disk syncs on {{ $labels.instance }} take longer than 500 ms."
+          runbook: "Move other workloads off the disk, or the data directory to a faster one."
+      - alert: HoldfastClockSkew
+        expr: abs(holdfast_clock_skew_seconds) > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.member }} is more than 10 s off."
+          runbook: "Repair that machine's time synchronization."
+      - alert: HoldfastAuditUnwritable
+        expr: holdfast_audit_writable == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log, so it returns no values."
+          runbook: "Free space in the audit directory, or repair its permissions. The node's log has the cause."
+      - alert: HoldfastAuditRecordsLost
+        expr: >-
+          increase(holdfast_audit_missed_total[15m])
+          + increase(holdfast_audit_dropped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has lost audit records, or its sink has dropped some."
+          runbook: "Check the audit directory and the sink. Records that only the sink dropped are still in the node's files."
+      - alert: HoldfastCertificateExpiring
+        expr: holdfast_certificate_expires_at_seconds - time() < 3 * 86400
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within three days."
+          runbook: "Replace its files; no restart is needed. If Holdfast manages it, the node's log says why renewal fails."
+  - name: holdfast-jobs
+    rules:
+      - alert: HoldfastRotationFailed
+        expr: holdfast_rotations_failed > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The latest rotation of {{ $value }} secrets failed."
+          runbook: "Run `holdfast rotation list --failed`, fix the cause that `rotation show` names, then `rotation retry`."
+      - alert: HoldfastRotationOverdue
+        expr: holdfast_rotations_overdue > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} rotations are overdue."
+          runbook: "Run `holdfast rotation list`, then `holdfast rotation check` on the overdue secrets."
+      - alert: HoldfastBackupFailing
+        expr: holdfast_backup_failing == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Scheduled backups fail."
+          runbook: "`holdfast status` has the cause. Check the destination's space and credentials."
+      - alert: HoldfastBackupTooOld
+        expr: holdfast_backup_age_seconds > 2 * holdfast_backup_interval_seconds
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "There is no verified backup from the last two intervals."
+          runbook: "Take one with `holdfast backup create`, then read the cause in `holdfast status`."
+      - alert: HoldfastWebhookFailing
+        expr: holdfast_webhooks_failing > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} webhooks cannot deliver."
+          runbook: "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one."
+      - alert: HoldfastWebhookEventsDropped
+        expr: increase(holdfast_webhook_events_total{outcome="dropped"}[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Webhook events were dropped."
+          runbook: "`holdfast webhook list` names the webhook. Repair its receiver, and let it read its secrets again."
+  - name: holdfast-regions
+    rules:
+      - alert: HoldfastRegionLagging
+        expr: holdfast_region_lag_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replication to {{ $labels.region }} is over a minute behind, so a failover would leave writes behind."
+          runbook: "Run `holdfast region status`, and check the connection between the region ports."
+      - alert: HoldfastReplicaFailed
+        expr: holdfast_region_failed_secrets > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} replicas in {{ $labels.region }} have failed."
+          runbook: "`holdfast region status` names the secrets, and `holdfast secret describe` the cause."
+      - alert: HoldfastRegionNotReady
+        expr: holdfast_region_ready == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A failover to {{ $labels.region }} would break something."
+          runbook: "Run `holdfast region readiness`. Silence this alert for a region that is not a failover target."
