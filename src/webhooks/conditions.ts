@@ -30,6 +30,8 @@ export interface Scan {
   readonly now: number;
   readonly clusterId: string;
   readonly signal: AbortSignal;
+  /** How many secrets it has read from the indexes so far. */
+  examined: number;
 }
 
 export async function findConditions(scan: Scan): Promise<readonly Condition[]> {
@@ -173,10 +175,11 @@ function expiryOf(until: number, now: number): Expiry | undefined {
 
 /** The secrets in an index that are neither deleted nor replicas, each with its term. */
 async function* ownSecrets(
-  { view, signal }: Scan,
+  scan: Scan,
   index: IndexName,
   prefix: string,
 ): AsyncGenerator<readonly [SecretRecord, string]> {
+  const { view, signal } = scan;
   let after: IndexedName | undefined;
   do {
     const range = { index, prefix, direction: "ascending", after, limit: pageSize } as const;
@@ -185,6 +188,7 @@ async function* ownSecrets(
       const secret = signal.aborted ? undefined : view.secret(name, "once");
       if (secret !== undefined && isOwn(secret)) yield [secret, term];
     }
+    scan.examined += page.length;
     after = page.at(-1);
     await nextTurn();
   } while (after !== undefined && !signal.aborted);

@@ -35,8 +35,8 @@ const usualPace: Pace = {
   scanMs: 10_000,
   retry: { firstMs: 1_000, mostMs: 300_000 },
 };
-/** A scan is followed by a pause of at least this many times its duration. */
-const scanRest = 50;
+/** The pause after a scan grows with its work, so that scans take a small share of a core. */
+const restMsPerSecret = 2;
 /** Short, because a node that is stopping waits for it. */
 const proposalTimeoutMs = 1_500;
 
@@ -136,18 +136,23 @@ export class WebhookDelivery {
   #startScan(): void {
     const { services, clusterId } = this.#deps;
     const { view } = services.group;
-    const startMs = performance.now();
+    const isDue = this.#scan === undefined && performance.now() >= this.#nextScanMs;
     // A partial index would make standing conditions seem over.
-    if (this.#scan !== undefined || startMs < this.#nextScanMs || !view.isIndexComplete()) return;
-    const scan = { view, clusterId, now: services.group.stateTime(), signal: this.#closed.signal };
+    if (!isDue || !view.isIndexComplete()) return;
+    const scan = {
+      view,
+      clusterId,
+      now: services.group.stateTime(),
+      signal: this.#closed.signal,
+      examined: 0,
+    };
     this.#nextScanMs = Infinity;
     const offered = findConditions(scan).then((conditions) => {
       for (const { sender } of this.#running.values()) sender.offer(conditions);
     });
     this.#scan = this.#guarded(offered).then(() => {
-      const endMs = performance.now();
-      const restMs = Math.max(this.#pace.scanMs, (endMs - startMs) * scanRest);
-      this.#nextScanMs = Math.min(this.#nextScanMs, endMs + restMs);
+      const restMs = Math.max(this.#pace.scanMs, scan.examined * restMsPerSecret);
+      this.#nextScanMs = Math.min(this.#nextScanMs, performance.now() + restMs);
       this.#scan = undefined;
     });
   }
