@@ -26,7 +26,7 @@ import {
 import { administratorCredentials } from "../api/auth/credentials.ts";
 import { addNodeFigures } from "./metrics.ts";
 import { handlersOf, servicesOn } from "./node-services.ts";
-import { nodeRegions, type NodeRegions } from "./open-regions.ts";
+import { nodeRegions, type NodeRegions, type RegionsDeps } from "./open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
 import { loadPendingUsage, savePendingUsage } from "./pending-usage.ts";
 import { openListeners } from "./listeners.ts";
@@ -48,6 +48,7 @@ export interface NodeContext {
   readonly certificates: NodeCertificates;
   readonly metrics: NodeMetrics;
   readonly onFatal: (error: unknown) => void;
+  readonly answerDiscovery?: RegionsDeps["answerDiscovery"];
 }
 
 /** A node's components, apart from its listeners. */
@@ -89,6 +90,7 @@ export async function startNode(
   configuration: Configuration,
   log: Log,
   onFatal: (error: unknown) => void,
+  answerDiscovery?: RegionsDeps["answerDiscovery"],
 ): Promise<RunningNode> {
   const clock = systemClock;
   checkKeyFiles(configuration);
@@ -102,7 +104,7 @@ export async function startNode(
   requirePeerIdentity(configuration, certificates.peer);
   const metrics = new NodeMetrics();
   const context: NodeContext = { configuration, log, clock, certificates, metrics, onFatal };
-  const components = await startComponents(context);
+  const components = await startComponents({ ...context, answerDiscovery });
   loadPendingUsage(context, components.services.callCounts);
   addNodeFigures(metrics, { ...components, certificates, clock, nodeId: configuration.nodeId });
   for (const figure of backupFigures({ ...context, ...components })) metrics.add(figure);

@@ -14,12 +14,12 @@ import { WatchService } from "../services/watch/watch-secrets.ts";
 import { ConsoleGateway } from "../transport/console/console-gateway.ts";
 import { listenGrpc } from "../transport/grpc/listen.ts";
 import { AwsGateway } from "../transport/https/aws-gateway.ts";
-import { listenHttps, unrouted } from "../transport/https/listen.ts";
-import { healthRoutes, metricsRoute } from "../transport/https/monitoring.ts";
+import { listenHttps, unrouted, type RouteHandler } from "../transport/https/listen.ts";
+import { healthRoutes, metricsRoute, voterRoute } from "../transport/https/monitoring.ts";
 import { parseAddress } from "./config/config.ts";
 import { watchLimits } from "./config/sections.ts";
 import type { Components, NodeContext } from "./assembly.ts";
-import { healthOf, statusOf } from "./node-status.ts";
+import { healthOf, isReadyVoter, statusOf } from "./node-status.ts";
 
 export interface Listeners {
   /** Lets calls in flight finish for `graceMs`. */
@@ -74,6 +74,7 @@ export async function openListeners(
       routes: new Map([
         ["POST /", new AwsGateway({ ...shared, hostNames }).handle],
         ["GET /metrics", metricsRoute({ ...shared, metrics })],
+        ["GET /readyz/voter", readyVoterRoute(deps)],
         ...healthRoutes(() => healthOf(deps)),
       ]),
       console: configuration.console.enabled
@@ -93,6 +94,13 @@ export async function openListeners(
       await Promise.all([grpc.close(graceMs), https.close(graceMs)]);
     },
   };
+}
+
+function readyVoterRoute(deps: NodeDeps): RouteHandler {
+  return voterRoute(
+    () => healthOf(deps),
+    () => isReadyVoter(deps.services, deps.configuration.nodeId),
+  );
 }
 
 function pipelineOf(

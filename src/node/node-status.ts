@@ -1,13 +1,14 @@
 // How a node stands, for whoever asks it: over gRPC, and for supervisors and load balancers.
-import { epochMs, logIndex, term } from "../base/ids.ts";
+import { epochMs, logIndex, term, type NodeId } from "../base/ids.ts";
 import { packageVersion } from "../base/package-folder.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import type { Member } from "../consensus/membership/region-membership.ts";
 import type { PeerReport } from "../consensus/peers/peer-codec.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
 import type { RotationCounts } from "../services/rotation/rotation-counts.ts";
 import { shownMember } from "../services/cluster/change-members.ts";
-import type { KeyringHolder } from "../services/parts.ts";
+import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
 import { holdOf } from "../services/recovery-hold.ts";
 import { digestBytes } from "../storage/codecs/state-digest.ts";
 import { backupStatusOf, type BackupStatusDeps } from "./backups/scheduled-backups.ts";
@@ -40,6 +41,22 @@ export function healthOf(deps: StandingDeps): NodeHealth {
     space: status.space,
     rotations: rotations.counts,
   };
+}
+
+/** Whether the node is an unsealed voter that has applied all that the region had committed. */
+export async function isReadyVoter(
+  { group, keys, clock }: ServiceParts,
+  self: NodeId,
+  withinMs = 1_000,
+): Promise<boolean> {
+  if (keys.keyring() === undefined) return false;
+  try {
+    await group.readBarrier({ deadlineMs: clock.monotonicMs() + withinMs });
+  } catch (error) {
+    if (error instanceof RefusedError) return false;
+    throw error;
+  }
+  return group.view.configuration().voters.has(self);
 }
 
 export function statusOf(deps: StandingDeps & BackupStatusDeps): StatusResponse {

@@ -10,7 +10,7 @@ import {
   ListenerAnnouncement,
   listenerHandlers,
 } from "../replication/receiving/announce-listener.ts";
-import { answerLink } from "../replication/receiving/answer-link.ts";
+import { answerLink, type LinkCallReceived } from "../replication/receiving/answer-link.ts";
 import { type RegionServiceParts, knownRegions } from "../replication/known-regions.ts";
 import { identityHandlers } from "../replication/operations/identity-handlers.ts";
 import { protectionHandlers } from "../replication/operations/protection-handlers.ts";
@@ -34,6 +34,10 @@ export interface RegionsDeps {
   readonly log: Log;
   readonly metrics: Pick<NodeMetrics, "countLimit">;
   readonly onFatal: (error: unknown) => void;
+  /** Set by `holdfast server auto`. Returns undefined for a call that is not its own. */
+  readonly answerDiscovery?:
+    | ((services: ServiceParts, received: LinkCallReceived) => Promise<Uint8Array> | undefined)
+    | undefined;
 }
 
 export interface LinkFigures extends RegionLag {
@@ -90,7 +94,8 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
         answer: (received) =>
           isEnrollmentCall(received)
             ? answerEnrollmentCall(services, received)
-            : answerLink({ ...service, onHeard }, received),
+            : (deps.answerDiscovery?.(services, received) ??
+              answerLink({ ...service, onHeard }, received)),
         onInternalError: (error) => {
           log.error("A request from another region failed with an internal error", { error });
         },

@@ -1,7 +1,9 @@
 // `holdfast cluster`: membership, leadership, and recovery after the loss of a quorum.
+import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { parseJoinToken } from "../../contract/join-token.ts";
+import type { HostAndBasePort } from "../../contract/local/launch-order.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import type {
@@ -20,7 +22,7 @@ import { runOffline } from "../local/subprocess.ts";
 import type { MemberSurvey, RegionSurvey } from "../../contract/local/region-health.ts";
 import { surveyRegion } from "./doctor-region.ts";
 import { statusCommand } from "./seal.ts";
-import { joinCommand } from "./server-flags.ts";
+import { hostAndBasePort, joinCommand } from "./server-flags.ts";
 
 interface ForceOptions {
   readonly dataDir: string;
@@ -143,6 +145,28 @@ export const commands = [
   )
     .addOptions(planOptions)
     .call(resume, { deadlineMs: 60_000 }),
+
+  command(
+    "cluster credentials",
+    "write the first user's admin.env and the CA of a region that server auto formed",
+    "localhost --cluster-secret-file cluster-secret --to holdfast-admin",
+  )
+    .argument("<host[:port]>", "any member, or a tunnel to its ports", hostAndBasePort)
+    .requiredOption("--cluster-secret-file <file>", "the members' secret; - is standard input")
+    .requiredOption("--to <dir>", "where to write admin.env and ca.pem")
+    .run(
+      (
+        member: HostAndBasePort,
+        { clusterSecretFile, to }: Record<"clusterSecretFile" | "to", string>,
+        self: Command,
+      ) =>
+        runOffline(self, {
+          kind: "fetch_credentials",
+          member,
+          clusterSecretFile,
+          directory: resolve(to),
+        }),
+    ),
 
   command(
     "cluster make-administrator",

@@ -1,5 +1,5 @@
-// The flags of `holdfast server dev`, `init`, `join` and `restore`. Each has an environment
-// variable, for containers and systemd: `--backup-to` is HOLDFAST_BACKUP_TO.
+// The flags of `holdfast server dev`, `init`, `join`, `restore` and `auto`. Each has an
+// environment variable, for containers and systemd: `--backup-to` is HOLDFAST_BACKUP_TO.
 import { isIPv6 } from "node:net";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
@@ -95,12 +95,42 @@ export function nodeFlags(): Option[] {
   ];
 }
 
+export function autoFlags(): Option[] {
+  return [
+    listFlag(
+      "--members <host[:port]>",
+      "the three or five members' advertised addresses, in the same order everywhere",
+      hostAndBasePort,
+    ).makeOptionMandatory(),
+    pathFlag(
+      "--cluster-secret-file <file>",
+      "the secret that the members share",
+    ).makeOptionMandatory(),
+    pathFlag("--settings <file>", "a JSON file with further configuration keys"),
+    flag(
+      "--bootstrap-until <time>",
+      "create no region after this time, even if every member is empty",
+    ).argParser(time),
+    flag("--restore-from <backup>", "if every member is empty, restore this backup").argParser(
+      location,
+    ),
+    flag("--stop-wait <seconds>", "how long SIGTERM may wait while the quorum needs this node")
+      .argParser(wholeNumber)
+      .default(0),
+  ];
+}
+
+function time(text: string): string {
+  if (/^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text))) return text;
+  throw new InvalidArgumentError("Expected a time such as 2027-01-31T12:00:00Z.");
+}
+
 /** A path is made absolute; a URL and `-` stay as they are. */
 export function location(text: string): string {
   return text === "-" || text.includes("://") ? text : resolve(text);
 }
 
-function hostAndBasePort(text: string): HostAndBasePort {
+export function hostAndBasePort(text: string): HostAndBasePort {
   if (isIPv6(text)) return { host: text, port: undefined };
   const [, ipv6, name, digits] =
     /^(?:\[([\da-f:.]+)\]|([a-z\d.-]{1,253}))(?::(\d{1,5}))?$/i.exec(text) ?? [];

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Option, type Command } from "commander";
 import { shellQuoted, shellWord } from "../../base/env-file.ts";
 import type {
+  AutoOrder,
   LaunchEvent,
   LaunchOrder,
   NodeFlags,
@@ -19,7 +20,15 @@ import { isStructured, printLine } from "../core/output.ts";
 import { askNode, requireNode } from "../local/operator-socket.ts";
 import { runServer } from "../local/subprocess.ts";
 import { nextSeal, proofsFor, type NextOptions } from "./seal.ts";
-import { advertiseFlag, flag, joinCommand, location, nodeFlags, pathFlag } from "./server-flags.ts";
+import {
+  advertiseFlag,
+  autoFlags,
+  flag,
+  joinCommand,
+  location,
+  nodeFlags,
+  pathFlag,
+} from "./server-flags.ts";
 
 type SealFlags = Pick<NextOptions, "shares" | "threshold" | "passphrase" | "passphraseFile"> & {
   readonly unsealFile?: string;
@@ -32,6 +41,11 @@ const dataDirHelp = "where the node keeps its data, keys, certificates and confi
 const requiredFlags = [
   pathFlag("--data-dir <dir>", dataDirHelp).makeOptionMandatory(),
   advertiseFlag().makeOptionMandatory(),
+];
+
+const regionFlags = [
+  flag("--region <name>", "the region's name, such as eu-west-1").makeOptionMandatory(),
+  flag("--account <id>", "the 12-digit account ID in ARNs; 000000000000 by default"),
 ];
 
 export const commands = [
@@ -56,8 +70,7 @@ export const commands = [
   )
     .addOptions([
       ...requiredFlags,
-      flag("--region <name>", "the region's name, such as eu-west-1").makeOptionMandatory(),
-      flag("--account <id>", "the 12-digit account ID in ARNs; 000000000000 by default"),
+      ...regionFlags,
       ...nodeFlags(),
       new Option("--passphrase", "seal with a passphrase, which is prompted for").conflicts(
         "shares",
@@ -87,6 +100,16 @@ export const commands = [
         flags,
         self,
       ),
+    ),
+
+  command(
+    "server auto",
+    "run one of a list of members that form and repair a region automatically",
+    "--data-dir /var/lib/holdfast --region eu-west-1 --advertise a --members a,b,c --cluster-secret-file secret",
+  )
+    .addOptions([...requiredFlags, ...regionFlags, ...autoFlags(), ...nodeFlags()])
+    .run((flags: Omit<AutoOrder, "kind"> & SealFlags, self: Command) =>
+      launch({ ...flags, kind: "auto", isUnsealedManually: isManual(flags) }, flags, self),
     ),
 
   command(
@@ -195,13 +218,18 @@ function readyText(ready: ReadyEvent, order: ManagedOrder, output: "terminal" | 
   ];
   if (order.kind === "dev") paragraphs.push(thingsToTry(source));
   else if (bootstrap !== undefined) {
-    paragraphs.push(`To act as the user "${bootstrap.user}", who may do everything:\n  ${source}`);
-    paragraphs.push(joinInstructions(bootstrap.joinTokens, order, output));
+    const how = order.kind === "auto" ? credentialsCommand : source;
+    paragraphs.push(`To act as the user "${bootstrap.user}", who may do everything:\n  ${how}`);
+    if (order.kind !== "auto") {
+      paragraphs.push(joinInstructions(bootstrap.joinTokens, order, output));
+    }
     if (keyBesideData !== undefined) paragraphs.push(keyWarning(keyBesideData));
-    if (order.kind === "restore") paragraphs.push(restoreNote);
+    if ("file" in order || "restoreFrom" in order) paragraphs.push(restoreNote);
   }
   return `\n${paragraphs.join("\n\n")}\n\n`;
 }
+
+const credentialsCommand = "holdfast cluster credentials HOST --cluster-secret-file FILE --to DIR";
 
 function thingsToTry(source: string): string {
   return `In another terminal, load the credentials:

@@ -90,13 +90,12 @@ export async function runServer(
 ): Promise<void> {
   // SIGUSR1 would open this process's inspector.
   process.on("SIGUSR1", () => undefined);
-  const config = order.kind === "run" ? order.config : join(order.dataDir, "config.json");
   const child = spawn(
     process.execPath,
     [...nodeOptions, compiledProgram("server/main"), "--launched"],
     {
       stdio: ["inherit", "inherit", "inherit", "ipc"],
-      env: nodeEnvironment(config),
+      env: nodeEnvironment(settingsFileOf(order)),
     },
   );
   for (const signal of forwarded) process.on(signal, () => child.kill(signal));
@@ -116,6 +115,11 @@ export async function runServer(
   });
   if (failure !== undefined) throw failure;
   if (exitCode !== 0) throw new SilentExit(exitCode);
+}
+
+function settingsFileOf(order: LaunchOrder): string {
+  if (order.kind === "auto") return order.settings ?? "";
+  return order.kind === "run" ? order.config : join(order.dataDir, "config.json");
 }
 
 /**

@@ -8,7 +8,7 @@ export interface HostAndBasePort {
 
 export const defaultBasePort = 7400;
 
-/** The flags that `dev`, `init`, `join` and `restore` share. Paths are absolute. */
+/** The flags that `dev`, `init`, `join`, `restore` and `auto` share. Paths are absolute. */
 export interface NodeFlags {
   readonly dataDir: string;
   readonly advertise?: HostAndBasePort | undefined;
@@ -49,7 +49,26 @@ export interface RestoreOrder extends NodeFlags {
   readonly unsealFile?: string | undefined;
 }
 
+export interface AutoOrder extends NodeFlags {
+  readonly kind: "auto";
+  readonly region: string;
+  readonly account?: string | undefined;
+  readonly isUnsealedManually: boolean;
+  /** The same list on every member. Only the first may found the region. */
+  readonly members: readonly HostAndBasePort[];
+  readonly clusterSecretFile: string;
+  /** A JSON file with further configuration keys. */
+  readonly settings?: string | undefined;
+  /** ISO 8601. No region is founded or restored after it. */
+  readonly bootstrapUntil?: string | undefined;
+  /** A backup to restore instead of founding an empty region. */
+  readonly restoreFrom?: string | undefined;
+  /** In seconds. */
+  readonly stopWait: number;
+}
+
 export type LaunchOrder =
+  | AutoOrder
   | InitOrder
   | JoinOrder
   | RestoreOrder

@@ -2,8 +2,10 @@
 // as JSON in one argument: the command line knows nothing of how data is kept, and that program
 // nothing of how commands are typed.
 import type { AuditFilter } from "../audit-search.ts";
+import type { HostAndBasePort } from "./launch-order.ts";
 
 export type OfflineOrder =
+  | FetchCredentialsOrder
   | VerifyBackupOrder
   | RestoreBackupOrder
   | ListBackupOrder
@@ -15,6 +17,15 @@ export type OfflineOrder =
   | SearchAuditOrder
   | FollowAuditOrder
   | LintPolicyOrder;
+
+export interface FetchCredentialsOrder {
+  readonly kind: "fetch_credentials";
+  readonly member: HostAndBasePort;
+  /** `-` is standard input. */
+  readonly clusterSecretFile: string;
+  /** Absolute, because admin.env names the CA file in it. */
+  readonly directory: string;
+}
 
 export interface LintPolicyOrder {
   readonly kind: "lint_policy";

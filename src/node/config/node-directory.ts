@@ -140,10 +140,10 @@ export function hostNamesOf(
   return [...new Set([hostOf(advertise) ?? "", ...hostName, ...local, ...kept])];
 }
 
-function addressesAt({
+export function addressesAt({
   host,
   port = defaultBasePort,
-}: HostAndBasePort): ConfigurationFile["listen"] {
+}: HostAndBasePort): Readonly<Record<keyof ConfigurationFile["listen"], string>> {
   const at = (offset: number): string => `${isIPv6(host) ? `[${host}]` : host}:${port + offset}`;
   return { grpc: at(0), https: at(1), peer: at(2), region: at(3) };
 }

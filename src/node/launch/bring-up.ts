@@ -1,6 +1,6 @@
 // What `holdfast server` does once its node runs: waits until it serves, finishes a bootstrap, and
 // reports each stage to the command line.
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { RefusedError } from "../../contract/errors/errors.ts";
@@ -56,6 +56,8 @@ export async function bringUp(launch: Launch): Promise<void> {
   const bootstrap = existsSync(directory.pendingAdminEnv)
     ? await finishBootstrap(launch)
     : undefined;
+  // These can be derived from the cluster secret, so the volume need not hold them.
+  if (order.kind === "auto") rmSync(directory.pendingAdminEnv, { force: true });
   writeAdminEnv(directory, configuration, order.tlsCa);
   const keyFiles = unseal.flatMap((source) => (source.kind === "key_file" ? source.file : []));
   const keyBesideData = keyFiles.find((file) => dirname(file) === directory.root);
@@ -83,7 +85,7 @@ async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]>
   const { region: address = "" } = configuration.advertise ?? configuration.listen;
   await until(async () => (await ownAddresses(services.group.view)).includes(address));
   const joinTokens: string[] = [];
-  if (order.kind === "dev") return { user, joinTokens };
+  if (order.kind === "dev" || order.kind === "auto") return { user, joinTokens };
   while (joinTokens.length < 2) {
     const { token } = await retried(() => invite(call(), { lifetimeSeconds: joinTokenSeconds }));
     joinTokens.push(token);

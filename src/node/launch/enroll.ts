@@ -1,21 +1,16 @@
 // The joining node's side of enrollment (certificates/enrollment.ts). The token is sent only over a
 // connection that the CA named in the token has verified.
 import { ConfigurationError } from "../../base/configuration-error.ts";
-import { request, type RequestOptions } from "node:https";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Refusal } from "../../contract/errors/errors.ts";
-import { hostAndPort } from "../../base/host-and-port.ts";
 import type { JoinToken } from "../../contract/join-token.ts";
 import { namedAuthorities } from "../../consensus/membership/join-admission.ts";
-import { peerServerName } from "../../consensus/peers/peer-identity.ts";
 import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts";
+import { post, RejectedCall, trustingNodesOf } from "../discovery/region-port.ts";
 import { TemporaryFailure } from "../exit.ts";
 import { replacementSteps } from "./preflight.ts";
 
 const retryForMs = 15_000;
 const retryAfterMs = 500;
-const requestMs = 7_000;
-const maxResponseBytes = 1_048_576;
 
 const otherRegion = "it belongs to another region";
 const newToken = 'get a new one with "holdfast cluster add"';
@@ -40,12 +35,12 @@ export async function enroll(
   for (;;) {
     const failures: Error[] = [];
     for (const address of addresses) {
-      const enrolled = await enrollAt(address, { ...details, credential }).catch(
-        (error: unknown) => {
+      const enrolled = await enrollAt(address, { ...details, credential })
+        .catch(rethrowExplained)
+        .catch((error: unknown) => {
           if (error instanceof ConfigurationError) throw error;
           failures.push(error as Error);
-        },
-      );
+        });
       if (enrolled !== undefined) return enrolled;
     }
     // One address may have passed to another region while the others are still right.
@@ -74,52 +69,15 @@ async function enrollAt(
   const offered = await post(address, { path: "/authority", rejectUnauthorized: false }, "");
   const ca = namedAuthorities(enrollment.credential, offered);
   if (ca === undefined) throw new Error(otherRegion);
-  const trust: RequestOptions = {
-    ca,
-    checkServerIdentity: (_host, { subjectaltname }) =>
-      subjectaltname?.startsWith("URI:spiffe://holdfast/") === true
-        ? undefined
-        : new Error("its certificate is not a node's"),
-  };
-  const response = await post(address, { path: "/enroll", ...trust }, JSON.stringify(enrollment));
+  const options = { path: "/enroll", ...trustingNodesOf(ca) };
+  const response = await post(address, options, JSON.stringify(enrollment));
   const enrolled = JSON.parse(response) as Enrolled;
   return { ...enrolled, ca };
 }
 
-function post(address: string, options: RequestOptions, body: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const sent = request({
-      ...hostAndPort(address),
-      ...options,
-      method: "POST",
-      servername: peerServerName,
-      agent: false,
-      signal: AbortSignal.timeout(requestMs),
-    });
-    sent.on("error", reject).on("response", (response) => {
-      let text = "";
-      response.setEncoding("utf8").on("error", reject);
-      response.on("data", (chunk: string) => {
-        text += chunk;
-        if (text.length > maxResponseBytes) sent.destroy(new Error("the response is too long"));
-      });
-      response.on("end", () => {
-        if (response.statusCode === 200) resolve(text);
-        else reject(failureOf(response.statusCode ?? 0, text));
-      });
-    });
-    sent.end(body);
-  });
-}
-
-function failureOf(status: number, body: string): Error {
-  try {
-    const { code, facts } = JSON.parse(body) as Refusal;
-    const rejection = code === "join_token_refused" ? rejections[facts.reason] : undefined;
-    if (rejection !== undefined) return new ConfigurationError(rejection);
-    if (/^\w{1,64}$/.test(code)) return new Error(`HTTP ${status}, ${code}`);
-  } catch {
-    // Not a node's response: the status is all there is to report.
-  }
-  return new Error(`HTTP ${status}`);
+function rethrowExplained(error: unknown): never {
+  const refusal = error instanceof RejectedCall ? error.refusal : undefined;
+  const rejection =
+    refusal?.code === "join_token_refused" ? rejections[refusal.facts.reason] : undefined;
+  throw rejection === undefined ? error : new ConfigurationError(rejection);
 }

@@ -4,22 +4,27 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { systemEntropy } from "../../base/entropy.ts";
 import { renderEnvFile, variablesIn } from "../../base/env-file.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
+import type { LaunchOrder } from "../../contract/local/launch-order.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
 import { takeUp } from "../../services/access/first-start.ts";
 import { neverImplied } from "../../services/authorization/known-principals.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
+import { connectionVariables, credentialVariables, trustVariables } from "../config/admin-env.ts";
 import type { Configuration } from "../config/config.ts";
 import type { NodeDirectory } from "../config/node-directory.ts";
+import { readClusterSecret } from "../discovery/protocol.ts";
 
 /** On disk before the region has them, so that a crash in between loses nothing. */
-export function createPendingCredentials({ pendingAdminEnv }: NodeDirectory): void {
-  const { accessKeyId, secretAccessKey } = mintAccessKey(systemEntropy);
-  const credentials = {
-    HOLDFAST_TOKEN: mintToken(systemEntropy).token,
-    AWS_ACCESS_KEY_ID: accessKeyId,
-    AWS_SECRET_ACCESS_KEY: secretAccessKey,
-  };
-  writeDurableFile(pendingAdminEnv, renderEnvFile(credentials), "owner");
+export function createPendingCredentials(
+  { pendingAdminEnv }: NodeDirectory,
+  order: LaunchOrder,
+  clusterId: string,
+): void {
+  const credentials =
+    order.kind === "auto"
+      ? readClusterSecret(order.clusterSecretFile).firstCredentials(clusterId)
+      : { token: mintToken(systemEntropy).token, ...mintAccessKey(systemEntropy) };
+  writeDurableFile(pendingAdminEnv, renderEnvFile(credentialVariables(credentials)), "owner");
 }
 
 /** Creates the user with the pending credentials, once, and returns its name. Needs the leader. */
@@ -77,17 +82,11 @@ export function writeAdminEnv(
   const stored = variablesIn(before);
   // With the operator's own certificate and no --tls-ca, clients use the system's trust store.
   const caFile = tls.server.managed === true ? ca : operatorsCa;
-  const trust = ["HOLDFAST_CA_FILE", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"];
+  const kept = Object.entries(stored).filter(([name]) => !trustVariables.includes(name));
   const text = renderEnvFile({
     HOLDFAST_OTHER_REGIONS: "",
-    ...Object.fromEntries(Object.entries(stored).filter(([name]) => !trust.includes(name))),
-    HOLDFAST_ENDPOINT: advertise.grpc,
-    HOLDFAST_REGION: region,
-    AWS_ENDPOINT_URL_SECRETS_MANAGER: `https://${advertise.https}`,
-    AWS_ENDPOINT_URL_STS: `https://${advertise.https}`,
-    AWS_REGION: region,
-    AWS_DEFAULT_REGION: region,
-    ...(caFile !== undefined && Object.fromEntries(trust.map((name) => [name, caFile]))),
+    ...Object.fromEntries(kept),
+    ...connectionVariables(region, advertise, caFile),
   });
   const isCurrent =
     stored["AWS_ENDPOINT_URL_STS"] === `https://${advertise.https}` &&

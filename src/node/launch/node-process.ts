@@ -9,6 +9,7 @@ import { createLog, type Log } from "../../observability/log.ts";
 import { startNode, type RunningNode } from "../assembly.ts";
 import { loadConfiguration, type Configuration } from "../config/config.ts";
 import { exitCodeFor } from "../exit.ts";
+import { AutoMember } from "./auto-member.ts";
 import { bringUp } from "./bring-up.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
 import { requireFreePorts, requireKnownAuthorities, requireSafeSettings } from "./preflight.ts";
@@ -60,15 +61,25 @@ function configured(path: string): { readonly configuration: Configuration; read
   return { configuration, log: createLog(logLevel, { nodeId, region }) };
 }
 
-async function run(configuration: Configuration, log: Log): Promise<RunningNode> {
+/** A node that has not started has nothing to close, and every step of a start can be repeated. */
+function exitNow(): never {
+  process.exit(0);
+}
+
+async function run(
+  configuration: Configuration,
+  log: Log,
+  member?: AutoMember,
+): Promise<RunningNode> {
   process.on("uncaughtException", endWith);
   process.on("unhandledRejection", endWith);
-  const node = await startNode(configuration, log, endWith);
+  const node = await startNode(configuration, log, endWith, member?.answer.bind(member));
   nodeLog = log;
   let isStopping = false;
   const stop = (): void => {
     if (isStopping) return;
     isStopping = true;
+    member?.close();
     log.notice("The node is stopping");
     setTimeout(() => {
       log.warn("Shutdown timed out: the node is exiting with work in progress");
@@ -76,7 +87,11 @@ async function run(configuration: Configuration, log: Log): Promise<RunningNode>
     }, stopWithinMs);
     node.close(graceMs).then(() => process.exit(0), endWith);
   };
-  process.on("SIGTERM", stop);
+  process.on("SIGTERM", () => {
+    if (member === undefined) stop();
+    else member.waitUntilSpared(node.services).then(stop, stop);
+  });
+  process.off("SIGTERM", exitNow);
   process.on("SIGINT", stop);
   process.on("SIGHUP", () => {
     log.notice("Reloading certificates");
@@ -99,11 +114,15 @@ async function launch(): Promise<void> {
     return;
   }
   const directory = nodeDirectory(order.dataDir);
+  if (order.kind === "auto") process.on("SIGTERM", exitNow);
   await prepareDirectory(order, directory, (message) => {
     report({ kind: "notice", message });
   });
   const { configuration, log } = configured(directory.config);
-  await bringUp({ order, directory, configuration, node: await run(configuration, log), report });
+  const member = order.kind === "auto" ? new AutoMember(order, configuration, log) : undefined;
+  const node = await run(configuration, log, member);
+  member?.replaceLostMembers(node.services).catch(endWith);
+  await bringUp({ order, directory, configuration, node, report });
 }
 
 try {

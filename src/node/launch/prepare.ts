@@ -1,13 +1,18 @@
-// Prepares a node's directory for `holdfast server dev`, `init`, `join` and `restore`. The same
-// command runs at every restart, and after a crash at any point, so each step first looks at what
-// the directory holds. Only a directory without data ever founds or joins a region.
+// Prepares a node's directory for `holdfast server dev`, `init`, `join`, `restore` and `auto`. The
+// same command runs at every restart, and after a crash at any point, so each step first looks at
+// what the directory holds. Only a directory without data ever founds or joins a region.
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import { clusterId, nodeId } from "../../base/ids.ts";
 import { numberedNodeId, parseJoinToken, type JoinToken } from "../../contract/join-token.ts";
-import type { InitOrder, JoinOrder, RestoreOrder } from "../../contract/local/launch-order.ts";
+import type {
+  AutoOrder,
+  InitOrder,
+  JoinOrder,
+  RestoreOrder,
+} from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { tokenDigest, namedAuthorities } from "../../consensus/membership/join-admission.ts";
 import type { SigningRequest } from "../../crypto/certificate-authority.ts";
@@ -18,6 +23,7 @@ import { holdsData } from "../../storage/floor-file.ts";
 import type { Enrolled } from "../certificates/enrollment.ts";
 import { certificateProfiles, writeCertificate } from "../certificates/managed-certificates.ts";
 import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";
+import { autoConfiguration, awaitFirstStep, requireValidMembers } from "./auto-start.ts";
 import { enroll } from "./enroll.ts";
 import { createPendingCredentials } from "./first-user.ts";
 import {
@@ -37,10 +43,9 @@ import {
   requireStopped,
   requireWritable,
 } from "./preflight.ts";
-import type { CheckedBackup } from "../offline/backup-facts.ts";
-import { OfflineRefusal } from "../offline/report.ts";
+import { restoredFrom, restoreInto } from "./restore-into.ts";
 
-export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder;
+export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder | AutoOrder;
 
 const foundWithinMs = 3_600_000;
 
@@ -59,6 +64,7 @@ export async function prepareDirectory(
   directory: NodeDirectory,
   onNotice: (message: string) => void,
 ): Promise<void> {
+  if (order.kind === "auto") requireValidMembers(order);
   requireWritable(directory);
   const stored = storedConfiguration(directory);
   const hasData = holdsData(directory.store);
@@ -68,13 +74,17 @@ export async function prepareDirectory(
   const warning = await requireFreePorts(addressesOf(order, stored).listen, "--listen HOST:PORT");
   if (warning !== undefined) onNotice(warning);
 
-  const file =
-    stored !== undefined && hasData
-      ? withFlags(stored, order)
-      : await firstStart(order, directory, stored);
+  const file = configured(
+    stored !== undefined && hasData ? stored : await firstStart(order, directory, stored, onNotice),
+    order,
+  );
   storeConfiguration(directory, file);
   if (file.start?.kind === "found" && !hasData) createKeyFile(directory, file);
   await ensureCertificates(directory, file);
+}
+
+function configured(file: ConfigurationFile, order: ManagedOrder): ConfigurationFile {
+  return order.kind === "auto" ? autoConfiguration(file, order) : withFlags(file, order);
 }
 
 function requireUsable(
@@ -153,16 +163,33 @@ async function firstStart(
   order: ManagedOrder,
   directory: NodeDirectory,
   stored: ConfigurationFile | undefined,
+  onNotice: (message: string) => void,
 ): Promise<ConfigurationFile> {
   // Flags that the schema rejects must not cost a join token or a restore.
   const example = newConfiguration({ ...defaults, clusterId: "new", nodeId: "new" });
-  checkConfiguration("The flags", withFlags(example, order));
+  checkConfiguration("The flags", configured(example, order));
+  if (order.kind === "auto") {
+    const { region, account = defaults.account, restoreFrom } = order;
+    checkConfiguration("The flags", withFlags({ ...example, region, account }, order));
+    const token = await awaitFirstStep(order, onNotice);
+    // An earlier attempt to found may have been interrupted.
+    for (const path of [directory.pendingAdminEnv, directory.restoredFrom]) {
+      rmSync(path, { force: true });
+    }
+    if (token !== undefined) return joining({ ...order, kind: "join", token }, directory, stored);
+    if (restoreFrom !== undefined) {
+      return restoreInto({ ...order, file: restoreFrom }, directory, stored);
+    }
+  }
   if (order.kind === "join") return joining(order, directory, stored);
   if (order.kind === "restore") return restoreInto(order, directory, stored);
   return founding(order, directory);
 }
 
-async function founding(order: InitOrder, directory: NodeDirectory): Promise<ConfigurationFile> {
+async function founding(
+  order: InitOrder | AutoOrder,
+  directory: NodeDirectory,
+): Promise<ConfigurationFile> {
   const { region = defaults.region, account = defaults.account } = order;
   const file = withFlags(
     newConfiguration({
@@ -178,7 +205,7 @@ async function founding(order: InitOrder, directory: NodeDirectory): Promise<Con
   );
   checkConfiguration("The flags", file);
   if (order.kind === "init") await requireNoRegionAt(file.listen.peer, directory);
-  createPendingCredentials(directory);
+  createPendingCredentials(directory, order, file.clusterId);
   return file;
 }
 
@@ -298,70 +325,4 @@ async function ensureCertificates(
   if (!existsSync(ca)) writeDurableFile(ca, pair.cert, "everybody");
   writeCertificate(serverCertificate, await x509.issueCertificate(authority, profiles.server));
   writeCertificate(peerCertificate, await x509.issueCertificate(authority, profiles.peer));
-}
-
-// The first start of `holdfast server restore`: the backup becomes the data of a new cluster, and
-// supplies the region, the account and the kind of seal for its configuration.
-
-/** The backup that the directory was restored from, as it was named then. */
-function restoredFrom(directory: NodeDirectory): string | undefined {
-  return existsSync(directory.restoredFrom)
-    ? readFileSync(directory.restoredFrom, "utf8")
-    : undefined;
-}
-
-/** `stored` is the configuration of a node that lost its data: its settings are kept. */
-async function restoreInto(
-  order: RestoreOrder,
-  directory: NodeDirectory,
-  stored: ConfigurationFile | undefined,
-): Promise<ConfigurationFile> {
-  await requireNoRegionAt(addressesOf(order).listen.peer, directory);
-  const ownKey = existsSync(directory.unsealKey) ? directory.unsealKey : undefined;
-  const rootKeyFile = order.keyFile ?? order.unsealFile ?? ownKey;
-  const { restoreBackup } = await import("../offline/restore-backup.ts");
-  let file: ConfigurationFile | undefined;
-  try {
-    await restoreBackup(
-      {
-        kind: "restore_backup",
-        file: order.file,
-        dataDir: directory.store,
-        nodeId: "new",
-        rootKeyFile,
-        keyProgram: order.keyProgram,
-      },
-      ({ clusterId, region }, backup) => {
-        const identity = { clusterId, region, nodeId: numberedNodeId(region, 1) };
-        const account = backup.account ?? defaults.account;
-        const unseal = unsealOf(backup, { ...order, keyFile: rootKeyFile });
-        const keyFile =
-          order.keyFile ?? (unseal.unseal === undefined ? order.unsealFile : undefined);
-        const configuration = newConfiguration({ ...stored, ...identity, account, ...unseal });
-        file = withFlags(configuration, { ...order, keyFile });
-        // The data comes last and atomically: a crash before it restores again.
-        createPendingCredentials(directory);
-        writeDurableFile(directory.restoredFrom, order.file, "owner");
-        storeConfiguration(directory, file);
-        return identity;
-      },
-    );
-  } catch (cause) {
-    if (!(cause instanceof OfflineRefusal || (cause instanceof Error && "syscall" in cause))) {
-      throw cause;
-    }
-    throw new ConfigurationError(cause.message, { cause });
-  }
-  if (file === undefined) throw new Error("The restore wrote no configuration");
-  return file;
-}
-
-function unsealOf({ keyring }: CheckedBackup, order: RestoreOrder): Partial<ConfigurationFile> {
-  const kind = keyring?.source?.kind ?? "key_file";
-  if (kind === "passphrase" || kind === "shares") return { unseal: [{ kind: "by_hand" }] };
-  if ((kind === "command" ? order.keyProgram : order.keyFile) !== undefined) return {};
-  const flag = kind === "command" ? "--key-program" : "--key-file";
-  throw new ConfigurationError(
-    `The backup cannot be opened without its region's unseal key: run this again with ${flag}`,
-  );
 }

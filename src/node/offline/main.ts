@@ -8,6 +8,7 @@ import { printErr, printOut, printValue } from "../../base/terminal.ts";
 import { exitCodeFor } from "../exit.ts";
 import { inspectData, forceCluster } from "./force-new-cluster.ts";
 import { followAudit, searchAudit, verifyAudit } from "./audit-tools.ts";
+import { fetchCredentials } from "./fetch-credentials.ts";
 import { lintPolicies } from "./lint-policies.ts";
 import { makeAdministrator } from "./make-administrator.ts";
 import { extractSecret, listBackup } from "./read-secrets.ts";
@@ -41,6 +42,8 @@ function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined
       return lintPolicies(order);
     case "make_administrator":
       return makeAdministrator(order);
+    case "fetch_credentials":
+      return fetchCredentials(order);
     case "force_new_cluster":
       return forceCluster(order);
   }

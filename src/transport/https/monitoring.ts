@@ -49,6 +49,16 @@ export function healthRoutes(health: () => NodeHealth): ReadonlyMap<string, Rout
   ]);
 }
 
+/** `GET /readyz/voter`: 200 only while the node counts toward the quorum. */
+export function voterRoute(
+  health: () => NodeHealth,
+  isReady: () => Promise<boolean>,
+): RouteHandler {
+  return async (_request, response) => {
+    sendHealth(response, (await isReady()) ? 200 : 503, health());
+  };
+}
+
 function sendHealth(response: ServerResponse, http: number, health: NodeHealth): void {
   const body = JSON.stringify({
     ...health,

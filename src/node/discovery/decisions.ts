@@ -1,0 +1,123 @@
+// What a member of `holdfast server auto` does, given what the others reported. Pure.
+//
+// An empty directory cannot say whether it is new or was lost, and silence cannot say whether a
+// member is absent or holds the region's last copy. So no timeout ever founds a region: only the
+// first member does, and only when every other member has proved that it is empty too.
+import type { Member } from "../../consensus/membership/region-membership.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { EmptyState, MemberState, RunningState } from "./protocol.ts";
+
+export type FirstStep =
+  | { readonly kind: "found" }
+  | { readonly kind: "join"; readonly address: string; readonly ca: string }
+  | { readonly kind: "wait"; readonly reason: string };
+
+export interface Survey {
+  readonly self: EmptyState;
+  /** Of every other member. */
+  readonly states: readonly MemberState[];
+  /** The previous round. */
+  readonly earlier: readonly MemberState[];
+  /** Set if `--bootstrap-until` has passed. */
+  readonly expiredAt: string | undefined;
+}
+
+export function firstStep(survey: Survey): FirstStep {
+  const { self, states } = survey;
+  const running = states.filter((state) => state.kind === "running");
+  if (running.length > 0) return joinStep(self, running, states);
+  const doubts = states.flatMap((state) => doubtAbout(self, state) ?? []);
+  if (doubts.length === 0) return foundStep(survey);
+  return wait(
+    `${doubts.join("; ")}. Another member may hold the region's data, so a new region is created ` +
+      "only when every member reports that it is empty",
+  );
+}
+
+function doubtAbout(self: EmptyState, state: MemberState): string | undefined {
+  if (state.kind === "unknown") return `${state.address} ${state.problem}`;
+  // With different lists, two members could each be the first.
+  const isSameList = state.kind === "empty" && state.members.join() === self.members.join();
+  return isSameList ? conflictWith(self, state) : `${state.address} has different --members`;
+}
+
+function conflictWith(self: EmptyState, other: EmptyState | RunningState): string | undefined {
+  const flag = (["region", "account"] as const).find((name) => other[name] !== self[name]);
+  return flag && `${other.address} has --${flag} ${other[flag]}`;
+}
+
+function foundStep({ self, states, earlier, expiredAt }: Survey): FirstStep {
+  if (expiredAt !== undefined) {
+    return wait(
+      `every member is empty, but --bootstrap-until passed at ${expiredAt}, so the region's data ` +
+        "seems to be lost. Mount its volumes again; or set a later time, with --restore-from to " +
+        "restore a backup or without it to create an empty region",
+    );
+  }
+  const [first = ""] = self.members;
+  if (first !== self.address) return wait(`every member is empty, and ${first} creates the region`);
+  // The responses of one round are from different moments. Two rounds show one moment, between
+  // them, at which all were empty.
+  const waitIds = (round: readonly MemberState[]): string =>
+    round.map((state) => (state.kind === "empty" ? state.waitId : "")).join();
+  return waitIds(states) === waitIds(earlier) ? { kind: "found" } : wait("every member is empty");
+}
+
+function joinStep(
+  self: EmptyState,
+  running: readonly RunningState[],
+  states: readonly MemberState[],
+): FirstStep {
+  const [conflict] = running.flatMap((state) => conflictWith(self, state) ?? []);
+  if (conflict !== undefined) return wait(`${conflict}. Give every member the same flags`);
+  const holders = running.map(({ address }) => address).join(" and ");
+  if (new Set(running.map(({ clusterId }) => clusterId)).size > 1) {
+    return wait(`${holders} are not all of one cluster. Empty the volumes of the obsolete one`);
+  }
+  const leader = running.find(({ isLeader, isReady }) => isLeader && isReady);
+  if (leader?.ca !== undefined) return { kind: "join", address: leader.address, ca: leader.ca };
+  if (running.every(({ ca }) => ca === undefined)) return wait(`${holders} is creating the region`);
+  const others = states.flatMap((state) => {
+    if (state.kind === "running") return [];
+    return `; ${state.address} ${state.kind === "empty" ? "is empty" : state.problem}`;
+  });
+  return wait(
+    `the region exists on ${holders}, but has no unsealed leader${others.join("")}. If a majority ` +
+      'of the volumes is permanently lost, run "holdfast cluster force-new-cluster" on a survivor',
+  );
+}
+
+function wait(reason: string): FirstStep {
+  return { kind: "wait", reason };
+}
+
+/** `others` are the region's other voters. */
+export function isNeededForQuorum(others: readonly MemberState[]): boolean {
+  // A region of fewer than three voters can never spare one.
+  if (others.length < 2) return false;
+  const running = others.filter((state) => state.kind === "running");
+  // Two members that are told to stop together are part of a shutdown.
+  if (running.some(({ isWaitingToStop }) => isWaitingToStop)) return false;
+  return running.filter(({ isReady }) => isReady).length <= (others.length + 1) / 2;
+}
+
+/**
+ * A member that does not respond, and the member that responds at its address instead: the first
+ * has lost its volume. `members` must be the leader's view.
+ */
+export function supersededMember(
+  members: readonly Member[],
+): { readonly dead: NodeId; readonly learner: NodeId | undefined } | undefined {
+  for (const dead of members.filter(({ progress }) => progress?.isActive === false)) {
+    const heir = members.find(
+      ({ addresses, progress }) =>
+        progress?.isActive === true &&
+        addresses !== undefined &&
+        addresses.peer === dead.addresses?.peer,
+    );
+    if (heir === undefined) continue;
+    const isSwap = dead.standing === "voter" && heir.standing === "learner";
+    return { dead: dead.nodeId, learner: isSwap ? heir.nodeId : undefined };
+  }
+  return undefined;
+}

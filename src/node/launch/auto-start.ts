@@ -1,0 +1,168 @@
+// The start of `holdfast server auto`: an empty member waits until it is safe to found or to join,
+// and every start generates the configuration from the flags and the settings file.
+import { setTimeout as pause } from "node:timers/promises";
+import { ConfigurationError } from "../../base/configuration-error.ts";
+import { systemEntropy } from "../../base/entropy.ts";
+import { hostAndPort } from "../../base/host-and-port.ts";
+import { parseJson } from "../../base/structured-text.ts";
+import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { withAddresses } from "../../contract/join-token.ts";
+import type { AutoOrder } from "../../contract/local/launch-order.ts";
+import { listenForRegions } from "../../transport/regions/listen-regions.ts";
+import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";
+import {
+  addressesAt,
+  addressesOf,
+  defaults,
+  newConfiguration,
+  withFlags,
+} from "../config/node-directory.ts";
+import { firstStep } from "../discovery/decisions.ts";
+import {
+  answerHello,
+  memberState,
+  readClusterSecret,
+  regionPortOf,
+  requestInvite,
+  type EmptyState,
+  type MemberState,
+} from "../discovery/protocol.ts";
+
+const roundMs = 500;
+const repeatNoticeMs = 60_000;
+
+/** What identifies a node, or is set by a flag that every member needs. */
+const reservedKeys = [
+  ...["clusterId", "region", "account", "nodeId", "dataDir", "listen", "advertise", "start"],
+  ...["rootKeyFile", "administratorFile", "firstStartFile"],
+];
+
+/** The stored identity and seal, with today's settings and flags. Throws `ConfigurationError`. */
+export function autoConfiguration(stored: ConfigurationFile, order: AutoOrder): ConfigurationFile {
+  const { clusterId, region, account, nodeId, start, unseal } = stored;
+  const base = newConfiguration({ clusterId, region, account, nodeId, start, unseal });
+  if (order.settings === undefined) return withFlags(base, order);
+  const settings = readSettings(order.settings);
+  checkConfiguration(order.settings, merged(withFlags(base, order), settings));
+  return withFlags(merged(base, settings) as ConfigurationFile, order);
+}
+
+function readSettings(path: string): unknown {
+  let settings: unknown;
+  try {
+    settings = parseJson(readTextFile(path, maxFileBytes.settings));
+  } catch (cause) {
+    throw new ConfigurationError(`Cannot read --settings ${path}: ${readFailure(cause)}`, {
+      cause,
+    });
+  }
+  const reserved = isSection(settings) && reservedKeys.find((key) => key in settings);
+  if (typeof reserved !== "string") return settings;
+  throw new ConfigurationError(`${path}: "holdfast server auto" sets ${reserved}; remove it`);
+}
+
+function merged(base: unknown, changes: unknown): unknown {
+  if (!isSection(base) || !isSection(changes)) return changes;
+  const entries = Object.entries(changes).map(([key, value]) => [key, merged(base[key], value)]);
+  return { ...base, ...(Object.fromEntries(entries) as object) };
+}
+
+function isSection(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Throws `ConfigurationError`. */
+export function requireValidMembers(order: AutoOrder): void {
+  readClusterSecret(order.clusterSecretFile);
+  const { address, members } = addressList(order);
+  if (![3, 5].includes(members.length) || new Set(members).size < members.length) {
+    throw new ConfigurationError("--members must list three or five different members");
+  }
+  if (!members.includes(address)) {
+    throw new ConfigurationError(
+      `--advertise ${address} is not in --members (${members.join(", ")}): spell it as the list does`,
+    );
+  }
+}
+
+function addressList(order: AutoOrder): Pick<EmptyState, "address" | "members"> {
+  const { listen, advertise = listen } = addressesOf(order);
+  return { address: advertise.grpc, members: order.members.map((each) => addressesAt(each).grpc) };
+}
+
+/**
+ * Returns a join token, or undefined if this member is to found the region. It has no deadline:
+ * the others can only see that this member is empty while it listens.
+ */
+export async function awaitFirstStep(
+  order: AutoOrder,
+  onNotice: (message: string) => void,
+): Promise<string | undefined> {
+  const { region, account = defaults.account, bootstrapUntil } = order;
+  const waitId = systemEntropy.uuid();
+  const self: EmptyState = { kind: "empty", ...addressList(order), region, account, waitId };
+  const others = self.members.filter((address) => address !== self.address);
+  const notify = throttled(onNotice);
+  const listener = await listenAsEmpty(order, self, notify);
+  try {
+    for (let earlier: readonly MemberState[] = []; ;) {
+      if (earlier.length > 0) await pause(roundMs);
+      const secret = readClusterSecret(order.clusterSecretFile);
+      const states = await Promise.all(others.map((address) => memberState(address, secret)));
+      const step = firstStep({ self, states, earlier, expiredAt: ifPast(bootstrapUntil) });
+      earlier = states;
+      if (step.kind === "found") return undefined;
+      if (step.kind === "wait") {
+        notify(step.reason);
+        continue;
+      }
+      try {
+        const request = { address: self.address, position: self.members.indexOf(self.address) };
+        const credential = await requestInvite(step, secret, request);
+        return withAddresses(credential, [regionPortOf(step.address)]);
+      } catch (error) {
+        notify(`the leader ${step.address} issued no join token (${(error as Error).message})`);
+      }
+    }
+  } finally {
+    await listener.close();
+  }
+}
+
+function ifPast(time: string | undefined): string | undefined {
+  return time !== undefined && Date.now() > Date.parse(time) ? time : undefined;
+}
+
+function throttled(onNotice: (message: string) => void): (reason: string) => void {
+  let last = { reason: "", at: 0 };
+  return (reason) => {
+    if (reason === last.reason && performance.now() - last.at < repeatNoticeMs) return;
+    last = { reason, at: performance.now() };
+    onNotice(`This member has no data and is waiting: ${reason}.`);
+  };
+}
+
+/** With a throwaway certificate: the response is authenticated by its MAC. */
+async function listenAsEmpty(
+  order: AutoOrder,
+  self: EmptyState,
+  notify: (reason: string) => void,
+): ReturnType<typeof listenForRegions> {
+  const x509 = await import("../../crypto/certificate-authority.ts");
+  const ca = await x509.createAuthority("Holdfast, until the node has data");
+  const profile = { commonName: "empty", lifetimeMs: 0, hostNames: ["holdfast.invalid"] };
+  const authority = await x509.openAuthority(ca);
+  const pair = await x509.issueCertificate(authority, { ...profile, use: "server" });
+  return listenForRegions({
+    ...hostAndPort(regionPortOf(addressesOf(order).listen.grpc)),
+    certificates: { ...pair, ca: ca.cert },
+    answer: (received) =>
+      received.call === "hello"
+        ? answerHello(received, readClusterSecret(order.clusterSecretFile), () => self)
+        : Promise.reject(refuseCall("no_leader", {})),
+    onInternalError: (error) => {
+      notify(`it failed to respond to another member (${String(error)})`);
+    },
+  });
+}
