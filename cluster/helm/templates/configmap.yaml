@@ -1,0 +1,8 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "holdfast.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "holdfast.labels" . | nindent 4 }}
+data:
+  settings.json: {{ toJson .Values.settings | quote }}
