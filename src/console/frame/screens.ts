@@ -20,6 +20,8 @@ export const screens: readonly ScreenRow[] = [
   // Operations
 
   // Records
+  { path: "/audit", title: "Audit", needs: ["SearchAudit"], load: () => import("../audit/screen.tsx") },
+  { path: "/usage", title: "Usage", needs: ["GetUsage"], load: () => import("../usage/screen.tsx") },
 ];
 
 /** Without the wildcard. */

@@ -1,0 +1,242 @@
+// The audit screen: the records of all nodes of the region, newest first.
+import Alert from "@cloudscape-design/components/alert";
+import Box from "@cloudscape-design/components/box";
+import Button from "@cloudscape-design/components/button";
+import Link from "@cloudscape-design/components/link";
+import Modal from "@cloudscape-design/components/modal";
+import StatusIndicator from "@cloudscape-design/components/status-indicator";
+import type { TableProps } from "@cloudscape-design/components/table";
+import { useMemo, useState, type ReactNode } from "react";
+import { useLocation } from "react-router";
+import { secretNameIn } from "../../contract/audit-search.ts";
+import { csvText } from "../../contract/csv.ts";
+import type { AuditRecord } from "../../generated/public-contract.ts";
+import type { RequestOf, ResponseOf } from "../api.ts";
+import { read, usePaged } from "../ui/calls.ts";
+import { CsvButton } from "../ui/csv-button.tsx";
+import { decisionPath, href, secretPath } from "../ui/links.ts";
+import { notifyError } from "../ui/notifications.tsx";
+import { Page } from "../ui/page.tsx";
+import { PagedTable } from "../ui/paged-table.tsx";
+import { useDebounced } from "../ui/search.ts";
+import { Empty } from "../ui/states.tsx";
+import { formatTime, plural } from "../ui/time.tsx";
+import "./audit.css";
+import { Filters, outcomeLabels, requestOf } from "./filters.tsx";
+
+export function Screen(): ReactNode {
+  // Every search is audited and scans files, so it waits for a pause in typing.
+  const search = useDebounced(useLocation().search, 400);
+  const [refreshedAt, setRefreshedAt] = useState(0);
+  const request = useMemo(() => requestOf(search, Date.now()), [search, refreshedAt]);
+  // An empty page is shown too: it says how far back the search has come.
+  const pages = usePaged("SearchAudit", { ...request, maxResults: 50 }, (page) => [page]);
+  const page = pages.error === null ? pages.items[0] : undefined;
+  const [shown, show] = useState<AuditRecord>();
+  const refresh = (): void => {
+    setRefreshedAt(Date.now());
+    pages.goTo(1);
+    pages.refetch();
+  };
+  return (
+    <Page
+      title="Audit"
+      description="Every request to this region and every action of its nodes, newest first, in your time zone."
+      actions={
+        <>
+          <Button iconName="refresh" ariaLabel="Refresh" onClick={refresh} />
+          <CsvButton name="audit" csv={() => auditCsv(request)} />
+        </>
+      }
+    >
+      {page !== undefined && page.missingNodes.length > 0 && (
+        <Alert type="warning" header="Some records are missing">
+          {page.missingNodes.map(({ message }) => message).join(". ")}.
+        </Alert>
+      )}
+      <PagedTable
+        paged={{ ...pages, items: page?.records ?? [] }}
+        label="audit records"
+        trackBy={({ eventId = "" }) => eventId}
+        header={<Filters />}
+        contentDensity="compact"
+        wrapLines
+        columnDefinitions={columnsOf(show)}
+        empty={<Empty title={pages.hasNext ? "No records yet" : "No records match"} />}
+        footer={scanNotice(page, () => {
+          pages.goTo(pages.page + 1);
+        })}
+      />
+      {shown !== undefined && (
+        <Modal
+          visible
+          size="large"
+          header={shown.eventName}
+          onDismiss={() => {
+            show(undefined);
+          }}
+        >
+          <pre className="code mono value">
+            {JSON.stringify(JSON.parse(shown.json ?? "{}"), undefined, 2)}
+          </pre>
+        </Modal>
+      )}
+    </Page>
+  );
+}
+
+function scanNotice(page: ResponseOf<"SearchAudit"> | undefined, goOn: () => void): ReactNode {
+  if (page?.scanStoppedAt === undefined) return undefined;
+  return (
+    <Box textAlign="center">
+      Searched back to {formatTime(page.scanStoppedAt)}.{" "}
+      <Button variant="inline-link" onClick={goOn}>
+        Search older records
+      </Button>
+    </Box>
+  );
+}
+
+const shortTime = new Intl.DateTimeFormat("en", {
+  month: "short",
+  day: "numeric",
+  hour: "2-digit",
+  minute: "2-digit",
+  second: "2-digit",
+  hourCycle: "h23",
+});
+
+/** Lets a long name wrap after its slashes. */
+function breakable(name: string): ReactNode {
+  return name.split(/(?<=\/)/).flatMap((part, at) => [part, <wbr key={at} />]);
+}
+
+function columnsOf(
+  show: (record: AuditRecord) => void,
+): TableProps.ColumnDefinition<AuditRecord>[] {
+  return [
+    {
+      header: "Time",
+      cell: ({ eventTime = 0 }) => (
+        <span className="audit-nowrap" title={formatTime(eventTime)}>
+          {shortTime.format(eventTime)}
+        </span>
+      ),
+    },
+    {
+      header: "Operation",
+      isRowHeader: true,
+      cell: (record) => (
+        <span className="audit-nowrap">
+          <Button
+            variant="inline-link"
+            wrapText={false}
+            onClick={() => {
+              show(record);
+            }}
+          >
+            {record.eventName}
+          </Button>
+        </span>
+      ),
+    },
+    { header: "Principal", minWidth: 180, cell: principalCell },
+    { header: "Secret", minWidth: 180, cell: secretCell },
+    { header: "Outcome", cell: outcomeCell },
+    {
+      header: "Source",
+      cell: ({ sourceAddress, nodeId = "" }) => (
+        <span title={`Recorded by ${nodeId}`}>
+          {sourceAddress === nodeId ? "–" : sourceAddress}
+        </span>
+      ),
+    },
+  ];
+}
+
+function principalCell({ principal = "", nodeId }: AuditRecord): ReactNode {
+  if (principal === "Unknown") return <i>Not authenticated</i>;
+  if (principal === "AWSService") return <i>Node {nodeId}</i>;
+  return (
+    <span className="wrap" title={principal}>
+      {breakable(principal.replace(/^arn:aws:\w+::\d+:/, ""))}
+    </span>
+  );
+}
+
+function secretCell({ secret, outcome, json = "{}" }: AuditRecord): ReactNode {
+  if (secret === undefined) return "–";
+  const name = secretNameIn(secret);
+  // A failed request may name anything, and so may an operation of another service.
+  const { eventSource } = JSON.parse(json) as { readonly eventSource?: string };
+  const isSecret = outcome === "success" && eventSource === "secretsmanager.amazonaws.com";
+  const text = breakable(name);
+  return (
+    <span className="wrap">
+      {isSecret ? <Link href={href(secretPath(name))}>{text}</Link> : text}
+    </span>
+  );
+}
+
+function outcomeCell({ outcome, errorCode = "", decisionId }: AuditRecord): ReactNode {
+  if (outcome === "success") {
+    return <StatusIndicator wrapText={false}>{outcomeLabels.success}</StatusIndicator>;
+  }
+  const isDenied = outcome === "denied";
+  return (
+    <span className="row tight audit-nowrap" title={errorCode}>
+      <StatusIndicator type={isDenied ? "error" : "warning"} wrapText={false}>
+        {isDenied ? outcomeLabels.denied : errorCode.replace(/Exception$/, "")}
+      </StatusIndicator>
+      {decisionId !== undefined && (
+        <Link
+          variant="primary"
+          ariaLabel="Why was this denied?"
+          href={href(decisionPath(decisionId))}
+        >
+          Why?
+        </Link>
+      )}
+    </span>
+  );
+}
+
+const csvColumns = {
+  Operation: "eventName",
+  Principal: "principal",
+  Secret: "secret",
+  Outcome: "outcome",
+  Error: "errorCode",
+  Decision: "decisionId",
+  Source: "sourceAddress",
+  Node: "nodeId",
+  EventId: "eventId",
+} as const;
+
+/** Each page has up to 1,000 records. */
+const maxCsvPages = 20;
+
+async function auditCsv(request: RequestOf<"SearchAudit">): Promise<string> {
+  const records: AuditRecord[] = [];
+  let page: ResponseOf<"SearchAudit"> | undefined;
+  let count = 0;
+  do {
+    page = await read("SearchAudit", { ...request, maxResults: 1000, nextToken: page?.nextToken });
+    records.push(...page.records);
+    count += 1;
+  } while (page.nextToken !== undefined && count < maxCsvPages);
+  const gaps = page.missingNodes.map(({ message = "" }) => message);
+  if (page.nextToken !== undefined) {
+    gaps.push(
+      `It has the newest ${plural(records.length, "record")}: narrow the search for older ones`,
+    );
+  }
+  if (gaps.length > 0) notifyError(`The file is incomplete. ${gaps.join(". ")}.`);
+  return csvText([
+    ["Time", ...Object.keys(csvColumns)],
+    ...records.map((record) => [
+      new Date(record.eventTime ?? 0).toISOString(),
+      ...Object.values(csvColumns).map((field) => record[field]),
+    ]),
+  ]);
+}

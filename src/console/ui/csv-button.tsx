@@ -1,0 +1,35 @@
+// A button that builds a CSV file in the browser and saves it.
+import Button from "@cloudscape-design/components/button";
+import { useState, type ReactNode } from "react";
+import { notifyError } from "./notifications.tsx";
+
+interface CsvButtonProps {
+  /** Without `.csv`. */
+  readonly name: string;
+  readonly csv: () => string | Promise<string>;
+}
+
+export function CsvButton({ name, csv }: CsvButtonProps): ReactNode {
+  const [isPending, setPending] = useState(false);
+  const download = async (): Promise<void> => {
+    setPending(true);
+    try {
+      // Excel reads a file as UTF-8 only if it has a byte order mark.
+      const file = new Blob(["\uFEFF", await csv()], { type: "text/csv" });
+      const link = document.createElement("a");
+      link.href = URL.createObjectURL(file);
+      link.download = `${name}.csv`;
+      link.click();
+      URL.revokeObjectURL(link.href);
+    } catch (error) {
+      notifyError(error);
+    } finally {
+      setPending(false);
+    }
+  };
+  return (
+    <Button iconName="download" loading={isPending} onClick={() => void download()}>
+      Download CSV
+    </Button>
+  );
+}
