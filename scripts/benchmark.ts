@@ -1,8 +1,9 @@
 // `npm run bench`: starts a region of three nodes, measures it, prints a table and its conditions.
 //
-// Where etcd is installed, three nodes of it take turns with ours.
+// Where Vault and etcd are installed, three nodes of each take turns with ours.
 //
-//   --quick         about a minute, instead of about twenty
+//   --quick         about a minute, instead of about thirty
+//   --vault         only the runs beside Vault, in about five minutes
 //   --front-end F   serves gRPC with F: grpc-js, or lean
 //   --json FILE     writes the figures for programs too
 //   --chart FILE    draws them, as SVG
@@ -11,9 +12,12 @@
 //   --large N       one node with N secrets instead: its restart, its memory, its backup
 //   --fill N        N secrets made by clients instead: how fast, and the longest silence
 //   --catch-up N    a follower that is N entries behind instead, and a region, while others read
+//   --first-reads N N secrets instead, each read once on nodes that have just started
+//   --rush N        N clients instead, which connect at once to nodes that have just started
 //   --listing N     one node with N secrets instead: its pages of ListSecrets
 //   --failover N    the leader killed N times instead: how long nobody can write
 import { writeFileSync } from "node:fs";
+import { measureFirstReads, measureRush } from "./benchmark/after-outage.ts";
 import { BenchRegion } from "./benchmark/bench-region.ts";
 import { measureCatchUps } from "./benchmark/catch-up.ts";
 import { chartOf } from "./benchmark/chart.ts";
@@ -37,6 +41,13 @@ import {
 } from "./benchmark/report.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
 import { measureFill } from "./benchmark/sustained-fill.ts";
+
+const withGoals = {
+  large: measureLargeStore,
+  fill: measureFill,
+  "first-reads": measureFirstReads,
+  rush: measureRush,
+};
 
 process.exitCode = await main(process.argv.slice(2));
 
@@ -79,10 +90,10 @@ async function measureInstead(
   console.log(`${describeConditions(conditionsOf(process.cwd()))}\n`);
   switch (what) {
     case "large":
-      console.log(`\n${describeGoals(await measureLargeStore(count))}`);
-      return 0;
     case "fill":
-      console.log(`\n${describeGoals(await measureFill(count, means))}`);
+    case "first-reads":
+    case "rush":
+      console.log(`\n${describeGoals(await withGoals[what](count, means))}`);
       return 0;
     case "catch-up":
       console.log(`\n${describeCatchUps(await measureCatchUps({ ...means, secrets: count }))}`);

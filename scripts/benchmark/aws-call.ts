@@ -9,7 +9,7 @@ import {
   stringToSign,
   type Scope,
 } from "../../src/api/auth/signature.ts";
-import { HttpsConnection, type HttpAnswer } from "./https-connection.ts";
+import { HttpsPool, type HttpAnswer } from "./https-connection.ts";
 
 export interface AwsAccess {
   readonly ca: string;
@@ -30,44 +30,24 @@ interface Prepared {
 
 export class AwsCaller {
   readonly #access: AwsAccess;
-  readonly #url: URL;
-  readonly #timeoutMs: number;
-  readonly #connections = new Set<HttpsConnection>();
-  readonly #free: HttpsConnection[] = [];
+  readonly #pool: HttpsPool;
   /** By operation. */
   readonly #prepared = new Map<string, Prepared>();
   /** It changes at midnight only. */
   #key: { readonly day: string; readonly bytes: Uint8Array } | undefined;
 
   constructor(endpoint: string, timeoutMs: number, access: AwsAccess) {
-    this.#url = new URL(endpoint);
-    this.#timeoutMs = timeoutMs;
+    this.#pool = new HttpsPool(endpoint, timeoutMs, access.ca);
     this.#access = access;
   }
 
   /** `body`: of ASCII. */
-  async call(operation: string, body: string): Promise<HttpAnswer> {
-    const connection = this.#freeConnection();
-    const answer = await connection.call(this.#request(operation, body));
-    if (connection.isOpen) this.#free.push(connection);
-    else this.#connections.delete(connection);
-    return answer;
+  call(operation: string, body: string, isFresh = false): Promise<HttpAnswer> {
+    return this.#pool.call(this.#request(operation, body), isFresh);
   }
 
   close(): void {
-    for (const connection of this.#connections) connection.close();
-  }
-
-  #freeConnection(): HttpsConnection {
-    for (let next = this.#free.pop(); next !== undefined; next = this.#free.pop()) {
-      if (next.isOpen) return next;
-      this.#connections.delete(next);
-    }
-    const { hostname: host, port } = this.#url;
-    const { ca } = this.#access;
-    const made = new HttpsConnection({ host, port: Number(port), ca, timeoutMs: this.#timeoutMs });
-    this.#connections.add(made);
-    return made;
+    this.#pool.close();
   }
 
   #request(operation: string, body: string): string {
@@ -88,7 +68,7 @@ export class AwsCaller {
     const time = new Date(second * 1_000).toISOString().replace(/[-:]|\.\d+/g, "");
     const headers = {
       "content-type": "application/x-amz-json-1.1",
-      host: this.#url.host,
+      host: this.#pool.host,
       "x-amz-date": time,
       "x-amz-target": `secretsmanager.${operation}`,
     };

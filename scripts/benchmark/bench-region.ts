@@ -57,7 +57,9 @@ export class BenchRegion implements Subject, AsyncDisposable {
   }: RegionOptions = {}): Promise<BenchRegion> {
     const home = mkdtempSync(join(folderOnDisk(), "holdfast-bench-"));
     const shape = { regions, nodesPerRegion };
-    const limits = { ...ampleLimits, quotas: { versionsPerSecret, secretsPerRegion: 10_000_000 } };
+    const quotas = { versionsPerSecret, secretsPerRegion: 10_000_000 };
+    // All clients have the same address here.
+    const limits = { ...ampleLimits, quotas, connections: { perAddress: 4_000 } };
     giveAmpleLimits(home, { limits, grpcServer: frontEnd });
     const fleet = await LocalFleet.launch({ home, shape });
     const region = new BenchRegion(home, fleet);

@@ -1,6 +1,7 @@
 // One call of each kind, to each of the servers that are measured, with a check of what came back.
 import { randomBytes, randomUUID } from "node:crypto";
 import { AwsCaller } from "./aws-call.ts";
+import { HttpsPool, type HttpAnswer } from "./https-connection.ts";
 import { LeanGrpc, textField, type GrpcAccess } from "./lean-grpc.ts";
 import { batchSize, secretName, valueBytes, type LoadOrder, type Operation } from "./orders.ts";
 
@@ -63,6 +64,7 @@ const echoMethods: Methods = { get: echo, put: echo, create: echo, batch: echo }
 /** Connections stay, from one order to the next: to shake hands takes longer than many calls. */
 const grpcClients = new Map<string, LeanGrpc>();
 const awsCallers = new Map<string, AwsCaller>();
+const vaultPools = new Map<string, HttpsPool>();
 
 export function callerOf(endpoint: string, order: LoadOrder): Caller {
   const { access, face, secrets, timeoutMs } = order;
@@ -83,7 +85,15 @@ export function callerOf(endpoint: string, order: LoadOrder): Caller {
     case "etcd-tls":
       return over({ tls: { ca, ...certificate } }, etcdMethods(secrets));
     case "aws":
-      return awsCaller(kept(awsCallers, key, () => new AwsCaller(endpoint, timeoutMs, access)));
+      return awsCaller(
+        kept(awsCallers, key, () => new AwsCaller(endpoint, timeoutMs, access)),
+        order,
+      );
+    case "vault":
+      return vaultCaller(
+        kept(vaultPools, key, () => new HttpsPool(endpoint, timeoutMs, ca)),
+        order,
+      );
   }
 }
 
@@ -102,12 +112,30 @@ function grpcCaller(client: LeanGrpc, methods: Methods): Caller {
   };
 }
 
-function awsCaller(client: AwsCaller): Caller {
+function awsCaller(client: AwsCaller, { isFresh }: LoadOrder): Caller {
   return async (operation, secret) => {
-    if (operation !== "get") return `no ${operation} is measured there`;
-    const body = JSON.stringify({ SecretId: secretName(secret) });
-    const { status, bodyBytes } = await client.call("GetSecretValue", body);
-    if (status !== 200) return status === 0 ? "no answer" : `HTTP ${status}`;
-    return bodyBytes < valueBytes ? "an answer without a value" : undefined;
+    const id = `"SecretId":"${secretName(secret)}"`;
+    if (operation === "get") {
+      return failureOf(await client.call("GetSecretValue", `{${id}}`, isFresh), valueBytes);
+    }
+    const body = `{${id},"ClientRequestToken":"${randomUUID()}","SecretString":"${value}"}`;
+    return failureOf(await client.call("PutSecretValue", body, isFresh), 0);
   };
+}
+
+function vaultCaller(pool: HttpsPool, { access, isFresh }: LoadOrder): Caller {
+  const head = `HTTP/1.1\r\nhost: ${pool.host}\r\nx-vault-token: ${access.vaultToken}\r\n`;
+  const body = JSON.stringify({ data: { value } });
+  return async (operation, secret) => {
+    const rest = `/v1/secret/data/${secretName(secret)} ${head}`;
+    if (operation === "get")
+      return failureOf(await pool.call(`GET ${rest}\r\n`, isFresh), valueBytes);
+    const request = `POST ${rest}content-length: ${body.length}\r\n\r\n${body}`;
+    return failureOf(await pool.call(request, isFresh), 0);
+  };
+}
+
+function failureOf({ status, bodyBytes }: HttpAnswer, leastBytes: number): string | undefined {
+  if (status !== 200) return status === 0 ? "no answer" : `HTTP ${status}`;
+  return bodyBytes < leastBytes ? "an answer without a value" : undefined;
 }

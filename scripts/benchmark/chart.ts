@@ -4,6 +4,7 @@ import { standingOf } from "./ratios.ts";
 
 const colours: Readonly<Record<string, string>> = {
   holdfast: "#1f6feb",
+  vault: "#d4a72c",
   etcd: "#9aa4b2",
   echo: "#dfe3e8",
 };

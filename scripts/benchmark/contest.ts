@@ -98,9 +98,11 @@ export class Contest {
     subjects: readonly Subject[] = this.#subjects,
   ): Promise<void> {
     for (const subject of subjects) {
-      const warmed = nodes === "leader" ? [await subject.leader()] : subject.nodes();
+      // Vault's standbys only forward, and Go needs no warm-up beyond its caches.
+      const isVault = subject.face === "vault";
+      const warmed = nodes === "leader" || isVault ? [await subject.leader()] : subject.nodes();
       const endpoints = endpointsOf(warmed);
-      await this.#warm(subject.face, { operation: "put", endpoints }, writes);
+      await this.#warm(subject.face, { operation: "put", endpoints }, isVault ? 200 : writes);
       // After the writes: the day's first read of a version is a write too (LastAccessedDate).
       await this.#warm(subject.face, { operation: "get", endpoints }, reads);
       if (subject !== this.#region) continue;
@@ -127,10 +129,11 @@ export class Contest {
   }
 
   #subjectsOf({ isSigned, hasBothEchoes }: Run): readonly Subject[] {
-    if (isSigned === true) return [this.#region];
-    return hasBothEchoes === true
-      ? this.#subjects
-      : this.#subjects.filter(({ face, name }) => face !== "echo" || name === "echo");
+    return this.#subjects.filter(({ face, name }) => {
+      if (face === "grpc") return true;
+      if (isSigned === true || face === "vault") return isSigned === true && face === "vault";
+      return face !== "echo" || name === "echo" || hasBothEchoes === true;
+    });
   }
 
   async #play(
@@ -141,10 +144,12 @@ export class Contest {
     const nodes = run.nodes === "all nodes" ? subject.nodes() : [leader];
     // One that fills a secret after the other has to count all writes.
     const count = run.concurrency === 1 || run.writesEach !== undefined ? 1 : workerCount;
-    const order = this.#order(run.isSigned === true ? "aws" : subject.face, {
+    const isSigned = run.isSigned === true && subject === this.#region;
+    const order = this.#order(isSigned ? "aws" : subject.face, {
+      isFresh: run.isFresh,
       operation: run.operation,
       writesEach: run.writesEach,
-      endpoints: run.isSigned === true ? this.#signedEndpoints(nodes) : endpointsOf(nodes),
+      endpoints: isSigned ? this.#signedEndpoints(nodes) : endpointsOf(nodes),
       concurrency: run.concurrency / count,
       perSecond: perSecond === undefined ? undefined : perSecond / count,
       warmUpMs: pace.warmUpMs,

@@ -1,12 +1,13 @@
 // Three nodes of etcd beside the region that is measured: its own defaults, its data on the same
 // disk. In Debian it is the package etcd-server.
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
-import { once } from "node:events";
+import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import type { PemPaths } from "../../cluster/local/places.ts";
-import type { Subject, SubjectNode } from "./subject.ts";
+import { LeanGrpc, textField } from "./lean-grpc.ts";
+import { secretName, valueBytes } from "./orders.ts";
+import { hasEnded, kill, until, type Subject, type SubjectNode } from "./subject.ts";
 
 interface EtcdNode {
   readonly id: string;
@@ -23,7 +24,8 @@ export interface EtcdCertificates {
   readonly clientAuthority: string;
 }
 
-const patienceMs = 30_000;
+/** Within etcd's default limit of 128. */
+const writesInTransaction = 100;
 
 export class EtcdRegion implements Subject, AsyncDisposable {
   readonly name: string;
@@ -39,12 +41,12 @@ export class EtcdRegion implements Subject, AsyncDisposable {
   /** Plaintext without certificates. Nothing where etcd is not installed. */
   static async open(
     home: string,
-    certificates?: EtcdCertificates,
+    { certificates, count = 3 }: { certificates?: EtcdCertificates; count?: number } = {},
   ): Promise<EtcdRegion | undefined> {
     if (spawnSync("etcd", ["--version"]).status !== 0) return undefined;
     const face = certificates === undefined ? "etcd" : "etcd-tls";
     const ports = await findFreePorts(9);
-    const ids = ["e1", "e2", "e3"];
+    const ids = ["e1", "e2", "e3"].slice(0, count);
     const places = ids.map((id, at) => ({
       id,
       client: `127.0.0.1:${ports[3 * at] ?? 0}`,
@@ -91,24 +93,36 @@ export class EtcdRegion implements Subject, AsyncDisposable {
   }
 
   async recover(): Promise<void> {
-    for (const node of this.#nodes) {
-      const { exitCode, signalCode } = node.process;
-      if (exitCode !== null || signalCode !== null) node.process = begin(node.words);
-    }
-    const until = Date.now() + patienceMs;
-    while (!(await this.#isWhole())) {
-      if (Date.now() > until) throw new Error("etcd does not answer.");
-      await pause(50);
-    }
+    for (const node of this.#nodes) if (hasEnded(node.process)) node.process = begin(node.words);
+    await until("etcd answers", () => this.#isWhole());
+  }
+
+  async restart(): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    await this.recover();
+  }
+
+  /** Faster than single writes, for measurements of something else. */
+  async fill(secrets: number): Promise<void> {
+    const client = new LeanGrpc((await this.leader()).endpoint, 60_000, { tls: undefined });
+    const value = textField(2, randomBytes(valueBytes * 0.75).toString("base64"));
+    let next = 0;
+    const lane = async (): Promise<void> => {
+      while (next < secrets) {
+        const puts = Array.from({ length: Math.min(writesInTransaction, secrets - next) }, () =>
+          textField(2, textField(2, textField(1, secretName(next++)) + value)),
+        );
+        const { status } = await client.call("/etcdserverpb.KV/Txn", puts.join(""));
+        if (status !== 0) throw new Error(`etcd answered a write with status ${status}.`);
+      }
+    };
+    await Promise.all([lane(), lane(), lane(), lane()]).finally(() => {
+      client.close();
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const { process } of this.#nodes) {
-      if (process.exitCode !== null || process.signalCode !== null) continue;
-      const ended = once(process, "exit");
-      process.kill("SIGKILL");
-      await ended;
-    }
+    await Promise.all(this.#nodes.map(({ process }) => kill(process)));
   }
 
   async #isWhole(): Promise<boolean> {

@@ -19,7 +19,6 @@ export interface FailoverSettings {
 }
 
 const settleMs = 700;
-const watchedMs = 4_000;
 /** A call to a node that is gone or has no leader is given up soon, and made again. */
 const writeTimeoutMs = 250;
 
@@ -30,6 +29,7 @@ export async function measureFailover(
   { failure, trials, secrets, access }: FailoverSettings,
 ): Promise<readonly number[]> {
   const gaps: number[] = [];
+  const watchedMs = subject.face === "vault" ? 12_000 : 4_000;
   for (let trial = 0; trial < trials; trial += 1) {
     const leader = await subject.leader();
     const writing = workers.run(
@@ -49,7 +49,7 @@ export async function measureFailover(
     const failedAt = Date.now();
     process.kill(leader.pid, signals[failure]);
     const { reports } = await writing;
-    gaps.push(longestGap(reports, failedAt));
+    gaps.push(longestGap(reports, failedAt, watchedMs));
     if (failure === "paused") process.kill(leader.pid, "SIGCONT");
     await subject.recover();
     if (gaps.length % 10 === 0) console.log(`${gaps.length} of ${trials} leaders`);
@@ -58,7 +58,7 @@ export async function measureFailover(
 }
 
 /** From the signal on: the time until the first acknowledgement counts too. */
-function longestGap(reports: readonly LoadReport[], failedAt: number): number {
+function longestGap(reports: readonly LoadReport[], failedAt: number, watchedMs: number): number {
   const times = reports
     .flatMap((report) => [...report.doneAt])
     .filter((at) => at >= failedAt)

@@ -9,10 +9,19 @@ import {
 import type { BenchmarkResult } from "./report.ts";
 
 /** What is measured instead of the runs, and with how many of what. */
-const others = ["large", "fill", "catch-up", "listing", "failover", "soak"] as const;
+const others = [
+  "large",
+  "fill",
+  "catch-up",
+  "listing",
+  "failover",
+  "soak",
+  "first-reads",
+  "rush",
+] as const;
 
 export interface Flags {
-  readonly length: "quick" | "full";
+  readonly length: "quick" | "vault" | "full";
   readonly frontEnd: GrpcServer;
   readonly json: string | undefined;
   readonly chart: string | undefined;
@@ -27,6 +36,7 @@ export function parseFlags(words: readonly string[]): Flags {
     args: [...words],
     options: {
       quick: { type: "boolean" },
+      vault: { type: "boolean" },
       "front-end": { type: "string", default: defaultGrpcServer },
       json: { type: "string" },
       chart: { type: "string" },
@@ -37,12 +47,14 @@ export function parseFlags(words: readonly string[]): Flags {
       listing: { type: "string" },
       failover: { type: "string" },
       soak: { type: "string" },
+      "first-reads": { type: "string" },
+      rush: { type: "string" },
     },
     strict: true,
   });
   const what = others.find((name) => values[name] !== undefined);
   return {
-    length: values.quick === true ? "quick" : "full",
+    length: (["quick", "vault"] as const).find((name) => values[name] === true) ?? "full",
     frontEnd: frontEndOf(values["front-end"]),
     json: values.json,
     chart: values.chart,

@@ -1,6 +1,6 @@
 // A connection of HTTP/1.1 over TLS that is kept, with one request at a time on it: what node:https
 // does besides takes more time than a call may.
-import { connect, type TLSSocket } from "node:tls";
+import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 
 export interface HttpAnswer {
   /** 0 when the connection broke or time ran out. */
@@ -13,17 +13,47 @@ interface ReadHead extends HttpAnswer {
   readonly isLast: boolean;
 }
 
-export interface HttpsOptions {
+interface HttpsOptions {
   readonly host: string;
   readonly port: number;
-  readonly ca: string;
+  readonly secureContext: SecureContext;
   /** After this long without a word from the server it is given up. */
   readonly timeoutMs: number;
 }
 
 const endOfHead = "\r\n\r\n";
 
-export class HttpsConnection {
+/** As many connections to one endpoint as there are requests in flight. */
+export class HttpsPool {
+  /** For the Host header. */
+  readonly host: string;
+  readonly #options: HttpsOptions;
+  readonly #free: HttpsConnection[] = [];
+
+  constructor(endpoint: string, timeoutMs: number, ca: string) {
+    const { host, hostname, port } = new URL(endpoint);
+    const secureContext = createSecureContext({ ca });
+    this.host = host;
+    this.#options = { host: hostname, port: Number(port), secureContext, timeoutMs };
+  }
+
+  /** `isFresh`: on a connection of its own, with a full handshake, as a new process would. */
+  async call(request: string, isFresh = false): Promise<HttpAnswer> {
+    let connection = isFresh ? undefined : this.#free.pop();
+    while (connection?.isOpen === false) connection = this.#free.pop();
+    connection ??= new HttpsConnection(this.#options);
+    const answer = await connection.call(request);
+    if (connection.isOpen && !isFresh) this.#free.push(connection);
+    else connection.close();
+    return answer;
+  }
+
+  close(): void {
+    for (const connection of this.#free.splice(0)) connection.close();
+  }
+}
+
+class HttpsConnection {
   readonly #socket: TLSSocket;
   #resolve: ((answer: HttpAnswer) => void) | undefined;
   /** The beginning of an answer whose head has not come whole. */
@@ -32,8 +62,8 @@ export class HttpsConnection {
   #missingBytes = 0;
   isOpen = true;
 
-  constructor({ host, port, ca, timeoutMs }: HttpsOptions) {
-    this.#socket = connect({ host, port, ca, ALPNProtocols: ["http/1.1"] });
+  constructor({ timeoutMs, ...options }: HttpsOptions) {
+    this.#socket = connect({ ...options, ALPNProtocols: ["http/1.1"] });
     this.#socket.setNoDelay(true);
     this.#socket.setTimeout(timeoutMs, () => {
       this.close();

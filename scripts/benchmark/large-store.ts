@@ -1,62 +1,93 @@
-// What a node costs that holds a million secrets: its restart, its memory, its backup.
-import { execFile } from "node:child_process";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+// How one node's work grows with its secrets: start, list, search, backup, import and memory.
+import { execFile, spawnSync } from "node:child_process";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { promisify } from "node:util";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
+import { EtcdRegion } from "./etcd-region.ts";
 import { fillStores } from "./fill-stores.ts";
-import { largeCount, type Reached } from "./goals.ts";
+import type { Reached } from "./goals.ts";
 import { forgetLoopDelays, worstLoopDelay } from "./loop-delay.ts";
 import { secretName, valueBytes } from "./orders.ts";
 import { ownMemory, processorTime } from "./processor-time.ts";
 
 const longMs = 600_000;
 const pageSize = 100;
+const importedSecrets = 2_000;
 const run = promisify(execFile);
 
 /** Prints its figures as they come. */
 export async function measureLargeStore(secrets: number): Promise<Reached> {
   await using region = await BenchRegion.open({ nodesPerRegion: 1 });
-  const tell = (what: string, figure: string): void => {
-    console.log(`  ${what}: ${figure}`);
-  };
-  const timed = async (what: string, work: () => Promise<unknown>): Promise<number> => {
-    const begun = performance.now();
-    await work();
-    const tookMs = performance.now() - begun;
-    tell(what, seconds(tookMs));
-    return tookMs / 1_000;
-  };
   await region.pauseFleet();
   await timed(`fill with ${secrets} secrets of ${valueBytes} bytes`, () =>
     fillStores(region.configFiles(), { count: secrets, valueBytes }),
   );
-  const restart = await timed("restart until the node answers", () => region.resumeFleet(longMs));
+  await timed("restart until the node answers", () => region.resumeFleet(longMs));
   const used = processorTime([region.nodes()[0]?.pid ?? 0])?.ofProcesses[0];
   if (used !== undefined) tell("processor time of that start", seconds(used));
   tell("resident memory once it answers", mebibytes(residentMemory(region)));
-  const disk = diskSpace(region);
-  tell("disk that the node's data take", mebibytes(disk));
+  tell("disk that the node's data take", mebibytes(diskSpace(region)));
   using client = region.client();
   await timed("the first page of ListSecrets", () => client.listSecrets({ maxResults: pageSize }));
   await timed("a read of one secret", () =>
     client.getSecretValue({ secretId: secretName(secrets - 1) }),
   );
-  const listAll = await timed("all names, page after page", () => listEverything(client));
+  await timed("all names, page after page", () => listEverything(client));
+  for (const [key, value] of [
+    ["name", "bench/777"],
+    ["tag-value", "team-42"],
+  ] as const) {
+    const search = { maxResults: pageSize, filters: [{ key, values: [value] }] };
+    await timed(`the first page of a search by ${key}`, () => client.listSecrets(search));
+  }
   const file = join(region.home, "large.backup");
   await forgetLoopDelays(region.members(), region.access);
   const backup = await timed("backup to a file", () => holdfast(region, "backup", "create", file));
   const backupStall = await worstLoopDelay(region.members(), region.access, "1");
   tell("latest that the event loop was meanwhile", `${backupStall?.toFixed(0) ?? "-"} ms`);
   tell("size of the backup", mebibytes(statSync(file).size / 2 ** 20));
-  await timed("verified restore of the backup", () => holdfast(region, "backup", "verify", file));
+  await timed(`import of ${importedSecrets} more secrets`, () => importMore(region));
   const memory = residentMemory(region);
   tell("most resident memory of the node, with the files that it maps", mebibytes(memory));
   tell("memory of its own at the end", mebibytes(ownMemory(region.nodes()[0]?.pid ?? 0)));
-  const reached = { restart, memory, disk, listAll, backup, backupStall };
-  return secrets < largeCount ? {} : reached;
+  await region.pauseFleet();
+  const snapshot = await snapshotOfEtcd(region.home, secrets);
+  await timed("verified restore of the backup", () => holdfast(region, "backup", "verify", file));
+  return { backup: snapshot && backup / snapshot };
+}
+
+function tell(what: string, figure: string): void {
+  console.log(`  ${what}: ${figure}`);
+}
+
+/** Returns seconds. */
+async function timed(what: string, work: () => Promise<unknown>): Promise<number> {
+  const begun = performance.now();
+  await work();
+  const tookMs = performance.now() - begun;
+  tell(what, seconds(tookMs));
+  return tookMs / 1_000;
+}
+
+async function importMore(region: BenchRegion): Promise<void> {
+  const file = join(region.home, "more.json");
+  const entries = Array.from({ length: importedSecrets }, (_, at) => [at, "x".repeat(100)]);
+  writeFileSync(file, JSON.stringify(Object.fromEntries(entries)));
+  await holdfast(region, "import", file, "--prefix", "imported/", "--yes");
+}
+
+/** Seconds for `etcdctl snapshot save` of as many keys. Undefined without etcd and etcdctl. */
+async function snapshotOfEtcd(home: string, secrets: number): Promise<number | undefined> {
+  if (spawnSync("etcdctl", ["version"]).status !== 0) return undefined;
+  await using etcd = await EtcdRegion.open(home, { count: 1 });
+  if (etcd === undefined) return undefined;
+  await etcd.fill(secrets);
+  const { endpoint } = await etcd.leader();
+  const words = ["--endpoints", endpoint, "snapshot", "save", join(home, "etcd.snapshot")];
+  return await timed("etcd's snapshot of as many keys", () => run("etcdctl", words));
 }
 
 async function listEverything(client: HoldfastClient): Promise<void> {

@@ -1,6 +1,7 @@
 // The whole benchmark, or a minute of it: all runs, what failures of leaders come to, and in a full
 // one also what takes regions of its own.
 import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
+import { measureFirstReads, measureRush } from "./after-outage.ts";
 import { BenchRegion } from "./bench-region.ts";
 import { measureCatchUps } from "./catch-up.ts";
 import { conditionsOf } from "./conditions.ts";
@@ -15,8 +16,9 @@ import { ownMemory } from "./processor-time.ts";
 import { halfOfBest } from "./ratios.ts";
 import { echoName } from "./reached.ts";
 import type { BenchmarkResult } from "./report.ts";
-import { certifiedRun, runs } from "./runs.ts";
+import { certifiedRun, runs, type Run } from "./runs.ts";
 import type { Subject } from "./subject.ts";
+import { VaultRegion } from "./vault-region.ts";
 
 export interface Means {
   readonly frontEnd: GrpcServer;
@@ -39,6 +41,12 @@ const scales: Readonly<Record<Flags["length"], Scale>> = {
     warmUp: { reads: 10_000, writes: 2_000, nodes: "leader" },
     pace: { rounds: 3, warmUpMs: 200, measuredMs: 600 },
   },
+  vault: {
+    secrets: 1_000,
+    failures: { killed: 3 },
+    warmUp: { reads: 20_000, writes: 4_000, nodes: "leader" },
+    pace: { rounds: 3, warmUpMs: 500, measuredMs: 3_000 },
+  },
   full: {
     secrets: 10_000,
     failures: { killed: 20, paused: 5, stopped: 5 },
@@ -47,14 +55,18 @@ const scales: Readonly<Record<Flags["length"], Scale>> = {
   },
 };
 
-const besides = { listed: 100_000, behind: 100_000 } as const;
+const besides = { listed: 100_000, behind: 100_000, unread: 100_000, clients: 2_000 } as const;
 
 export async function measureAll(length: Flags["length"], means: Means): Promise<BenchmarkResult> {
   const measured = await measureRuns(length, means);
-  if (length === "quick") return measured;
+  if (length !== "full") return measured;
+  const afterOutage = {
+    ...(await measureFirstReads(besides.unread, means)),
+    ...(await measureRush(besides.clients, means)),
+  };
   const catchUps = await measureCatchUps({ ...means, secrets: besides.behind });
   console.log("Listing …");
-  return { ...measured, catchUps, listing: await measureListing(besides.listed) };
+  return { ...measured, afterOutage, catchUps, listing: await measureListing(besides.listed) };
 }
 
 async function measureRuns(
@@ -65,11 +77,13 @@ async function measureRuns(
   const { secrets, warmUp, pace, failures } = scales[length];
   console.log("Starting a region of three nodes …");
   await using region = await BenchRegion.open({ frontEnd });
-  await using etcd = await EtcdRegion.open(region.home);
-  if (etcd === undefined) console.log("etcd is not installed (in Debian: etcd-server): no rival.");
-  const regions = etcd === undefined ? [region] : [region, etcd];
+  await using etcd = length === "vault" ? undefined : await EtcdRegion.open(region.home);
+  await using vault = length === "quick" ? undefined : await VaultRegion.open(region);
+  const regions = [region, etcd, vault].filter((each) => each !== undefined);
+  console.log(`Measuring ${regions.map(({ name }) => name).join(", ")}; the others are not run.`);
+  const idleMemory = await memoryOf(regions);
   const floors = await Promise.all(
-    grpcServers.map((server) =>
+    (length === "vault" ? [] : grpcServers).map((server) =>
       EchoFloor.open(echoName(server, frontEnd), server, region.certificate()),
     ),
   );
@@ -78,21 +92,27 @@ async function measureRuns(
     console.log(`Making ${secrets} secrets …`);
     await contest.fill();
     await contest.warmUp(warmUp);
+    const signed = await playAll(
+      contest,
+      length,
+      runs.filter(({ isSigned }) => isSigned),
+    );
+    const loadedMemory = await memoryOf(regions);
+    const others = length === "vault" ? [] : runs.filter(({ isSigned }) => isSigned !== true);
     const results = [
-      ...(await playAll(contest, length)),
+      ...signed,
+      ...(await playAll(contest, length, others)),
       ...(length === "full" ? await playCertified(region, { workers, ...scales[length] }) : []),
     ];
-    const memory = regions.map((each) => [
-      each.name,
-      each.nodes().map(({ pid }) => ownMemory(pid)),
-    ]);
     return {
       conditions: { ...conditions, disk: conditionsOf(region.home).disk },
       frontEnd,
       secrets,
       rounds: pace.rounds,
       runs: results,
-      memory: Object.fromEntries(memory) as BenchmarkResult["memory"],
+      idleMemory,
+      loadedMemory,
+      memory: await memoryOf(regions),
       silences: await measureFailures(regions, failures, { workers, secrets, region }),
     };
   } finally {
@@ -100,9 +120,24 @@ async function measureRuns(
   }
 }
 
-async function playAll(contest: Contest, length: Flags["length"]): Promise<readonly RunResult[]> {
+/** In MiB, the leader first. */
+async function memoryOf(subjects: readonly Subject[]): Promise<BenchmarkResult["memory"]> {
+  const memory: Record<string, readonly number[]> = {};
+  for (const subject of subjects) {
+    const leader = await subject.leader();
+    const followers = subject.nodes().filter(({ id }) => id !== leader.id);
+    memory[subject.name] = [leader, ...followers].map(({ pid }) => ownMemory(pid));
+  }
+  return memory;
+}
+
+async function playAll(
+  contest: Contest,
+  length: Flags["length"],
+  wanted: readonly Run[],
+): Promise<readonly RunResult[]> {
   const results: RunResult[] = [];
-  for (const run of runs.filter(({ isQuick }) => length === "full" || isQuick === true)) {
+  for (const run of wanted.filter(({ isQuick }) => length !== "quick" || isQuick === true)) {
     const perSecond = run.isPaced === true ? halfOfBest(results, run.operation) : undefined;
     // Without etcd there is nothing to go by.
     if (run.isPaced === true && perSecond === undefined) continue;
@@ -117,7 +152,7 @@ async function playCertified(
   region: BenchRegion,
   { workers, secrets, warmUp, pace }: Scale & Pick<Means, "workers">,
 ): Promise<readonly RunResult[]> {
-  await using etcd = await EtcdRegion.open(region.home, region.certificates());
+  await using etcd = await EtcdRegion.open(region.home, { certificates: region.certificates() });
   if (etcd === undefined) return [];
   const contest = new Contest(region, [etcd], { workers, secrets });
   await contest.fill([etcd]);
@@ -132,10 +167,12 @@ async function measureFailures(
   { workers, secrets, region }: { workers: Workers; secrets: number; region: BenchRegion },
 ): Promise<BenchmarkResult["silences"]> {
   const silences: Record<string, Record<string, readonly number[]>> = {};
-  for (const [failure, trials] of Object.entries(failures)) {
+  for (const [failure, most] of Object.entries(failures)) {
     console.log(`Leaders are ${failure} …`);
     const ofSubjects: Record<string, readonly number[]> = {};
     for (const subject of subjects) {
+      // Vault takes long over each trial.
+      const trials = subject.face === "vault" ? Math.min(most, 3) : most;
       const settings = { trials, secrets, access: region.access, failure: failure as Failure };
       ofSubjects[subject.name] = await measureFailover(subject, workers, settings);
     }

@@ -4,6 +4,8 @@ import type { AwsAccess } from "./aws-call.ts";
 export interface Access extends AwsAccess {
   /** For gRPC. */
   readonly token: string;
+  /** Set once Vault runs. */
+  vaultToken?: string;
   /** For etcd, where it asks for one: in PEM. */
   readonly certificate: { readonly cert: string; readonly key: string };
 }
@@ -15,9 +17,9 @@ export type Operation = "create" | "get" | "put" | "batch" | "mixed";
 export interface LoadOrder {
   readonly access: Access;
   /** `echo`: a server that only sends back what it was sent (echo-floor.ts). */
-  readonly face: "grpc" | "aws" | "etcd" | "etcd-tls" | "echo";
+  readonly face: "grpc" | "aws" | "vault" | "etcd" | "etcd-tls" | "echo";
   readonly operation: Operation;
-  /** `host:port` for gRPC, a URL for AWS; calls go round them. */
+  /** `host:port` for gRPC, a URL for AWS and Vault; calls go round them. */
   readonly endpoints: readonly string[];
   readonly concurrency: number;
   /** A call that takes longer has failed. */
@@ -32,6 +34,10 @@ export interface LoadOrder {
   readonly perSecond?: number | undefined;
   /** What this worker creates, one after the other, or any of which it reads and writes. */
   readonly secrets: { readonly first: number; readonly count: number };
+  /** Each secret is read once, in order. */
+  readonly isEachOnce?: boolean;
+  /** Each call opens a new TLS connection. */
+  readonly isFresh?: boolean | undefined;
   /** All write to one secret, until it has so many versions; then to the next. */
   readonly writesEach?: number | undefined;
 }

@@ -77,11 +77,6 @@ export function latencyRatio(result: RunResult, other: string): number | undefin
   return ratio(result, "holdfast", other, ({ measured }) => measured.p50);
 }
 
-/** Of the latency that one call in a hundred exceeds. */
-export function slowestRatio(result: RunResult, other: string): number | undefined {
-  return ratio(result, "holdfast", other, ({ measured }) => measured.p99);
-}
-
 /** How many calls there are for the processor time in which the other answers one. */
 export function costRatio(result: RunResult, other: string, ours = "holdfast"): number | undefined {
   return ratio(result, other, ours, callCost);

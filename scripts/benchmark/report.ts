@@ -24,8 +24,12 @@ export interface BenchmarkResult {
   readonly runs: readonly RunResult[];
   /** The longest time without an acknowledged write after each failure of a leader, in ms. */
   readonly silences: Partial<Readonly<Record<Failure, BySubject<readonly number[]>>>>;
-  /** Of each node at the end, in MiB: what is its own. */
+  /** Of each node at the end, the leader first, in MiB and without mapped files. */
   readonly memory: BySubject<readonly number[]>;
+  /** The same before the first request, and after the runs beside Vault. */
+  readonly idleMemory: BySubject<readonly number[]>;
+  readonly loadedMemory: BySubject<readonly number[]>;
+  readonly afterOutage?: Reached;
   readonly catchUps?: CatchUps;
   readonly listing?: Listing;
 }
@@ -34,12 +38,13 @@ export interface BenchmarkResult {
 const patienceMs = 1_000;
 
 export function describeResult(result: BenchmarkResult): string {
-  const { conditions, frontEnd, secrets, rounds, runs, silences, memory } = result;
+  const { conditions, frontEnd, secrets, rounds, runs, silences } = result;
   const { catchUps, listing } = result;
   const reached = reachedIn(result);
   return [
     `Three nodes on one machine, TLS on, every write synced; values of ${valueBytes} bytes in ${secrets} secrets.\n` +
       `Medians of ${rounds} rounds, in which all took turns. etcd: three nodes, plaintext, its defaults.\n` +
+      "vault: three nodes, TLS, KV version 2, a token with a policy, a file audit device.\n" +
       `echo: one process that sends back what it gets, over the same gRPC server (${frontEnd}) and TLS.`,
     describeConditions(conditions),
     "The clients share the processors with the nodes.",
@@ -47,16 +52,21 @@ export function describeResult(result: BenchmarkResult): string {
     describeGoals(reached),
     describeUnmeasured(reached),
     ...Object.entries(silences).map(([failure, gaps]) => describeSilences(failure, gaps)),
-    Object.entries(memory)
-      .map(
-        ([name, nodes]) =>
-          `memory of the nodes of ${name}, MiB: ${nodes.map(Math.round).join(", ")}`,
-      )
-      .join("\n"),
+    describeMemory(result),
     ...(catchUps === undefined ? [] : [describeCatchUps(catchUps)]),
     ...(listing === undefined ? [] : [describeListing(listing)]),
     ...warningsFor(runs),
   ].join("\n\n");
+}
+
+function describeMemory({ idleMemory, loadedMemory, memory }: BenchmarkResult): string {
+  const head = ["memory in MiB, the leader first", "idle", "after the AWS runs", "at the end"];
+  const table = plainTable(head, 1);
+  for (const name of Object.keys(memory)) {
+    const moments = [idleMemory, loadedMemory, memory];
+    table.push([name, ...moments.map((each) => each[name]?.map(Math.round).join(", "))]);
+  }
+  return table.toString();
 }
 
 export function describeConditions(conditions: Conditions): string {
@@ -80,12 +90,23 @@ function shown(figure: number | undefined, digits = 0): string {
 }
 
 function tableOf(runs: readonly RunResult[]): string {
-  const head = ["run", "", "per s", ": etcd", ": echo", "p50 ms", "p99 ms", "max ms", "errors"];
+  const head = [
+    "run",
+    "",
+    "per s",
+    ": vault",
+    ": etcd",
+    ": echo",
+    "p50 ms",
+    "p99 ms",
+    "max ms",
+    "errors",
+  ];
   const table = plainTable([...head, "CPU us", "nodes", "clients", "others", "late ms"], 2);
   for (const result of runs) {
     for (const [place, [name, own]] of Object.entries(result.rounds).entries()) {
       const standing = standingOf(own);
-      const ratios = ["etcd", "echo"].map((other) =>
+      const ratios = ["vault", "etcd", "echo"].map((other) =>
         name === "holdfast" ? shown(rateRatio(result, other), 2) : "",
       );
       table.push([
@@ -108,14 +129,11 @@ function tableOf(runs: readonly RunResult[]): string {
 
 /** Those that a run says something of. */
 export function describeGoals(reached: Reached): string {
-  const table = plainTable(["goal", "reached", "asked", "aim"], 1);
-  for (const [name, { what, better, unit, asked, aim }] of Object.entries<Goal>(goals)) {
+  const table = plainTable(["ratio", "measured", "target"], 1);
+  for (const [name, { what, better, target }] of Object.entries<Goal>(goals)) {
     const figure = reached[name as GoalName];
     if (figure === undefined) continue;
-    const sign = better === "more" ? ">=" : "<=";
-    const text = figure.toFixed(figure < 100 ? 2 : 0);
-    const withUnit = unit === undefined ? text : `${text} ${unit}`;
-    table.push([what, withUnit, `${sign} ${asked}`, `${sign} ${aim}`]);
+    table.push([what, figure.toFixed(2), `${better === "more" ? ">=" : "<="} ${target}`]);
   }
   return table.toString();
 }
@@ -125,7 +143,7 @@ function describeUnmeasured(reached: Reached): string {
     .filter(([name]) => reached[name as GoalName] === undefined)
     .map(([, { what, flag }]) => (flag === undefined ? what : `${what} (${flag})`));
   const lines = unmeasured.map((what) => `\n  ${what}`);
-  return `Asked for too, and not measured in this run:${lines.join("")}`;
+  return `Not measured in this run:${lines.join("")}`;
 }
 
 function describeSilences(failure: string, gaps: BySubject<readonly number[]>): string {

@@ -6,8 +6,9 @@ export interface Run {
   readonly operation: Exclude<Operation, "create">;
   readonly nodes: "leader" | "all nodes";
   readonly concurrency: number;
-  /** The AWS endpoint, which the others do not have. */
+  /** At the AWS endpoint, beside Vault. Other runs use gRPC, beside etcd. */
   readonly isSigned?: true;
+  readonly isFresh?: true;
   readonly writesEach?: LoadOrder["writesEach"];
   /** Calls come at half of the best rate that etcd had before, whether they are answered or not. */
   readonly isPaced?: true;
@@ -42,18 +43,27 @@ export const certifiedRun: Run = run("get", "leader", 64, {
   name: "read, leader, with certificates",
 });
 
+function signed(operation: "get" | "put", concurrency: number, more: Partial<Run> = {}): Run {
+  const name = `${verbs[operation]}, AWS endpoint, ${concurrency} at once`;
+  return run(operation, "leader", concurrency, { name, isSigned: true, ...more });
+}
+
+export const signedRuns = {
+  reads: signed("get", 64, { isQuick: true }),
+  oneRead: signed("get", 1),
+  freshReads: signed("get", 16, { name: "read, a new TLS connection each", isFresh: true }),
+  writes: signed("put", 64),
+  oneWrite: signed("put", 1),
+} as const;
+
 export const runs: readonly Run[] = [
+  ...Object.values(signedRuns),
   run("get", "leader", 1),
   run("get", "leader", 64, { hasBothEchoes: true, isQuick: true }),
   run("get", "leader", 256),
   run("get", "all nodes", 1),
   run("get", "all nodes", 64),
   run("get", "all nodes", 256),
-  run("get", "leader", 64, {
-    name: "read, AWS endpoint, 64 at once",
-    isSigned: true,
-    isQuick: true,
-  }),
   run("batch", "leader", 64),
   run("put", "leader", 1, { isQuick: true }),
   run("put", "leader", 64, { isQuick: true }),

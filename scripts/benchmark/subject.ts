@@ -1,4 +1,7 @@
 // What is measured side by side: a store that keeps values under names on three nodes.
+import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { setTimeout as pause } from "node:timers/promises";
 import type { LoadOrder } from "./orders.ts";
 
 export interface SubjectNode {
@@ -16,4 +19,23 @@ export interface Subject {
   leader(): Promise<SubjectNode>;
   /** After one of its processes was killed: resolves when it runs again and all of them answer. */
   recover(): Promise<void>;
+}
+
+export function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode !== null || signalCode !== null;
+}
+
+export async function kill(process: ChildProcess): Promise<void> {
+  if (hasEnded(process)) return;
+  const ended = once(process, "exit");
+  process.kill("SIGKILL");
+  await ended;
+}
+
+export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  const deadline = Date.now() + 120_000;
+  while (!(await holds())) {
+    if (Date.now() > deadline) throw new Error(`Timed out waiting until ${what}.`);
+    await pause(100);
+  }
 }

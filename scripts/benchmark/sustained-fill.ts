@@ -2,7 +2,7 @@
 import { BenchRegion } from "./bench-region.ts";
 import { Contest } from "./contest.ts";
 import { EtcdRegion } from "./etcd-region.ts";
-import { largeCount, type Reached } from "./goals.ts";
+import type { Reached } from "./goals.ts";
 import type { Means } from "./measure-all.ts";
 import { ownMemory } from "./processor-time.ts";
 import type { Subject } from "./subject.ts";
@@ -12,7 +12,7 @@ export async function measureFill(secrets: number, { frontEnd, workers }: Means)
   await using region = await BenchRegion.open({ frontEnd });
   await using etcd = await EtcdRegion.open(region.home);
   const contest = new Contest(region, [], { workers, secrets });
-  const fill = async (subject: Subject): Promise<{ rate: number; gapMs: number }> => {
+  const fill = async (subject: Subject): Promise<number> => {
     const { measured, reports } = await contest.fillOne(subject);
     const { rate } = measured;
     const gapMs = longestGap(reports.flatMap(({ doneAt }) => [...doneAt]));
@@ -21,11 +21,11 @@ export async function measureFill(secrets: number, { frontEnd, workers }: Means)
       `  ${subject.name}: ${rate.toFixed(0)} a second, at most ${gapMs} ms without an answer; ` +
         `its nodes hold ${memory.join(", ")} MiB`,
     );
-    return { rate, gapMs };
+    return rate;
   };
   const own = await fill(region);
   const rival = etcd && (await fill(etcd));
-  return secrets < largeCount ? {} : { fill: rival && own.rate / rival.rate, fillGap: own.gapMs };
+  return { fill: rival && own / rival };
 }
 
 function longestGap(times: readonly number[]): number {

@@ -27,7 +27,8 @@ async function carryOut(order: LoadOrder): Promise<LoadReport> {
   const nextCall = schedule(order, begun);
   const nextSecret = choice(order);
   const keepCalling = async (first: number): Promise<void> => {
-    for (let at = first; ; at += 1) {
+    // A client of its own keeps its connection.
+    for (let at = first; ; at += order.isEachOnce === true ? 0 : 1) {
       const due = nextCall();
       const caller = callers[at % callers.length];
       if (due === undefined || caller === undefined) return;
@@ -72,13 +73,14 @@ function schedule(order: LoadOrder, begun: number): () => number | undefined {
   };
 }
 
-function choice({ operation, secrets, writesEach }: LoadOrder): () => number {
+function choice({ operation, secrets, writesEach, isEachOnce }: LoadOrder): () => number {
   const { first, count } = secrets;
   if (writesEach !== undefined) {
     return () => first + (Math.floor(concentratedWrites++ / writesEach) % count);
   }
-  let created = 0;
-  return operation === "create" ? () => first + created++ : () => first + randomInt(count);
+  let next = first;
+  const isInOrder = operation === "create" || isEachOnce === true;
+  return isInOrder ? () => next++ : () => first + randomInt(count);
 }
 
 function drawn(operation: Operation): CallOperation {
