@@ -27,6 +27,9 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 # The shells that the command line completes in.
 [ -x /usr/bin/zsh ] || missing+=(zsh)
 [ -x /usr/bin/fish ] || missing+=(fish)
+# The browser that drives the console, and the builder of the container image.
+[ -x /usr/bin/chromium ] || missing+=(chromium fonts-liberation)
+[ -x /usr/bin/buildah ] || missing+=(buildah)
 if [ "${#missing[@]}" -gt 0 ]; then
   echo "Installing ${missing[*]}"
   apt-get update -qq
