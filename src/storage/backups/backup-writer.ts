@@ -9,7 +9,7 @@ import {
   encodeRecord,
 } from "./backup-format.ts";
 import type { NodeIdentity } from "../recovery.ts";
-import { type SnapshotMeta, unpackRows, StateTally } from "../snapshots/snapshot-rows.ts";
+import { type SnapshotMeta, unpackRows, RowCounts } from "../snapshots/snapshot-rows.ts";
 
 /** A state in packed rows: a `SnapshotSource`. */
 export interface RowSource {
@@ -29,7 +29,7 @@ export interface BackupSummary extends BackupHeader {
 export class BackupWriter {
   readonly header: BackupHeader;
   readonly #source: RowSource;
-  readonly #tally = new StateTally();
+  readonly #tally = new RowCounts();
   readonly #whole: Hash = createHash("sha256");
   #sizeBytes = 0;
 
@@ -53,7 +53,7 @@ export class BackupWriter {
       chunkCount += 1;
       yield this.#count(encodeRecord({ kind: "chunk", number: chunkCount, payload: chunk }));
     }
-    const { rowCount, secretCount, valueCount, digest } = this.#tally;
+    const { rowCount, secretCount, valueCount } = this.#tally;
     const trailer = encodeTrailer({
       chunkCount,
       rowCount,
@@ -61,7 +61,8 @@ export class BackupWriter {
       valueCount,
       sizeBytes: this.#sizeBytes,
       sha256: this.#whole.copy().digest(),
-      digest,
+      // The state's own. Readers check it against the rows, so hashing them here would add nothing.
+      digest: this.header.digest,
     });
     yield this.#count(encodeRecord({ kind: "trailer", number: chunkCount + 1, payload: trailer }));
   }

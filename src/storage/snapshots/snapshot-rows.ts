@@ -70,17 +70,24 @@ export function unpackRows(chunk: Uint8Array): readonly SnapshotRow[] {
   return rows;
 }
 
-export class StateTally {
-  digest: StateDigest = emptyDigest;
+export class RowCounts {
   rowCount = 0;
   secretCount = 0;
   valueCount = 0;
 
-  add({ key, payload }: SnapshotRow): void {
-    this.digest = withRow(this.digest, key, payload);
+  add({ key }: SnapshotRow): void {
     this.rowCount += 1;
     const kind = rowKindOf(key);
     if (kind === "secret") this.secretCount += 1;
     if (kind === "value") this.valueCount += 1;
+  }
+}
+
+export class StateTally extends RowCounts {
+  digest: StateDigest = emptyDigest;
+
+  override add(row: SnapshotRow): void {
+    super.add(row);
+    this.digest = withRow(this.digest, row.key, row.payload);
   }
 }
