@@ -4,7 +4,7 @@ import { closeSync, openSync } from "node:fs";
 import { once } from "node:events";
 import type { NodeRole } from "./cluster-file.ts";
 import type { NodeHealth } from "./node-health.ts";
-import { nodeOptions } from "../../src/contract/local/launch-order.ts";
+import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { decideRestart, describeExit, type Exit } from "./restart-policy.ts";
 
 export interface NodeProcessOptions {
@@ -141,10 +141,14 @@ export class NodeProcess {
   #spawn(): void {
     const { program, configFile, logFile } = this.#options;
     const log = openSync(logFile, "a", 0o600);
-    const child = spawn(process.execPath, [...nodeOptions, program, "--config", configFile], {
-      stdio: ["ignore", log, log],
-      env: nodeEnvironment(),
-    });
+    const child = spawn(
+      process.execPath,
+      [...nodeOptionsFor(configFile), program, "--config", configFile],
+      {
+        stdio: ["ignore", log, log],
+        env: nodeEnvironment(),
+      },
+    );
     closeSync(log);
     this.#health = undefined;
     this.#hasAnswered = false;

@@ -4,7 +4,7 @@ import { systemEntropy } from "../base/entropy.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import { checkHandlers } from "../rotation/check-rotation.ts";
 import { functionAt } from "../rotation/function-at.ts";
-import { AccessNotes, CallCounts } from "../services/access-notes.ts";
+import { AccessNotes, CallCounts, noteLimits } from "../services/access-notes.ts";
 import { accessOn } from "../services/authorization/authorization.ts";
 import { nodeHandlers } from "../services/upkeep/node-handlers.ts";
 import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
@@ -13,6 +13,7 @@ import type { Handlers } from "../services/operation-call.ts";
 import { webhookHandlers } from "../webhooks/handlers.ts";
 import type { Configuration } from "./config/config.ts";
 import { functionRules, serviceLimits } from "./config/sections.ts";
+import { memoryPlan } from "../base/memory-plan.ts";
 
 export interface ServedNode {
   readonly configuration: Configuration;
@@ -29,8 +30,8 @@ export function servicesOn({ configuration, clock, node, keys, trail }: ServedNo
     membership: node.membership,
     sendToMember: node.sendTo.bind(node),
     keys,
-    accessNotes: new AccessNotes(clock),
     callCounts: new CallCounts(clock, () => `${nodeId}/${systemEntropy.uuid()}`),
+    accessNotes: new AccessNotes(clock, noteLimits(memoryPlan(configuration.memoryMiB))),
     trail,
     functionRules: functionRules(configuration.rotation),
     clock,

@@ -23,6 +23,7 @@ import { earliestExpiry } from "./certificates/live-certificates.ts";
 import type { NodeContext } from "./assembly.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import type { RecoveryWindowsDeps } from "../services/upkeep/recovery-windows.ts";
+import { memoryPlan } from "../base/memory-plan.ts";
 
 interface Beginning {
   /** Who counts when the data is new. */
@@ -129,6 +130,7 @@ export async function startRaft(
       identity: { clusterId, region, nodeId },
       founders,
       now: clock.now(),
+      memory: memoryPlan(configuration.memoryMiB),
     },
     peers,
     listenAddress: listen.peer,

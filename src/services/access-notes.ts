@@ -9,6 +9,7 @@ import type { RequestOf } from "../contract/operations.ts";
 import { readOn, type SecretRead } from "../secrets/commands/note-accesses.ts";
 import { dayMs } from "../secrets/limits.ts";
 import type { SecretRecord, VersionId, VersionRecord } from "../secrets/secret.ts";
+import { memoryPlan, type MemoryPlan } from "../base/memory-plan.ts";
 
 /** The buffer's limit. The oldest notes are dropped, because a read must never wait. */
 export interface NoteLimits {
@@ -16,7 +17,14 @@ export interface NoteLimits {
   readonly bytes: number;
 }
 
-const defaultNoteLimits: NoteLimits = { versions: 50_000, bytes: 16 * 1024 * 1024 };
+export function noteLimits({ accessNoteBytes }: MemoryPlan = memoryPlan()): NoteLimits {
+  return { versions: 500_000, bytes: accessNoteBytes };
+}
+
+/** More new notes than this between two reports are a rush, such as after an outage. */
+const rushNotes = 1_000;
+/** About a minute's worth. */
+const mostPostponedReports = 12;
 
 /** One day's notes, to report to the leader. */
 export interface NotedReads {
@@ -42,8 +50,10 @@ export class AccessNotes {
   readonly #noted = new Map<string, NotedSecret>();
   #versions = 0;
   #bytes = 0;
+  #newVersions = 0;
+  #postponed = 0;
 
-  constructor(clock: Pick<Clock, "now">, limits: NoteLimits = defaultNoteLimits) {
+  constructor(clock: Pick<Clock, "now">, limits: NoteLimits = noteLimits()) {
     this.#clock = clock;
     this.#limits = limits;
   }
@@ -64,6 +74,7 @@ export class AccessNotes {
     if (noted.days.size === 0) this.#bytes += bytesOfSecret(noted);
     if (before === undefined) {
       this.#versions += 1;
+      this.#newVersions += 1;
       this.#bytes += bytesOfVersion(versionId);
     }
     noted.days.set(versionId, today);
@@ -81,6 +92,20 @@ export class AccessNotes {
       if (version !== undefined) versions.set(versionId, readOn(version, day));
     }
     return { ...readOn(secret, Math.max(...noted.days.values())), versions };
+  }
+
+  /**
+   * Whether to skip this report. Recording a date costs more than the read did, so during a rush
+   * the dates wait, for a bounded time and while the buffer has room.
+   */
+  postpone(): boolean {
+    const { versions, bytes } = this.#limits;
+    const hasRoom = this.#versions < versions * 0.75 && this.#bytes < bytes * 0.75;
+    const waits =
+      this.#newVersions > rushNotes && hasRoom && this.#postponed < mostPostponedReports;
+    this.#newVersions = 0;
+    this.#postponed = waits ? this.#postponed + 1 : 0;
+    return waits;
   }
 
   /** The oldest notes, all of one day. They stay buffered until `settle`. */
@@ -279,6 +304,7 @@ export interface AccessReportDeps<Batch> {
     /** The oldest notes, up to a limit. They stay buffered until `settle`. */
     batch(most: number): Batch | undefined;
     settle(told: Batch): void;
+    postpone?(): boolean;
   };
   /** Sends a batch to the leader. Throws `RefusedError`. */
   readonly tell: (batch: Batch, options: WaitOptions) => Promise<unknown>;
@@ -322,8 +348,12 @@ export class AccessReport<Batch> {
   }
 
   #wait(): void {
-    const { later, below, clock } = this.#parts;
+    const { later, below, clock, notes } = this.#parts;
     this.#stopWaiting = later(restMs.least + below(restMs.spread), () => {
+      if (notes.postpone?.() === true) {
+        this.#wait();
+        return;
+      }
       const soon = (): WaitOptions | undefined =>
         this.#isClosed ? undefined : { deadlineMs: clock.monotonicMs() + timeoutMs };
       this.#underWay = this.#tellAll(soon).then(() => {

@@ -31,6 +31,7 @@ import type { SnapshotMeta } from "./snapshots/snapshot-rows.ts";
 import { SnapshotSource } from "./snapshots/snapshot-source.ts";
 import { dropRows, SnapshotStage } from "./snapshots/snapshot-stage.ts";
 import { StateStore } from "./state/state-store.ts";
+import type { MemoryPlan } from "../base/memory-plan.ts";
 
 /** A write failed. Whether it is on the disk cannot be known: only a restart can tell. */
 export class StorageWriteError extends Error {
@@ -62,7 +63,11 @@ export class NodeStore implements AsyncDisposable {
   /** The snapshot that is being received. Each waits until the one before has let go. */
   #staging: Promise<SnapshotStage | undefined> = Promise.resolve(undefined);
 
-  private constructor(recovered: RecoveredData, onCorruption: (error: unknown) => void) {
+  private constructor(
+    recovered: RecoveredData,
+    onCorruption: (error: unknown) => void,
+    memory?: MemoryPlan,
+  ) {
     const { database, floor, head, log, generation, applied, entrySizes } = recovered;
     this.#database = database;
     this.#floor = floor;
@@ -82,6 +87,7 @@ export class NodeStore implements AsyncDisposable {
       generation,
       applied,
       onCorruption: this.#onCorruption,
+      memory,
     });
   }
 
@@ -98,7 +104,7 @@ export class NodeStore implements AsyncDisposable {
     options: OpenOptions,
     onCorruption: (error: unknown) => void,
   ): Promise<NodeStore> {
-    return NodeStore.over(await recoverData(options), onCorruption);
+    return new NodeStore(await recoverData(options), onCorruption, options.memory);
   }
 
   /** Over data that was recovered already, from wherever. Takes the database and the floor over. */

@@ -67,6 +67,7 @@ import { decodeAddressBook, type AddressBook } from "./codecs/member-fields.ts";
 import { checkRemains } from "./state/remains.ts";
 import { emptyDigest } from "./codecs/state-digest.ts";
 import { StateStore } from "./state/state-store.ts";
+import type { MemoryPlan } from "../base/memory-plan.ts";
 
 /** Whose data it is. */
 export interface NodeIdentity {
@@ -83,6 +84,7 @@ export interface OpenOptions {
   readonly now: EpochMs;
   /** Most state rows that are walked before the data is open. Absent: all there are. */
   readonly walkedAtStart?: number;
+  readonly memory?: MemoryPlan;
 }
 
 /** Everything a node starts from. */
@@ -120,7 +122,7 @@ export async function recoverData(options: OpenOptions): Promise<RecoveredData> 
   const floorBatch = readFloor(floorPath, databasePath);
 
   await checkFiles(databasePath, floorBatch);
-  const database = await openDatabase(databasePath);
+  const database = await openDatabase(databasePath, options.memory);
   try {
     const recovered = await recoverFrom(database, options, floorBatch);
     return { ...recovered, database, floor: FloorFile.open(floorPath, recovered.head.batch) };

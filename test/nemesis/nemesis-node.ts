@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { nodeOptions } from "../../src/contract/local/launch-order.ts";
+import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { writeControl, type SyncFaults } from "./shim.ts";
 
 export interface NemesisNodeParts {
@@ -68,7 +68,13 @@ export class NemesisNode {
     if (this.#child !== undefined) return;
     const { program, configFile, logFile, environment } = this.parts;
     const log = openSync(logFile, "a", 0o600);
-    const node = [process.execPath, ...nodeOptions, program, "--config", configFile] as const;
+    const node = [
+      process.execPath,
+      ...nodeOptionsFor(configFile),
+      program,
+      "--config",
+      configFile,
+    ] as const;
     // `ip` becomes the node: signals reach it all the same.
     const [command, ...words] = this.parts.hasNamespace
       ? (["ip", "netns", "exec", this.id, ...node] as const)

@@ -141,4 +141,19 @@ describe("AccessNotes", () => {
       assert.equal(notes.size, 50, "what was settled takes no room");
     }
   });
+
+  it("postpones reports during a rush, but not for ever, nor when the buffer fills", () => {
+    let reads = 0;
+    const postponesAfter = (count: number): boolean => {
+      for (let more = 0; more < count; more += 1) notes.note(named(`db-${reads++}`), "v1");
+      return notes.postpone();
+    };
+    notes = new AccessNotes(clock, { versions: 20_000, bytes: Infinity });
+
+    assert.equal(postponesAfter(100), false);
+    const rush = Array.from({ length: 13 }, () => postponesAfter(1_001));
+    assert.deepEqual(rush, [...Array<boolean>(12).fill(true), false]);
+    assert.equal(postponesAfter(1_001), true);
+    assert.equal(postponesAfter(1_001), false, "three quarters are full");
+  });
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { chmodSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { nodeOptions } from "../../src/contract/local/launch-order.ts";
+import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import {
@@ -118,7 +118,7 @@ describe("docs/deployment.md", function () {
 
     const node = await machine("11").output(`ps -ww -o args= --ppid ${pid}`);
 
-    assert.ok(node.includes(nodeOptions.join(" ")), node);
+    assert.ok(node.includes(nodeOptionsFor("").join(" ")), node);
   });
 
   it("stores and reads secrets through the command line, the AWS SDK and the client", async () => {

@@ -1,16 +1,12 @@
 // The programs that the command line starts: the offline tools, which know the storage format, and
 // the node itself.
 import { spawn, type IOType } from "node:child_process";
-import { fstatSync, readFileSync } from "node:fs";
+import { fstatSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Command } from "commander";
-import {
-  nodeOptions,
-  type LaunchEvent,
-  type LaunchOrder,
-} from "../../contract/local/launch-order.ts";
+import { type LaunchEvent, type LaunchOrder } from "../../contract/local/launch-order.ts";
 import {
   offlineExitCodes,
   type BackedUpSecret,
@@ -20,6 +16,7 @@ import {
 import { compiledProgram } from "../../base/package-folder.ts";
 import { SilentExit } from "../core/errors.ts";
 import { formatOf } from "../core/output.ts";
+import { looseText, nodeOptionsFor } from "../../contract/local/node-options.ts";
 
 const program = compiledProgram("node/offline/main");
 
@@ -92,7 +89,7 @@ export async function runServer(
   process.on("SIGUSR1", () => undefined);
   const child = spawn(
     process.execPath,
-    [...nodeOptions, compiledProgram("server/main"), "--launched"],
+    [...nodeOptionsFor(config), compiledProgram("server/main"), "--launched"],
     {
       stdio: ["inherit", "inherit", "inherit", "ipc"],
       env: nodeEnvironment(settingsFileOf(order)),
@@ -133,18 +130,9 @@ function nodeEnvironment(config: string): NodeJS.ProcessEnv {
     dropped.push("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_CA_BUNDLE");
     dropped.push("AWS_REGION", "AWS_DEFAULT_REGION");
   }
-  if (!trustsExtraAuthorities(config)) dropped.push("NODE_EXTRA_CA_CERTS");
+  const trustsExtra = /"extraAuthorities"\s*:\s*"trusted"/i.test(looseText(config));
+  if (!trustsExtra) dropped.push("NODE_EXTRA_CA_CERTS");
   const kept = Object.entries(env).filter(([name]) => !dropped.includes(name));
   // Disk syncs share these threads with DNS lookups and key derivation.
   return { UV_THREADPOOL_SIZE: "16", ...Object.fromEntries(kept) };
-}
-
-/** The node parses the file and reports what is wrong with it; this only looks for one setting. */
-function trustsExtraAuthorities(config: string): boolean {
-  try {
-    const text = readFileSync(config, "latin1").replaceAll("\0", "");
-    return /"extraAuthorities"\s*:\s*"trusted"/i.test(text);
-  } catch {
-    return false;
-  }
 }

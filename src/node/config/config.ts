@@ -13,6 +13,7 @@ import * as sections from "./sections.ts";
 import { firstStartSchema } from "./first-start-schema.ts";
 import { defaultGrpcServer, grpcServers } from "../../transport/grpc/server.ts";
 import { trustedProxiesSection } from "../../api/auth/client-address.ts";
+import { memorySetting } from "../../base/memory-plan.ts";
 
 /** What one node is told at its start. Addresses are `host:port`, paths are absolute. */
 export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
@@ -202,6 +203,10 @@ export const configurationSchema = z.strictObject({
     .describe(
       "The gRPC server for clients: Holdfast's own (`lean`, less CPU per call) or that of grpc-js.",
     ),
+  memoryMiB: sections
+    .wholeNumber({ from: memorySetting.least, to: memorySetting.most })
+    .default(memorySetting.default)
+    .describe("The memory that the heap and the caches are sized for. It is not a hard limit."),
   reflection: z.boolean().default(false).describe("Whether to serve gRPC reflection."),
 });
 

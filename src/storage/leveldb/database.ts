@@ -6,6 +6,7 @@ import { KeptView } from "./kept-view.ts";
 import type { KeyRange } from "../codecs/keys.ts";
 import { CompactionThread } from "./compaction-thread.ts";
 import { HeldFiles } from "./held-files.ts";
+import { memoryPlan, type MemoryPlan } from "../../base/memory-plan.ts";
 
 /** The operating system refused: no space, no permission, a failing device. No word on the data. */
 export class DiskError extends Error {
@@ -88,18 +89,20 @@ const separateRangesMax = 100;
  * alone: from then on it reads the older (google/leveldb#320, not mended in what `level` is built
  * on). Without a write since the snapshot there is only one version to keep.
  */
-export async function openDatabase(path: string): Promise<Database> {
+export async function openDatabase(
+  path: string,
+  memory: MemoryPlan = memoryPlan(),
+): Promise<Database> {
   const compaction = await CompactionThread.toCome();
   const level = new Level<Uint8Array, Uint8Array>(path, {
     keyEncoding: "view",
     valueEncoding: "view",
     // Sealed values do not compress.
     compression: false,
-    // A start reads what was in it once more: a larger one costs less to empty, but holds that up.
-    writeBufferSize: 32 * 1024 * 1024,
+    writeBufferSize: memory.writeBufferBytes,
     // Each block is written by a system call of its own. A read touches only its part of one.
     blockSize: 32 * 1024,
-    cacheSize: 32 * 1024 * 1024,
+    cacheSize: memory.blockCacheBytes,
     // Each table that is open, of up to 2 MiB, is mapped into memory: not all of a large store.
     maxOpenFiles: 250,
   });

@@ -8,6 +8,7 @@ import type { RowOfState } from "./stored-row.ts";
 import { ownBytes } from "../../base/bytes.ts";
 import { packedSpan } from "../codecs/packed-versions.ts";
 import { rowNumber, type StateDigest } from "../codecs/state-digest.ts";
+import type { MemoryPlan } from "../../base/memory-plan.ts";
 
 // A state row as it was last read or written: its bytes or what they say, and once somebody asked,
 // what it counts in the digest. None of it changes until the row does.
@@ -64,11 +65,6 @@ function weightOf(key: KeyText, payload: Uint8Array): number {
   return packedBytes + decodedGrowth * (payload.length - packedBytes);
 }
 
-const mebibyte = 1024 * 1024;
-
-/** Half of it holds 10,000 secrets with a few versions, and a value of 1 KiB for each. */
-const room = { secrets: 96 * mebibyte, values: 48 * mebibyte, others: 32 * mebibyte };
-
 interface RememberedValue {
   readonly versionId: VersionId;
   readonly row: RememberedRow;
@@ -78,16 +74,17 @@ const byWeight = { weightOf: ({ weight }: RememberedRow): number => weight };
 
 export class RememberedRows {
   readonly #load: (key: KeyText) => Uint8Array | undefined;
-  readonly #secrets = new LruCache<string, RememberedRow>(room.secrets, byWeight);
+  readonly #secrets: LruCache<string, RememberedRow>;
   /** By the name of the secret, the version that was read last: nearly always the current one. */
-  readonly #values = new LruCache<string, RememberedValue>(room.values, {
-    weightOf: ({ row }) => row.weight,
-  });
-  readonly #others = new LruCache<KeyText, RememberedRow>(room.others, byWeight);
+  readonly #values: LruCache<string, RememberedValue>;
+  readonly #others: LruCache<KeyText, RememberedRow>;
 
   /** `load` gives the bytes of a row, or nothing when there is none. */
-  constructor(load: (key: KeyText) => Uint8Array | undefined) {
+  constructor(load: (key: KeyText) => Uint8Array | undefined, room: MemoryPlan["rowCacheBytes"]) {
     this.#load = load;
+    this.#secrets = new LruCache(room.secrets, byWeight);
+    this.#values = new LruCache(room.values, { weightOf: ({ row }) => row.weight });
+    this.#others = new LruCache(room.others, byWeight);
   }
 
   /** `once`: what is not remembered yet will not be. */

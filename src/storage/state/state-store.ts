@@ -66,6 +66,7 @@ import {
 import { RememberedRow, RememberedRows } from "./remembered-rows.ts";
 import { rowNumber, withChange } from "../codecs/state-digest.ts";
 import { encodeRow, rowKeyOf, type RowOfState } from "./stored-row.ts";
+import { memoryPlan, type MemoryPlan } from "../../base/memory-plan.ts";
 
 const noCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };
 const lastOrder = Number.MAX_SAFE_INTEGER;
@@ -77,6 +78,7 @@ export interface RecoveredState {
   readonly onCorruption: (error: unknown) => void;
   /** For how many entries; `eventsKept` unless a test cannot wait for so many. */
   readonly eventsKept?: number;
+  readonly memory?: MemoryPlan | undefined;
 }
 
 export class StateStore implements QueryView {
@@ -90,7 +92,7 @@ export class StateStore implements QueryView {
   #regionVersion = 0;
   /** What was purged since the last batch. */
   readonly #remains: Remains[] = [];
-  #remembered = this.#noRows();
+  #remembered: RememberedRows;
   /**
    * Applied, and neither encoded nor in the digest yet. That is done when a batch or somebody who
    * asks needs it: once for all changes of one row.
@@ -103,6 +105,7 @@ export class StateStore implements QueryView {
     this.#recovered = recovered;
     this.#generation = recovered.generation;
     this.#applied = recovered.applied;
+    this.#remembered = this.#noRows();
     this.#rows = this.#stateRows();
     this.#derived = this.#derivedRows();
   }
@@ -312,7 +315,8 @@ export class StateStore implements QueryView {
   }
 
   #noRows(): RememberedRows {
-    return new RememberedRows((key) => this.#rows.get(key));
+    const { rowCacheBytes } = this.#recovered.memory ?? memoryPlan();
+    return new RememberedRows((key) => this.#rows.get(key), rowCacheBytes);
   }
 
   #stateRows(): OverlaidRows {

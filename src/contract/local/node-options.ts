@@ -1,0 +1,35 @@
+// The options of Node.js that a node runs with. They cannot be set from inside the process.
+import { readFileSync } from "node:fs";
+import { memoryPlan, memorySetting } from "../../base/memory-plan.ts";
+
+export function nodeOptionsFor(configFile: string): readonly string[] {
+  const { least, most } = memorySetting;
+  const setting = Number(/"memoryMiB"\s*:\s*(\d+)/.exec(looseText(configFile))?.[1]);
+  const plan = memoryPlan(setting >= least && setting <= most ? setting : undefined);
+  return [
+    // Prototype pollution goes through `__proto__`, which we never read. With `throw`, Node.js
+    // itself would crash on a header of that name.
+    "--disable-proto=delete",
+    // Nearly all of a request's objects die with it, so a larger young generation copies less.
+    `--max-semi-space-size=${plan.semiSpaceMiB}`,
+    // A parallel scavenge waits for its slowest helper: ten times as long on busy CPUs.
+    "--no-parallel-scavenge",
+    // V8 may give a quiet heap less room than the young generation has, and then collects all of
+    // it over and over under load.
+    `--heap-growing-percent=${plan.heapGrowthPercent}`,
+    // After a few quiet seconds V8 would discard compiled code, which the next burst needs.
+    "--no-memory-reducer",
+  ];
+}
+
+/**
+ * A configuration file as text to search for one setting, in UTF-8 or UTF-16. Empty if it cannot be
+ * read: the node itself parses the file and reports what is wrong with it.
+ */
+export function looseText(configFile: string): string {
+  try {
+    return readFileSync(configFile, "latin1").replaceAll("\0", "");
+  } catch {
+    return "";
+  }
+}
