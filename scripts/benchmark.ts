@@ -89,12 +89,6 @@ async function measureInstead(
 ): Promise<number> {
   console.log(`${describeConditions(conditionsOf(process.cwd()))}\n`);
   switch (what) {
-    case "large":
-    case "fill":
-    case "first-reads":
-    case "rush":
-      console.log(`\n${describeGoals(await withGoals[what](count, means))}`);
-      return 0;
     case "catch-up":
       console.log(`\n${describeCatchUps(await measureCatchUps({ ...means, secrets: count }))}`);
       return 0;
@@ -109,6 +103,9 @@ async function measureInstead(
       console.log(`\n${describeSoak(soak)}`);
       return soak.failed > 0 || growthOf(soak).some(({ isGrowing }) => isGrowing) ? 1 : 0;
     }
+    default:
+      console.log(`\n${describeGoals(await withGoals[what](count, means))}`);
+      return 0;
   }
 }
 

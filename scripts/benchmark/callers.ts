@@ -125,11 +125,12 @@ function awsCaller(client: AwsCaller, { isFresh }: LoadOrder): Caller {
 
 function vaultCaller(pool: HttpsPool, { access, isFresh }: LoadOrder): Caller {
   const head = `HTTP/1.1\r\nhost: ${pool.host}\r\nx-vault-token: ${access.vaultToken}\r\n`;
-  const body = JSON.stringify({ data: { value } });
+  const body = `{"data":{"value":"${value}"}}`;
   return async (operation, secret) => {
     const rest = `/v1/secret/data/${secretName(secret)} ${head}`;
-    if (operation === "get")
+    if (operation === "get") {
       return failureOf(await pool.call(`GET ${rest}\r\n`, isFresh), valueBytes);
+}
     const request = `POST ${rest}content-length: ${body.length}\r\n\r\n${body}`;
     return failureOf(await pool.call(request, isFresh), 0);
   };

@@ -26,7 +26,7 @@ export async function measureLargeStore(secrets: number): Promise<Reached> {
     fillStores(region.configFiles(), { count: secrets, valueBytes }),
   );
   await timed("restart until the node answers", () => region.resumeFleet(longMs));
-  const used = processorTime([region.nodes()[0]?.pid ?? 0])?.ofProcesses[0];
+  const used = processorTime([pidOf(region)])?.ofProcesses[0];
   if (used !== undefined) tell("processor time of that start", seconds(used));
   tell("resident memory once it answers", mebibytes(residentMemory(region)));
   tell("disk that the node's data take", mebibytes(diskSpace(region)));
@@ -52,7 +52,7 @@ export async function measureLargeStore(secrets: number): Promise<Reached> {
   await timed(`import of ${importedSecrets} more secrets`, () => importMore(region));
   const memory = residentMemory(region);
   tell("most resident memory of the node, with the files that it maps", mebibytes(memory));
-  tell("memory of its own at the end", mebibytes(ownMemory(region.nodes()[0]?.pid ?? 0)));
+  tell("memory of its own at the end", mebibytes(ownMemory(pidOf(region))));
   await region.pauseFleet();
   const snapshot = await snapshotOfEtcd(region.home, secrets);
   await timed("verified restore of the backup", () => holdfast(region, "backup", "verify", file));
@@ -107,7 +107,7 @@ function mebibytes(count: number): string {
 
 /** The most that the node's process has ever held at once. */
 function residentMemory(region: BenchRegion): number {
-  const pid = region.nodes()[0]?.pid ?? 0;
+  const pid = pidOf(region);
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1] ?? Number.NaN) / 1_024;
 }
@@ -125,4 +125,8 @@ async function holdfast(region: BenchRegion, ...words: readonly string[]): Promi
   const program = join(import.meta.dirname, "../../src/cli/main.js");
   const env = { ...process.env, ...region.fleet.environment(regionName) };
   await run(process.execPath, [program, ...words], { env, timeout: longMs });
+}
+
+function pidOf(region: BenchRegion): number {
+  return region.nodes()[0]?.pid ?? 0;
 }

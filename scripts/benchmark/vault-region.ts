@@ -96,8 +96,8 @@ export class VaultRegion implements Subject, AsyncDisposable {
     for (const node of others) await this.#call(node, "sys/storage/raft/join", leader);
     await this.recover();
     await until("Vault has three voters", async () => {
-      const { data } = await this.#call(first, "sys/storage/raft/configuration");
-      const { servers } = (data as { config: { servers: { voter: boolean }[] } }).config;
+      const reply = await this.#call(first, "sys/storage/raft/configuration");
+      const { servers } = (reply["data"] as { config: { servers: { voter: boolean }[] } }).config;
       return servers.filter(({ voter }) => voter).length === this.#nodes.length;
     });
   }
