@@ -130,7 +130,7 @@ function vaultCaller(pool: HttpsPool, { access, isFresh }: LoadOrder): Caller {
     const rest = `/v1/secret/data/${secretName(secret)} ${head}`;
     if (operation === "get") {
       return failureOf(await pool.call(`GET ${rest}\r\n`, isFresh), valueBytes);
-}
+    }
     const request = `POST ${rest}content-length: ${body.length}\r\n\r\n${body}`;
     return failureOf(await pool.call(request, isFresh), 0);
   };
