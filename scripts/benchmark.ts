@@ -98,15 +98,21 @@ async function measureInstead(
     case "failover":
       await measureKills(count, means);
       return 0;
-    case "soak": {
-      const soak = await measureSoak(count, means);
-      console.log(`\n${describeSoak(soak)}`);
-      return soak.failed > 0 || growthOf(soak).some(({ isGrowing }) => isGrowing) ? 1 : 0;
-    }
-    default:
+    case "soak":
+      return await soakFor(count, means);
+    case "large":
+    case "fill":
+    case "first-reads":
+    case "rush":
       console.log(`\n${describeGoals(await withGoals[what](count, means))}`);
       return 0;
   }
+}
+
+async function soakFor(minutes: number, means: Means): Promise<number> {
+  const soak = await measureSoak(minutes, means);
+  console.log(`\n${describeSoak(soak)}`);
+  return soak.failed > 0 || growthOf(soak).some(({ isGrowing }) => isGrowing) ? 1 : 0;
 }
 
 async function measureKills(trials: number, { frontEnd, workers }: Means): Promise<void> {
