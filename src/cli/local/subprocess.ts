@@ -87,12 +87,13 @@ export async function runServer(
 ): Promise<void> {
   // SIGUSR1 would open this process's inspector.
   process.on("SIGUSR1", () => undefined);
+  const config = settingsFileOf(order);
   const child = spawn(
     process.execPath,
     [...nodeOptionsFor(config), compiledProgram("server/main"), "--launched"],
     {
       stdio: ["inherit", "inherit", "inherit", "ipc"],
-      env: nodeEnvironment(settingsFileOf(order)),
+      env: nodeEnvironment(config),
     },
   );
   for (const signal of forwarded) process.on(signal, () => child.kill(signal));

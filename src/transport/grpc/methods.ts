@@ -13,7 +13,6 @@ import {
   type PublicMethod,
   type PublicService,
 } from "../../contract/public-services.ts";
-import { once } from "../../base/once.ts";
 import { encodeAs } from "../../storage/codecs/internal-codec.ts";
 import type { UnaryName } from "../../api/pipeline.ts";
 import { assert } from "../../base/assert.ts";
@@ -253,10 +252,12 @@ function varint(bytes: Uint8Array, start: number): Varint {
  */
 export function encodingDirectly(service: PublicService): PublicService {
   const methods = Object.entries(service).map(([name, method]) => {
-    const reply = once(() =>
-      protobuf.Root.fromJSON(descriptorOf([method.responseName])).lookupType(method.responseName),
-    );
-    const responseSerialize = (message: unknown): Buffer => encodeAs(reply(), message as object);
+    const { responseName } = method;
+    let reply: protobuf.Type | undefined;
+    const responseSerialize = (message: unknown): Buffer => {
+      reply ??= protobuf.Root.fromJSON(descriptorOf([responseName])).lookupType(responseName);
+      return encodeAs(reply, message as object);
+    };
     return [name, { ...method, responseSerialize }] as const;
   });
   return Object.fromEntries(methods);
