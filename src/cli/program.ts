@@ -43,6 +43,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
   },
   "Control access and encryption:": {
     access: ["manage principals, policies and credentials", () => import("./commands/access.ts")],
+    service: ["register services that own their secrets", () => import("./commands/service.ts")],
     key: ["manage the keys that encrypt secrets", () => import("./commands/key.ts")],
     audit: ["search and verify audit logs", () => import("./commands/audit.ts")],
   },

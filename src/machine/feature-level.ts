@@ -33,6 +33,9 @@ export const usageFeatureLevel = 13;
 /** The first level whose nodes know OIDC discovery, and sessions' further limits and origins. */
 export const federationFeatureLevel = 13;
 
+/** The first level whose nodes create and protect secrets that a service manages. */
+export const ownershipFeatureLevel = 13;
+
 /** The level every member is known to have reached: the least that any has announced. */
 export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {
   const levels = [...members(view.configuration())].map(

@@ -138,6 +138,7 @@ export const linkedTables: readonly LinkedTable[] = [
   keys,
   keyAliases,
   rotationFunctions,
+  { ...alike(recordTables.managingService), since: 1 },
   { ...alike(recordTables.revocation), since: 1 },
 ];
 

@@ -19,7 +19,9 @@ export function mergeTags(
   if (reserved !== undefined) return refuse("reserved_tag_key", { key: reserved.key });
 
   const merged = new Map([...before, ...added].map(({ key, value }) => [key, value]));
-  if (merged.size > limit && merged.size > before.length) {
+  // As in AWS, system tags do not count.
+  const own = merged.size - before.filter(({ key }) => isReserved(key)).length;
+  if (own > limit && merged.size > before.length) {
     return refuse("too_many_tags", { limit });
   }
   return accept(

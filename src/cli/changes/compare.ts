@@ -16,6 +16,7 @@ import {
   readProblem,
   readValue,
   secretsUnder,
+  userTags,
   type ListedSecret,
   type Value,
 } from "./read-secrets.ts";
@@ -314,7 +315,7 @@ function creation(
     action: "create",
     description: source.description,
     kmsKeyId: options.kmsKey ?? source.kmsKeyId,
-    tags: options.withTags && source.tags,
+    tags: options.withTags && userTags(source.tags),
     versions: currentOf(source) === undefined ? [] : [value],
   };
   return { name, action: "create", detail: `from ${source.name}`, change };
@@ -340,7 +341,7 @@ function overwriting(
       name,
       action: "update",
       expectedVersionId: currentOf(target) ?? "",
-      tags: options.withTags && source.tags,
+      tags: options.withTags && userTags(source.tags),
       versions: [value],
     },
   };

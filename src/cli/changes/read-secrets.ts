@@ -86,3 +86,10 @@ export async function forEachSecret<Item, Result>(
   }
   return results;
 }
+
+/** Without system tags, such as the one that names a secret's service: no request may set them. */
+export function userTags<Tag extends { readonly key?: string | undefined }>(
+  tags: readonly Tag[] = [],
+): Tag[] {
+  return tags.filter(({ key = "" }) => !key.startsWith("aws:"));
+}

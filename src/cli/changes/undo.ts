@@ -155,7 +155,10 @@ export async function restore(
       detail: `deleted permanently (${isoDate(deletedDate)}); try "holdfast backup restore-secret"`,
     }));
   const planned = await forEachSecret(secrets, async (secret): Promise<readonly PlanItem[]> => {
-    const { name, primaryRegion = region } = secret;
+    const { name, primaryRegion = region, owningService } = secret;
+    if (owningService !== undefined) {
+      return [{ name, action: "keep", detail: `managed by ${owningService}` }];
+    }
     if (primaryRegion !== region) {
       return [{ name, action: "keep", detail: `a replica; restore it in ${primaryRegion}` }];
     }

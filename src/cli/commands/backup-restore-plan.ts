@@ -3,6 +3,7 @@
 // from the region's present state: a run that was interrupted is finished by running it again.
 import type { BackedUpSecret, BackedUpVersion } from "../../contract/local/offline-order.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
+import { userTags } from "../changes/read-secrets.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 
@@ -91,7 +92,8 @@ async function planRecreation(
   const steps: RestoreStep[] = [];
   if (live === undefined) {
     const kmsKeyId = choices.kmsKey ?? settings.kmsKeyId;
-    const tags = settings.tags?.length === 0 ? undefined : settings.tags;
+    const own = userTags(settings.tags);
+    const tags = own.length === 0 ? undefined : own;
     steps.push({
       description: `Create it under its old ARN, with ${settingsText({ kmsKeyId, tags })}`,
       run: () => client.recreateSecret({ ...settings, name, arn, kmsKeyId, tags }),

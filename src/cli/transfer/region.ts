@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { showProgress } from "../../base/progress.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
-import { byName, secretsUnder } from "../changes/read-secrets.ts";
+import { byName, secretsUnder, userTags } from "../changes/read-secrets.ts";
 import { applyChanges, splitIntoBatches, type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { forEach } from "./pacer.ts";
@@ -225,7 +225,8 @@ function suffixOf(arn: string | undefined): string | undefined {
   return arn?.slice(-suffixLength);
 }
 
-function tagsOf({ tags = [] }: Metadata): Secret["tags"] {
+function tagsOf(metadata: Metadata): Secret["tags"] {
+  const tags = userTags(metadata.tags);
   if (tags.length === 0) return undefined;
   return Object.fromEntries(tags.map(({ key = "", value = "" }) => [key, value]));
 }

@@ -85,6 +85,24 @@ export const secretErrors = {
     invalidState,
     "You provided a VersionStage that is not associated to the provided VersionId.",
   ),
+  secret_managed: error<{ service: string; isGone: boolean }>(
+    invalidState,
+    ({ service, isGone }) =>
+      `This secret is managed by ${service}, and you must use that service to update it.` +
+      (isGone
+        ? ' The service is not active in this region: register it again, or run "holdfast service release".'
+        : ""),
+  ),
+  secret_name_reserved: error<{ service: string }>(
+    invalidState,
+    ({ service }) =>
+      `Names that begin with ${service}! are reserved for secrets managed by ${service}. Use that ` +
+      "service, or choose another name.",
+  ),
+  service_not_found: error<{ name: string }>(
+    notFound,
+    ({ name }) => `There is no managing service ${name}.`,
+  ),
   // Terraform matches "because it was marked for deletion" and "scheduled for deletion".
   secret_deleted: error(
     invalidState,

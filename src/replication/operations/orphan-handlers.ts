@@ -26,6 +26,7 @@ import {
   type OperationCall,
   type Handlers,
 } from "../../services/operation-call.ts";
+import { requireOwner } from "../../services/secrets/ownership.ts";
 import { sealFor } from "../../services/secrets/request-value.ts";
 import { internal } from "../../storage/codecs/internal-codec.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
@@ -95,6 +96,7 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     requireAllowed(call, "PutSecretValue", resource);
     const secret = call.parts.group.view.secret(orphan.name);
     if (secret?.arn !== orphan.arn) throw refuseCall("secret_not_found", {});
+    requireOwner(call, secret);
     // Only a caller who could make this region the primary may write through it.
     if (isReplica(secret)) requireAllowed(call, "FailOver", undefined);
     const { name } = secret;

@@ -5,6 +5,7 @@ import { isOfForgottenTime } from "../forgotten-times.ts";
 import { isSameVersion } from "../offered-secret.ts";
 import type { Hearing } from "./receive-items.ts";
 import type { HeardDocument } from "./take-document.ts";
+import { owningServiceOf } from "../../secrets/owning-service.ts";
 import {
   compareMarks,
   firstPlacement,
@@ -52,6 +53,7 @@ export function judgeDocument(local: SecretRecord | undefined, heard: HeardSecre
   const known = sameSecret(local, heard);
   if (known !== undefined && mayDecide(heard)) return judgeOrder(known, heard.mark);
   if (!heard.overwrites || !standsAlone(local)) return { kind: "name_exists" };
+  if (owningServiceOf(local) !== undefined) return { kind: "name_exists" };
   return heard.mayReplace(local) ? { kind: "take" } : { kind: "overwrite_denied" };
 }
 

@@ -2,6 +2,7 @@
 import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
 import { changeTo, identityOf, textAfter } from "../change.ts";
+import { owningServiceTag } from "../owning-service.ts";
 import { isHiddenTombstone, type Placement } from "../placement.ts";
 import { mergeTags } from "../tags.ts";
 import { tokenUse, writeValue } from "../write-value.ts";
@@ -32,6 +33,8 @@ export interface CreateSecret extends SecretTarget {
    * Of a secret that is created for a region that this one stands in for. From feature level 13.
    */
   readonly placement?: Placement | undefined;
+  /** The service that manages it. From feature level 13. */
+  readonly owningService?: string | undefined;
 }
 
 export interface CreateSecretReply extends SecretTarget {
@@ -75,7 +78,7 @@ function created(
   if (limit !== undefined && region.secretCount >= limit) {
     return refuse("too_many_secrets", { limit });
   }
-  const tags = mergeTags([], command.tags ?? [], limits.tags);
+  const tags = mergeTags(systemTags(command), command.tags ?? [], limits.tags);
   if (!tags.ok) return tags;
 
   const secret: SecretRecord = {
@@ -99,6 +102,10 @@ function created(
   const written = writeValue(secret, { version, stages: undefined, limits }, at);
   if (!written.ok) return written;
   return accept(written.state, { name, arn, versionId: version.versionId });
+}
+
+function systemTags({ owningService }: CreateSecret): readonly Tag[] {
+  return owningService === undefined ? [] : [{ key: owningServiceTag, value: owningService }];
 }
 
 function keptToken({

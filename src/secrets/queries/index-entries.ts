@@ -1,6 +1,7 @@
 // The terms under which the index holds a secret, and the lookups of a filter. The index only
 // narrows a search: candidates are checked against the whole search, so terms may be truncated.
 import { keyIdOf } from "../data-keys.ts";
+import { owningServiceTag } from "../owning-service.ts";
 import { failedRegions, isReplica, regionsToTell } from "../placement.ts";
 import { searchWords, wantedBy, type SecretFilter, type Wanted } from "./list-secrets.ts";
 import { rotationDueAt } from "../rotation.ts";
@@ -255,7 +256,10 @@ export function lookupsFor({ key, values }: SecretFilter): readonly ValueLookups
       // Nearly every secret of a region has the same: an index of it would not narrow anything.
       return undefined;
     case "owning-service":
-      return [];
+      return wanted.map(({ text }) => [
+        { index: "tag-key", prefix: indexTerm(owningServiceTag) },
+        { index: "tag-value", prefix: indexTerm(text.toLowerCase()) },
+      ]);
   }
 }
 

@@ -1,4 +1,5 @@
 // The filters of a search (AWS: ListSecrets and BatchGetSecretValue, `Filters`).
+import { owningServiceOf } from "../owning-service.ts";
 import { homeRegionOf } from "../placement.ts";
 import type { SecretRecord } from "../secret.ts";
 
@@ -92,8 +93,8 @@ const matchers: Readonly<Record<FilterKey, Matcher>> = {
   "tag-value": ({ secret }, { text }) =>
     (secret.tags ?? []).some(({ value }) => value.startsWith(text)),
   "primary-region": ({ secret }, { text }) => homeRegionOf(secret).startsWith(text),
-  // No service owns a secret here, so this filter matches nothing.
-  "owning-service": () => false,
+  "owning-service": ({ secret }, { text }) =>
+    owningServiceOf(secret)?.startsWith(text.toLowerCase()) === true,
   all: ({ ofAll }, { words }) => hasWords(ofAll, words),
 };
 

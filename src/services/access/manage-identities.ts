@@ -45,7 +45,7 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
       throw refuseCall("entity_exists", { kind: "provider", name: holder.provider });
     }
     const put = { name, ...described, ...carriedOver(before, request, now) };
-    if (needsUpgrade(put)) requireUpgraded(call);
+    requireUpgraded(call, put);
     records.put(recordTables.identityProvider, name, put);
     records.put(recordTables.identityIssuer, issuerId(described.issuer), { provider: name });
     return put;
@@ -81,7 +81,6 @@ export const updateIdentityProvider: Handler<"UpdateIdentityProvider"> = async (
   const provider = await changeAccess(call, change, (records, { now }) => {
     const before = needProvider(records, target.name);
     if (before.kind !== "oidc") throw invalid("provider", "be an OIDC provider");
-    requireUpgraded(call);
     const trust = changedTrust(before, request);
     // A change of tags alone does not interrupt the provider's callers.
     const isSame = JSON.stringify(trust) === JSON.stringify(changedTrust(before, {}));
@@ -123,14 +122,9 @@ function changedTags(
   throw refuseCall("access_limit", { what: "principal_tags", limit: maxTags });
 }
 
-/** A 0.1.0 node cannot discover keys, and drops the other fields when it rewrites the record. */
-function needsUpgrade(provider: IdentityProvider): boolean {
-  const { kind, keys, keysUrl, moreAudiences, thumbprints, tags } = provider;
-  const isDiscovered = kind === "oidc" && (keys ?? keysUrl) === undefined;
-  return isDiscovered || [moreAudiences, thumbprints, tags].some(({ length }) => length > 0);
-}
-
-function requireUpgraded({ parts }: OperationCall): void {
+/** A 0.1.0 node cannot discover keys. */
+function requireUpgraded({ parts }: OperationCall, provider: IdentityProvider): void {
+  if (provider.kind !== "oidc" || (provider.keys ?? provider.keysUrl) !== undefined) return;
   if (featureLevel(parts.group.view) >= federationFeatureLevel) return;
   throw refuseCall("upgrade_under_way", {});
 }

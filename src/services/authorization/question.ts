@@ -184,6 +184,8 @@ const userNameOf = remembering((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1
 const repairs: ReadonlySet<string> = new Set([
   ...["Get", "Put", "Delete"].map((verb) => `secretsmanager:${verb}ResourcePolicy`),
   ...["kms:GetKeyPolicy", "kms:PutKeyPolicy"],
+  // Only its service can change a managed secret's policy.
+  "holdfast:ReleaseSecret",
 ]);
 
 /**

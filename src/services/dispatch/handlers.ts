@@ -10,6 +10,7 @@ import * as managePolicies from "../access/manage-policies.ts";
 import * as managePrincipals from "../access/manage-principals.ts";
 import * as manageSessions from "../access/manage-sessions.ts";
 import * as policyVersions from "../access/policy-versions.ts";
+import * as managingServices from "../access/managing-services.ts";
 import * as changeMembers from "../cluster/change-members.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-life.ts";
@@ -60,6 +61,7 @@ const exported: Exports = {
   ...browseSecrets,
   ...changeSecret,
   ...listSecrets,
+  ...managingServices,
   ...readSecret,
   ...replication,
   ...resourcePolicy,

@@ -20,6 +20,7 @@ import { requireAllowedNow, type Handler, type OperationCall } from "../operatio
 import { openPosition, sealPosition } from "../page-token.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { findOwnSecret, findSecret } from "../secrets/find-secret.ts";
+import { rotatorOf } from "../secrets/ownership.ts";
 import { changeRotation } from "./change-rotation.ts";
 import { byDeadline, troubledRotations, type OverdueRotation } from "./rotation-counts.ts";
 import { withEndByHand } from "./rotation-history.ts";
@@ -147,7 +148,7 @@ export const retryRotation: Handler<"RetryRotation"> = async (call, { secretId }
     if (secret.rotation === undefined || versionId === undefined) {
       throw refuseCall("rotation_idle", {});
     }
-    return tryAgain(call, secret, { versionId, now });
+    return tryAgain(rotatorOf(call, secret).call, secret, { versionId, now });
   });
   return { versionId };
 };

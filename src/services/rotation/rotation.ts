@@ -28,6 +28,7 @@ import {
   type VersionId,
 } from "../../secrets/secret.ts";
 import { changeRotation, type PlannedRotation } from "./change-rotation.ts";
+import { requireOwner, rotatorOf } from "../secrets/ownership.ts";
 import { findOwnSecret } from "../secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
@@ -36,7 +37,11 @@ import { requireNotOnHold } from "../recovery-hold.ts";
 import { requireRotatable } from "../keys/key-of-secret.ts";
 import { sealFor } from "../secrets/request-value.ts";
 import { openStored } from "../secrets/read-secret.ts";
-import { findRotationFunction, resolveFunctionName } from "./rotation-functions.ts";
+import {
+  findRotationFunction,
+  resolveFunctionName,
+  rotationFunctionArn,
+} from "./rotation-functions.ts";
 
 /**
  * AWS: RotateSecret. A retry with the same token changes nothing. Throws `rotation_not_configured`
@@ -50,14 +55,18 @@ export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
   if (versionId === undefined) throw refuseCall("rotation_token_missing", {});
   requireCompleteMetadata(request);
 
-  const { name, arn } = await findOwnSecret(call, "RotateSecret", request.secretId);
+  const found = await findOwnSecret(call, "RotateSecret", request.secretId);
+  const { name, arn } = found;
+  if ((request.rotationLambdaArn ?? partnerOf(request)) !== undefined) requireOwner(call, found);
   requireNotOnHold(call.parts.group.view);
   requireSoundRules(request);
   requireSoundFunction(call, request);
   requireSoundExternalRotation(request);
   const plans: RotationPlan[] = [];
   await changeRotation(call, { name, arn }, (secret, now) => {
-    const plan = planRotation(call, request, { secret, versionId, now });
+    const rotator = rotatorOf(call, secret);
+    const wanted = withFunction(call, request, secret.rotation ? undefined : rotator.functionName);
+    const plan = planRotation(rotator.call, wanted, { secret, versionId, now });
     plans.push(plan);
     return plan.change;
   });
@@ -65,6 +74,16 @@ export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
   if (plans.at(-1)?.kind === "retry_of_another") throw refuseCall("rotation_unfinished", {});
   return { arn, name, versionId };
 };
+
+/** The request with a default function, if there is one. */
+function withFunction(
+  { parts }: OperationCall,
+  request: RotationRequest,
+  name: string | undefined,
+): RotationRequest {
+  if (name === undefined || request.rotationLambdaArn !== undefined) return request;
+  return { ...request, rotationLambdaArn: rotationFunctionArn(parts.identity, name) };
+}
 
 interface RotationPlan {
   readonly kind: "asked_for" | "retry_of_another";

@@ -6,6 +6,7 @@ import {
   untagResource as untagged,
 } from "../../secrets/commands/tag-resource.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";
+import { owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
 import { isReplica, explicitCopies } from "../../secrets/placement.ts";
 import { pendingLabel, type SecretChange, type SecretRecord } from "../../secrets/secret.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -75,6 +76,9 @@ export const tagResource: Handler<"TagResource"> = async (call, request) => {
 /** AWS: UntagResource. Throws `access_denied` as TagResource does. */
 export const untagResource: Handler<"UntagResource"> = async (call, request) => {
   const secret = await findOwnSecret(call, "UntagResource", request.secretId);
+  if (request.tagKeys.includes(owningServiceTag) && owningServiceOf(secret) !== undefined) {
+    throw refuseCall("reserved_tag_key", { key: owningServiceTag });
+  }
   const { name, arn, changedAt } = secret;
   const command = { kind: "untag_resource", name, arn, tagKeys: request.tagKeys } as const;
   requireAllowedAfter(call, "UntagResource", request, untagged(secret, command, changedAt));

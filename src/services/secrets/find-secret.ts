@@ -14,8 +14,9 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
 import type { Resource } from "../authorization/authorization.ts";
 import type { ServiceParts } from "../parts.ts";
-import type { OperationName } from "../../contract/operations.ts";
+import { operationKind, type OperationName } from "../../contract/operations.ts";
 import { addressedRegion } from "../authorization/question.ts";
+import { requireMayWrite } from "./ownership.ts";
 import { isVisible } from "../stand-in.ts";
 
 /** AWS's validator takes `!` too, which managed secrets have in their names. */
@@ -97,7 +98,7 @@ export async function lookUpSecret(
   return lookUpBehindBarrier(call, action, secretId);
 }
 
-/** The same, of whoever has waited for the read barrier already. */
+/** The same, behind a read barrier. Throws `secret_managed` for a write that is its service's. */
 export function lookUpBehindBarrier(
   call: OperationCall,
   action: OperationName,
@@ -110,6 +111,9 @@ export function lookUpBehindBarrier(
     call.caller.principal,
   );
   requireAllowed(call, action, resource);
+  if (secret !== undefined && operationKind(action) === "write") {
+    requireMayWrite(call, action, secret);
+  }
   return { reference, secret };
 }
 

@@ -9,8 +9,8 @@ import { PlannedRecords } from "../change-records.ts";
 import {
   findLiveSecret,
   findOwnSecret,
-  lookUpBehindBarrier,
   requireAllowedSecretId,
+  resourceNamed,
 } from "./find-secret.ts";
 import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 
@@ -79,8 +79,8 @@ async function findValidated(
     for (const action of neededActions) requireAllowed(call, action, undefined);
     return undefined;
   }
-  const [found] = neededActions.map((action) => lookUpBehindBarrier(call, action, secretId));
-  const secret = found?.secret;
+  const { resource, secret } = resourceNamed(call.parts, secretId, call.caller.principal);
+  for (const action of neededActions) requireAllowed(call, action, resource);
   if (secret === undefined) throw refuseCall("secret_not_found", {});
   if (secret.deletion !== undefined) throw refuseCall("secret_deleted", {});
   return secret;

@@ -2,6 +2,7 @@
 // but for the labels.
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { dayMs } from "../../secrets/limits.ts";
+import { owningServiceOf } from "../../secrets/owning-service.ts";
 import type { SecretDescription } from "../../secrets/queries/describe-secret.ts";
 import { nextRotationDate, type SecretRotation } from "../../secrets/rotation.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
@@ -22,6 +23,7 @@ export function describedMembers(
     lastAccessedDate: shownDay(description.accessedDay),
     deletedDate: description.deletedAt,
     tags,
+    owningService: owningServiceOf(description),
     createdDate: description.createdAt,
   };
 }

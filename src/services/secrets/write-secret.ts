@@ -23,6 +23,7 @@ import {
 } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
+import { ownerOfNew, requireOwner } from "./ownership.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
 import { auditAbandoned, auditPruned } from "./audit-events.ts";
@@ -57,7 +58,8 @@ async function createSecretWithArn(
   requireAllowed(call, "CreateSecret", resource);
   if (tags !== undefined) requireAllowed(call, "TagResource", resource);
   if (addReplicaRegions !== undefined) requireAllowed(call, "ReplicateSecretToRegions", resource);
-  if (existing !== undefined) requirePossibleRetry(existing, token);
+  const owningService = ownerOfNew(call, name);
+  if (existing !== undefined) requirePossibleRetry(call, existing, token);
 
   using value = takeValue(request);
   requireDistinctKeys(tags ?? []);
@@ -78,6 +80,7 @@ async function createSecretWithArn(
       limits: limits.secret,
       regionSecretLimit: limits.secretsPerRegion,
       keepsToken: true,
+      ...(owningService !== undefined && { owningService }),
       ...standInPlacement(call, arn, existing),
     });
   });
@@ -174,10 +177,12 @@ function requireOwnRotation({ rotation }: SecretRecord, token: string, versionId
  * Throws `secret_name_scheduled` and `secret_exists`, unless the request may be a retry: whether it
  * is one, the state machine decides.
  */
-function requirePossibleRetry(existing: SecretRecord, token: VersionId): void {
+function requirePossibleRetry(call: OperationCall, existing: SecretRecord, token: VersionId): void {
   if (isHiddenTombstone(existing)) return;
   if (existing.deletion !== undefined) throw refuseCall("secret_name_scheduled", {});
   if (!mayBeRetry(existing, token)) throw refuseCall("secret_exists", { name: existing.name });
+  // A retry may add replicas.
+  requireOwner(call, existing);
 }
 
 /** The secret may have changed since a failed attempt. If it is gone, apply reports that. */

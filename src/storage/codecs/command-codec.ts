@@ -115,6 +115,7 @@ const codecs: { readonly [Kind in CommandKind]: CommandCodec<Kind> } = {
         limits: command.limits,
         regionSecretLimit: command.regionSecretLimit,
         keepsToken: command.keepsToken,
+        owningService: command.owningService,
         placement: placementTo(command.placement),
       },
     }),
@@ -283,6 +284,7 @@ const decoders: Readonly<Record<Field, (message: Decoded) => Command>> = {
       regionSecretLimit:
         limit === undefined ? undefined : counterOf(limit, "a region's limit of secrets"),
       ...(field.keepsToken === true && { keepsToken: true }),
+      ...(typeof field.owningService === "string" && { owningService: field.owningService }),
       ...(field.placement && { placement: placementFrom(field.placement) }),
     };
   },

@@ -54,6 +54,7 @@ export const recordTables = {
   keyAlias: recordTable("key-alias", "KeyAlias"),
   closedKeyVersion: recordTable(closedKeyVersions, "ClosedKeyVersion"),
   keyRewrap: recordTable("key-rewrap", "KeyRewrap"),
+  managingService: recordTable("managing-service", "ManagingService"),
   policy: recordTable("policy", "SharedPolicy"),
   principal: recordTable("principal", "PrincipalRecord"),
   rotationFunction: recordTable("rotation-function", "RotationFunction"),

@@ -49,6 +49,7 @@ const written: Partial<Drafts> = {
   AssumeRole: { role: "role/target", sessionName: "run" },
   AssumeRoleWithWebIdentity: { role: "role/target", sessionName: "run" },
   BindIdentity: { ...user, provider: "provider/none", claims: [{ key: "sub", value: "a" }] },
+  RegisterManagingService: { ...user, name: "service" },
   PutIdentityProvider: { provider: "provider/new", issuer, audience: "a", keys: someKeys() },
   UnbindIdentity: { ...user, provider: "provider/none", identityId: missing },
   AttachPolicy: { holder: "user/target", policyName: "none" },

@@ -1,0 +1,102 @@
+// What only its service may do to a managed secret (AWS: "Secrets managed by other AWS services").
+// Ownership only restricts: the service and everyone else still need their policies' permission.
+import { hasSessionPolicy, type Principal } from "../../access/principal.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { OperationName } from "../../contract/operations.ts";
+import type { ManagingService, PrincipalRecord } from "../../generated/record-types.ts";
+import { featureLevel, ownershipFeatureLevel } from "../../machine/feature-level.ts";
+import { owningServiceOf } from "../../secrets/owning-service.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { callWith, type OperationCall } from "../operation-call.ts";
+
+type Call = Pick<OperationCall, "parts" | "caller">;
+
+const serviceNameForm = /^([a-z][a-z0-9-]{0,63})!/;
+
+function registered({ parts }: Call, name: string): ManagingService | undefined {
+  return readRecord(parts.group.view, recordTables.managingService, name);
+}
+
+/** Nothing once the principal is deleted or disabled. A namesake is not the service. */
+export function principalOfService(
+  { parts }: Call,
+  service: ManagingService | undefined,
+): PrincipalRecord | undefined {
+  const record = service && parts.access.known.principal(service.principal)?.record;
+  return record?.uniqueId === service?.uniqueId && record?.disabled === false ? record : undefined;
+}
+
+/**
+ * A session with a session policy is not the service: rotations read other secrets with all of the
+ * service's permissions, as the secret's value directs.
+ */
+function isService(caller: Principal, service: ManagingService | undefined): boolean {
+  const uniqueId = caller.session?.role.uniqueId ?? caller.userId;
+  return service !== undefined && uniqueId === service.uniqueId && !hasSessionPolicy(caller);
+}
+
+/** Throws `secret_managed`. The rotation engine calls as a node. */
+export function requireOwner(call: Call, secret: SecretRecord): void {
+  const name = owningServiceOf(secret);
+  const { principal } = call.caller;
+  if (name === undefined || principal.kind === "node") return;
+  const service = registered(call, name);
+  if (isService(principal, service)) return;
+  const isGone = principalOfService(call, service) === undefined;
+  throw refuseCall("secret_managed", { service: name, isGone });
+}
+
+/** The writes that check ownership themselves. Every other write is the service's alone. */
+const sharedWrites: ReadonlySet<OperationName> = new Set([
+  "RotateSecret",
+  "RetryRotation",
+  "ReleaseSecret",
+]);
+
+/** Throws `secret_managed`. */
+export function requireMayWrite(call: Call, operation: OperationName, secret: SecretRecord): void {
+  if (!sharedWrites.has(operation)) requireOwner(call, secret);
+}
+
+/** Throws `secret_managed` while a service other than the caller still looks after the secret. */
+export function requireOwnerOrNone(call: Call, secret: SecretRecord): void {
+  const name = owningServiceOf(secret);
+  const service = name === undefined ? undefined : registered(call, name);
+  if (principalOfService(call, service) !== undefined) requireOwner(call, secret);
+}
+
+/** The owner of a new secret: `SERVICE!` is reserved for it. Throws `secret_name_reserved`. */
+export function ownerOfNew(call: Call, secretName: string): string | undefined {
+  const name = serviceNameForm.exec(secretName)?.[1];
+  const service = name === undefined ? undefined : registered(call, name);
+  if (service === undefined) return undefined;
+  if (!isService(call.caller.principal, service)) {
+    throw refuseCall("secret_name_reserved", { service: service.name });
+  }
+  if (featureLevel(call.parts.group.view) >= ownershipFeatureLevel) return service.name;
+  throw refuseCall("upgrade_under_way", {});
+}
+
+export interface Rotator {
+  /** As whom the function is invoked, and reads other secrets. */
+  readonly call: OperationCall;
+  /** The service's function, for a secret that has none yet. */
+  readonly functionName?: string | undefined;
+}
+
+/** A managed secret rotates as its service, whoever requests it. Throws `secret_managed`. */
+export function rotatorOf(call: OperationCall, secret: SecretRecord): Rotator {
+  const name = owningServiceOf(secret);
+  if (name === undefined) return { call };
+  const service = registered(call, name);
+  const functionName = service?.rotationFunction;
+  if (isService(call.caller.principal, service)) return { call, functionName };
+  const record = principalOfService(call, service);
+  if (record === undefined) throw refuseCall("secret_managed", { service: name, isGone: true });
+  const { account } = call.parts.identity;
+  const principal = { arn: record.arn, account, kind: "user", userId: record.uniqueId } as const;
+  const { requestId, deadlineMs, signal, onDenied } = call.caller;
+  const caller = { principal, requestId, deadlineMs, signal, onDenied };
+  return { call: callWith(call, { caller }), functionName };
+}
