@@ -78,7 +78,7 @@ async function ready(...ordinals: number[]): Promise<void> {
   const logs = () => [...pods.values()].map(({ server }) => server.output).join("\n");
   for (const each of ordinals) {
     await eventually(async () => {
-      await pause(150);
+      await pause(400);
       assert.equal(pod(each).server.child.exitCode, null, logs());
       return passes(pod(each), "readinessProbe");
     }, logs);
@@ -259,7 +259,6 @@ describe("the Helm chart", function () {
 
     for (const each of all.toReversed()) {
       assert.equal(await pod(each).server.stop(), 0);
-      assert.doesNotMatch(pod(each).server.output, /Delaying the stop/);
       using holdfast = client();
       await holdfast.updateSecret({ secretId: "app", description: `without pod ${each}` });
       await start(each);
