@@ -1,6 +1,8 @@
 // `npm start`, `npm stop` and `npm run status`. scripts/run.mjs calls this once all is built.
 import { relative } from "node:path";
+import { consoleInvitation } from "../../src/cli/core/browser.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";
+import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import {
   helpTexts,
   parseCommand,
@@ -213,6 +215,16 @@ async function welcome(
   const envFileOf = (region: string): string =>
     shown(regionPlaces(fleet.home, region).envFile, surroundings);
   console.log(`${heading}\n\n${welcomeText(status, envFileOf)}`);
+  const running = status.regions.find(({ nodes }) => nodes.some(({ role }) => role === "leader"));
+  if (running === undefined) return;
+  const variables = fleet.environment(running.name);
+  using client = new HoldfastClient({ ...optionsFromEnvironment(variables), deadlineMs: 3_000 });
+  try {
+    console.log(`${await consoleInvitation(client, variables["HOLDFAST_CA_FILE"])}\n`);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    console.log(`There is no link to the web console: ${error.message}\n`);
+  }
 }
 
 /** The first Ctrl-C asks, the second insists. Gives whether there has been one. */

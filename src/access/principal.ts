@@ -28,6 +28,21 @@ export interface Principal {
   readonly signedFor?: string | undefined;
   /** Of the kind `web_identity` only, and always there. Its `arn` is the provider's. */
   readonly token?: { readonly identity: WebIdentity; readonly claims: Claims } | undefined;
+  /** Set if the web console issued what the caller presented. Absent for a stored principal. */
+  readonly console?: ConsoleGrant | undefined;
+}
+
+/** It only narrows: `credential` is still that of the original authentication. */
+export interface ConsoleGrant {
+  /** `code`: exchanged by `holdfast login --sso` for a token of the kind `cli`. */
+  readonly kind: "session" | "link" | "code" | "cli";
+  readonly id: string;
+  readonly issuedAt: number;
+  readonly expiresAt: number;
+  /** How often the user's sessions had been revoked by then. */
+  readonly sessionsEnded: number;
+  /** The `cli` token that it was derived from, and ends with. */
+  readonly parent?: ConsoleGrant | undefined;
 }
 
 /** The key under which a caller's quotas are counted: all sessions of a role share one. */

@@ -148,7 +148,7 @@ function readSsrfToken({ security: { ssrf_env_variables: names } }: ServiceConfi
 /** The file holds a token alone, or the output of `holdfast access assume-role`. */
 function readToken(file: string): string {
   const text = readSetting("credentials_file_path", file, maxFileBytes.token);
-  const token = /\bhf[ts]_[\w-]+/.exec(text)?.[0] ?? /^\s*(eyJ[\w.-]+)\s*$/.exec(text)?.[1];
+  const token = /\bhf[tsc]_[\w-]+/.exec(text)?.[0] ?? /^\s*(eyJ[\w.-]+)\s*$/.exec(text)?.[1];
   if (token === undefined) throw new SettingsError(`The file "${file}" has no Holdfast token`);
   return token;
 }

@@ -1,6 +1,6 @@
 // Records each request and its outcome in the audit trail. An authenticated caller gets a response
 // only after the record is on disk. Nothing waits for the records of unauthenticated callers.
-import type { AuditEvent } from "../audit/audit-event.ts";
+import type { AuditEvent, AuditFields } from "../audit/audit-event.ts";
 import type { AuditTrail } from "../audit/audit-trail.ts";
 import type { Clock } from "../base/clock.ts";
 import { TokenBuckets } from "../base/token-buckets.ts";
@@ -112,6 +112,15 @@ export class AuditGate {
         await this.#recordIfWritable([requestEvent(this.#deps, request, unrecorded)]);
       }
     }
+  }
+
+  /** Resolves when the record of a console sign-in is on disk. */
+  login(caller: Caller, parameters: AuditFields): Promise<void> {
+    this.#requireTrail();
+    const known = { eventName: "ConsoleLogin", readOnly: false, source: "holdfast" } as const;
+    return this.#deps.trail.recordFirst(
+      requestEvent(this.#deps, { ...caller, ...known, parameters }, {}),
+    );
   }
 
   /** Records a request that did not reach its operation. */

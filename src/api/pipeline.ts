@@ -8,6 +8,7 @@
 // A transport holds only a `Pipeline`. Its handlers are private, and only authentication returns
 // the type that has `call` and `stream`, so no transport can skip a guard.
 import { shareOf, type Principal } from "../access/principal.ts";
+import type { AuditFields } from "../audit/audit-event.ts";
 import { assert, InvariantViolation } from "../base/assert.ts";
 import type { EndSignal } from "../base/call-end.ts";
 import type { Clock } from "../base/clock.ts";
@@ -126,6 +127,8 @@ export interface AuthenticatedRequest extends ApiRequest {
   readonly principal: Principal;
   /** The entry for calls. Takes ownership of a binary value in `draft`, and wipes it. */
   call(operation: UnaryName, draft: object, time: CallTime): Promise<object>;
+  /** Audits a sign-in to the web console. Rejects if the session must not be issued. */
+  recordLogin(parameters: AuditFields, time: CallTime): Promise<void>;
   /** The entry for streams. Checks the seal and the credential again before each message. */
   stream(name: StreamName, request: object, time: CallTime): AsyncIterable<object>;
 }
@@ -362,6 +365,13 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
       throw this.#report(error);
     }
     if (!isCounted) metrics.countRequest(name, "ok");
+  }
+
+  async recordLogin(parameters: AuditFields, time: CallTime): Promise<void> {
+    this.#operation = "ConsoleLogin";
+    this.#limitRate(shareOf(this.principal), "CreateConsoleLink");
+    await this.#deps.audit.login(this.#caller(time, undefined), parameters);
+    this.#deps.metrics.countRequest(this.#operation, "ok");
   }
 
   /** A stream may outlive the node's keys, and the credential that opened it. */

@@ -4,7 +4,7 @@
 /** Control characters but the line feed; line separators; bidirectional controls. */
 const unsafe = /[^\P{Cc}\n]|[\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 /** Tokens of users, sessions, nodes and regions, and JWTs. */
-const credential = /\b(hf[tsjr]_|eyJ)[\w.-]{20,}/g;
+const credential = /\b(hf[tsjrcl]_|eyJ)[\w.-]{20,}/g;
 
 /** With unsafe characters shown as escapes. JSON stays valid and means the same. */
 export function printable(text: string): string {

@@ -28,6 +28,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
     import: ["import secrets from a file, Vault, OpenBao or AWS", transfer],
     export: ["export secrets to a file, Vault, OpenBao or AWS", transfer],
+    console: ["open the web console", login],
     "random-password": ["generate a random password", secret],
   },
   "Give secrets to programs:": {

@@ -47,7 +47,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Dispatches `ended` when the server no longer accepts the session. */
+/** Dispatches `ended`, whose `detail` names the notice that the sign-in page shows. */
 export const sessionEvents = new EventTarget();
 
 /** Rejects with an `ApiError`, or with the signal's reason. Never retries. */
@@ -91,8 +91,15 @@ export async function* watch(
 
 /** Ends the session on every node, and reloads the page so that nothing stays in memory. */
 export async function signOut(): Promise<void> {
-  await post("sign-out", {});
-  location.assign("/console/");
+  const detail = await post("sign-out", {}).then(
+    () => "signed_out",
+    (error: unknown) => {
+      // Without a response, the browser still has its cookie.
+      if (!(error instanceof ApiError) || error.code === "unreachable") throw error;
+      return error.status === 401 ? "signed_out" : "not_revoked";
+    },
+  );
+  sessionEvents.dispatchEvent(new CustomEvent("ended", { detail }));
 }
 
 /** Posts to /console/api/. Rejects with an `ApiError`, or with the signal's reason. */
@@ -140,7 +147,7 @@ async function send(
 
 function noticeSessionEnd(error: unknown): never {
   if (error instanceof ApiError && error.status === 401) {
-    sessionEvents.dispatchEvent(new Event("ended"));
+    sessionEvents.dispatchEvent(new CustomEvent("ended", { detail: "ended" }));
   }
   throw error;
 }

@@ -2,6 +2,7 @@
 import "@cloudscape-design/global-styles/index.css";
 import { lazy, StrictMode } from "react";
 import { createRoot } from "react-dom/client";
+import "./frame/theme.ts";
 import { SessionGate } from "./sign-in/session-gate.tsx";
 
 const App = lazy(async () => ({ default: (await import("./app.tsx")).App }));

@@ -518,6 +518,9 @@ export const publicRows: {
     also: { "sts:TagSession": "sometimes", "sts:SetSourceIdentity": "sometimes" },
   },
   EndSessions: { kind: "write", on: "arn", audit: ["principal"] },
+  CreateConsoleLink: { kind: "read", on: "anyone", audit: [] },
+  RedeemConsoleLink: { kind: "write", on: "anyone", audit: [] },
+  EndConsoleSession: { kind: "write", on: "anyone", audit: [] },
   PutIdentityProvider: {
     kind: "write",
     on: "arn",

@@ -7,6 +7,10 @@ import type { ForwardedAnswer, ReceivedRequest } from "../consensus/raft-group.t
 import { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
+import {
+  consoleHandlers,
+  type ConsoleCredentials,
+} from "../services/access/console-credentials.ts";
 import { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { MemberQueries, serveDecision } from "../services/reports/member-queries.ts";
 import { startUpkeep, type NodeUpkeep } from "../services/upkeep/node-upkeep.ts";
@@ -29,6 +33,7 @@ import { handlersOf, servicesOn } from "./node-services.ts";
 import { nodeRegions, type NodeRegions, type RegionsDeps } from "./open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
 import { loadPendingUsage, savePendingUsage } from "./pending-usage.ts";
+import { consoleCredentialsOf } from "./open-console.ts";
 import { openListeners } from "./listeners.ts";
 import { BackupService } from "../services/cluster/create-backup.ts";
 import type { KeyringService } from "../services/unsealing/keyring-service.ts";
@@ -58,6 +63,7 @@ export interface Components {
   readonly closeKeys: () => Promise<void>;
   readonly services: ServiceParts;
   readonly dispatcher: Dispatcher;
+  readonly consoleCredentials: ConsoleCredentials;
   readonly queries: MemberQueries;
   readonly backups: BackupService;
   readonly schedule: ScheduledBackups | undefined;
@@ -188,7 +194,12 @@ async function startComponents(context: NodeContext): Promise<Components> {
   });
   const services = servicesOn({ configuration, clock: node.regionClock, node, keys, trail: audit });
   const regions = nodeRegions({ ...context, certificates: context.certificates.peer, services });
-  const handlers = { ...handlersOf(services), ...regions.handlers };
+  const consoleCredentials = consoleCredentialsOf(configuration, services);
+  const handlers = {
+    ...handlersOf(services),
+    ...regions.handlers,
+    ...consoleHandlers(consoleCredentials),
+  };
   const dispatcher = new Dispatcher(services, handlers);
   running = {
     node,
@@ -197,6 +208,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     services,
     dispatcher,
     queries: new MemberQueries(nodeId, audit.directory, services.callCounts),
+    consoleCredentials,
     ...backupsOf(context, { node, services }),
     regions,
     audit,

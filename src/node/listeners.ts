@@ -3,7 +3,6 @@
 import { Authenticator } from "../api/auth/authenticator.ts";
 import { TrustedProxies } from "../api/auth/client-address.ts";
 import { ClientCertificates } from "../api/auth/client-certificates.ts";
-import { ConsoleSessions } from "../api/auth/console-sessions.ts";
 import { regionCredentials, type CredentialStore } from "../api/auth/credentials.ts";
 import { LoginThrottle } from "../api/auth/login-throttle.ts";
 import { Pipeline } from "../api/pipeline.ts";
@@ -11,7 +10,6 @@ import { later } from "../base/clock.ts";
 import { systemEntropy as entropy } from "../base/entropy.ts";
 import { RateLimits } from "../services/rate-limits.ts";
 import { WatchService } from "../services/watch/watch-secrets.ts";
-import { ConsoleGateway } from "../transport/console/console-gateway.ts";
 import { listenGrpc } from "../transport/grpc/listen.ts";
 import { AwsGateway } from "../transport/https/aws-gateway.ts";
 import { listenHttps, unrouted, type RouteHandler } from "../transport/https/listen.ts";
@@ -20,6 +18,7 @@ import { parseAddress } from "./config/config.ts";
 import { watchLimits } from "./config/sections.ts";
 import type { Components, NodeContext } from "./assembly.ts";
 import { healthOf, isReadyVoter, statusOf } from "./node-status.ts";
+import { consoleRoute } from "./open-console.ts";
 
 export interface Listeners {
   /** Lets calls in flight finish for `graceMs`. */
@@ -33,7 +32,7 @@ export async function openListeners(
   administrator: CredentialStore,
 ): Promise<Listeners> {
   const { configuration, log, clock, metrics } = deps;
-  const { nodeId, region, clusterId, listen, hostNames } = configuration;
+  const { nodeId, region, listen, hostNames } = configuration;
   const watches = new WatchService({
     group: deps.node,
     home: configuration,
@@ -44,15 +43,7 @@ export async function openListeners(
     later,
     onBroken: deps.onFatal,
   });
-  const idleMs = configuration.console.idleMinutes * 60_000;
-  const sessions = new ConsoleSessions({
-    keys: deps.keys,
-    known: deps.services.access.known,
-    clock,
-    idleMs,
-    lifetimeMs: configuration.console.sessionHours * 3_600_000,
-  });
-  const pipeline = pipelineOf(deps, { administrator, sessions }, watches);
+  const pipeline = pipelineOf(deps, administrator, watches);
   const proxies = new TrustedProxies(configuration.trustedProxies);
   const shared = { pipeline, proxies, clock, entropy, onLimit: metrics.countLimit };
   const { total, perAddress } = configuration.limits.connections;
@@ -77,9 +68,7 @@ export async function openListeners(
         ["GET /readyz/voter", readyVoterRoute(deps)],
         ...healthRoutes(() => healthOf(deps)),
       ]),
-      console: configuration.console.enabled
-        ? new ConsoleGateway({ ...shared, sessions, region, clusterId, idleMs }).handle
-        : undefined,
+      console: consoleRoute(deps, shared),
       otherwise: unrouted(entropy),
       limits: { ...connections, onLimit: metrics.countLimit, proxies },
     }),
@@ -105,7 +94,7 @@ function readyVoterRoute(deps: NodeDeps): RouteHandler {
 
 function pipelineOf(
   deps: NodeDeps,
-  { administrator, sessions }: { administrator: CredentialStore; sessions: ConsoleSessions },
+  administrator: CredentialStore,
   watches: WatchService,
 ): Pipeline {
   const { configuration, log, clock, metrics, keys } = deps;
@@ -118,7 +107,7 @@ function pipelineOf(
     isSealed: () => keys.keyring() === undefined,
     authenticator: new Authenticator({
       credentials,
-      sessions,
+      console: deps.consoleCredentials,
       known,
       decisions,
       account,

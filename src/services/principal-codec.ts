@@ -12,6 +12,11 @@ export function encodePrincipal(
   return utf8(JSON.stringify({ ...principal, sourceIp, userAgent }));
 }
 
+/** For a record that acts later, such as a rotation: it outlives the caller's credential. */
+export function storedPrincipal(principal: Principal): Principal {
+  return { ...principal, credential: undefined, console: undefined };
+}
+
 /** Throws `malformed_request`. A kind that this node does not know is nobody it would allow. */
 export function decodePrincipal(bytes: Uint8Array): Principal {
   const principal = principalIn(bytes);
@@ -25,8 +30,9 @@ export function decodePrincipal(bytes: Uint8Array): Principal {
 export function principalIn(bytes: Uint8Array): Principal | undefined {
   const principal = parsed(bytes);
   if (!isPrincipal(principal)) return undefined;
-  const { arn, account, kind, userId, credential, session, signedFor } = principal;
-  return { arn, account, kind, userId, credential, session, ...(signedFor && { signedFor }) };
+  const { arn, account, kind, userId, credential, session, signedFor, console } = principal;
+  const optional = { ...(signedFor && { signedFor }), ...(console && { console }) };
+  return { arn, account, kind, userId, credential, session, ...optional };
 }
 
 /** Where the request came from; a node of an earlier release does not tell. */

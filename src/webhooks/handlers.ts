@@ -14,7 +14,7 @@ import {
   type OperationCall,
 } from "../services/operation-call.ts";
 import type { ServiceParts } from "../services/parts.ts";
-import { decodePrincipal, encodePrincipal } from "../services/principal-codec.ts";
+import { decodePrincipal, encodePrincipal, storedPrincipal } from "../services/principal-codec.ts";
 import { isOnHold, requireNotOnHold } from "../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { changeEvents, eventId, eventTypes, isOfType, type WebhookEvent } from "./events.ts";
@@ -59,7 +59,7 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
     eventTypes: [...(request.eventTypes ?? [])],
     secretPrefixes: [...(request.secretPrefixes ?? [])],
     caCertificates: request.caCertificates,
-    creator: encodePrincipal({ ...caller.principal, credential: undefined }, caller),
+    creator: encodePrincipal(storedPrincipal(caller.principal), caller),
     createdAt: parts.group.stateTime(),
   };
   const cursor = await parts.group.readBarrier(caller);

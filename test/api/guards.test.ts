@@ -3,6 +3,7 @@
 // callers.test.ts checks what a whole node decides.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
+import { SingleSignOn } from "../../src/api/auth/single-sign-on.ts";
 import { AuditGate } from "../../src/api/audit-gate.ts";
 import type { Pipeline } from "../../src/api/pipeline.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
@@ -15,7 +16,9 @@ import {
   secretOperationNames,
   type CallName,
 } from "../../src/contract/operations.ts";
+import { ConsoleCredentials } from "../../src/services/access/console-credentials.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
+import { ConsoleGateway } from "../../src/transport/console/console-gateway.ts";
 import { listenGrpc } from "../../src/transport/grpc/listen.ts";
 import { grpcServers } from "../../src/transport/grpc/server.ts";
 import { AwsGateway } from "../../src/transport/https/aws-gateway.ts";
@@ -24,6 +27,7 @@ import { drafts } from "../services/access/asked-operations.ts";
 import { serviceNode } from "../services/service-node.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
 import { grpcDefaults, noProxies, testPipeline } from "../support/test-pipeline.ts";
+import { requestConsole } from "../transport/console/console-request.ts";
 import { administrator, credentials, region } from "../transport/https/signed-request.ts";
 import { bearer } from "./made-callers.ts";
 import { askOverHttps, GrpcWire, methods, type AwsOperationName } from "./public-callers.ts";
@@ -170,6 +174,67 @@ describe("the guards of the pipeline", function () {
       });
     });
   }
+
+  describe("over the console", () => {
+    let httpsPort: number;
+    let cookieName: string;
+
+    before(async () => {
+      const { parts } = await serviceNode();
+      const times = { idleMs: 60_000, lifetimeMs: 60_000 };
+      const settings = { ...times, enabled: true, url: "", administrator: undefined };
+      const log = { warn: () => undefined };
+      const { handle } = new ConsoleGateway({
+        pipeline,
+        proxies: noProxies,
+        clock,
+        region,
+        clusterId: "c",
+        hasLeader: () => true,
+        credentials: new ConsoleCredentials(parts, settings),
+        sso: new SingleSignOn({ ...parts, ...times, clients: [], redirectUri: "", log }),
+      });
+      const routing = { routes: new Map(), console: handle, otherwise: unrouted(entropy) };
+      const listener = await listenHttps({ host: "127.0.0.1", port: 0, tls, ...routing });
+      httpsPort = listener.port;
+      closers.push(() => listener.close(0));
+      situation = "allowed";
+      cookieName = (await signIn()).headers["set-cookie"]?.[0]?.split("=")[0] ?? assert.fail();
+    });
+
+    const token = () => (situation === "unauthenticated" ? "hft_bad" : "hft_good");
+    const signIn = () =>
+      requestConsole({ httpsPort, tls }, "/console/api/sign-in", {
+        headers: { authorization: `Bearer ${token()}` },
+      });
+
+    itGuards(
+      callNames.filter((name) => name === "Watch" || !operations[name].isStream),
+      (name) =>
+        requestConsole(
+          { httpsPort, tls },
+          `/console/api/${name === "Watch" ? "watch" : `call/${name}`}`,
+          {
+            headers: { cookie: `${cookieName}=${token()}` },
+            body: JSON.stringify((drafts as Partial<Record<CallName, object>>)[name] ?? {}),
+          },
+        ),
+    );
+
+    it("runs the guards of signing in, and sets a cookie only after all of them", async () => {
+      for (const [each, ...steps] of [
+        ["allowed", "rate limit", "audit", "ok", "cookie"],
+        ["sealed", "audit rejection", "node_locked"],
+        ["unauthenticated", "throttle", "audit rejection", "unrecognized_client"],
+        ["rate-limited", "rate limit", "audit rejection", "rate_exceeded"],
+        ["no audit", "rate limit", "audit rejection", "audit_unavailable"],
+      ] as const) {
+        [situation, trace] = [each, []];
+        if ((await signIn()).headers["set-cookie"] !== undefined) trace.push("cookie");
+        assert.deepEqual(trace, steps);
+      }
+    });
+  });
 
   describe("over HTTPS", () => {
     let httpsPort: number;

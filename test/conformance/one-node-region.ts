@@ -45,21 +45,19 @@ export async function startWholeNode(
   const credentials = mintCredentials("administrator");
   const tls = await loopbackCertificate();
   const fatal = { error: undefined as unknown };
-  const configuration = loadConfiguration(
-    await writeConfiguration(folder.path, {
-      listen: {
-        grpc: `127.0.0.1:${String(grpc)}`,
-        https: `127.0.0.1:${String(https)}`,
-        peer: `127.0.0.1:${String(peer)}`,
-      },
-      tls,
-      administrator: administratorOf(credentials),
-      tickMs,
-      limits,
-    }),
-  );
+  const file = await writeConfiguration(folder.path, {
+    listen: {
+      grpc: `127.0.0.1:${String(grpc)}`,
+      https: `127.0.0.1:${String(https)}`,
+      peer: `127.0.0.1:${String(peer)}`,
+    },
+    tls,
+    administrator: administratorOf(credentials),
+    tickMs,
+    limits,
+  });
   const start = (): Promise<RunningNode> =>
-    startNode(configuration, createLog("silent", {}), (error) => {
+    startNode(loadConfiguration(file), createLog("silent", {}), (error) => {
       fatal.error = error;
     });
   let node = await start();

@@ -182,6 +182,7 @@ export class Harness {
       assert.ok(signedIn.ok(), await signedIn.text());
     }
     const page = await context.newPage();
+    await recordStreams(page);
     await page.goto(await this.url(path, options));
     return page;
   }
@@ -284,14 +285,42 @@ function launchFleet({ shape = singleNode, settings }: ClusterOptions): Promise<
 const trafficByContext = new WeakMap<BrowserContext, readonly Request[]>();
 const bodies = new WeakMap<Request, Promise<string | undefined>>();
 
-/** Every request since the page was opened, with the API's responses that are complete. */
+const streamsByPage = new WeakMap<Page, ReadonlyMap<string, string>>();
+
+/** Playwright has no body for a response that has not ended, and that of Watch never does. */
+async function recordStreams(page: Page): Promise<void> {
+  const streams = new Map<string, string>();
+  streamsByPage.set(page, streams);
+  const append = (id: string, base64 = ""): void => {
+    streams.set(id, (streams.get(id) ?? "") + Buffer.from(base64, "base64").toString());
+  };
+  const devtools = await page.context().newCDPSession(page);
+  devtools.on("Network.responseReceived", ({ requestId, response }) => {
+    if (!response.url.endsWith("/api/watch")) return;
+    append(requestId);
+    devtools.send("Network.streamResourceContent", { requestId }).then(
+      ({ bufferedData }) => {
+        append(requestId, bufferedData);
+      },
+      () => undefined,
+    );
+  });
+  devtools.on("Network.dataReceived", (event) => {
+    if (streams.has(event.requestId)) append(event.requestId, event.data);
+  });
+  await devtools.send("Network.enable");
+}
+
+/** Every request since the page was opened, with the API's responses. */
 export function trafficOf(page: Page): Promise<readonly Traffic[]> {
+  const streams = [...(streamsByPage.get(page)?.values() ?? [])];
   return Promise.all(
     (trafficByContext.get(page.context()) ?? []).map(async (request) => ({
       method: request.method(),
       url: request.url(),
       requestBody: request.postData() ?? "",
-      responseBody: (await bodies.get(request)) ?? "",
+      responseBody:
+        (request.url().endsWith("/api/watch") ? streams.shift() : await bodies.get(request)) ?? "",
     })),
   );
 }

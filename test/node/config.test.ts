@@ -84,6 +84,7 @@ describe("loadConfiguration", () => {
         failedSignIns: { perMinute: 10, delayMs: 1_000, waiting: 256 },
         connections: { total: 4_000, perAddress: 200 },
       },
+      console: { enabled: true, idleMinutes: 30, sessionHours: 12, sso: [] },
       watch: { streams: 4_000, streamsPerPrincipal: 2_000, queueKiB: 1_024, heartbeatMs: 5_000 },
       audit: { enabled: true, fileMiB: 64, keptMiB: 10_240, stdout: false },
       logLevel: "info",

@@ -46,7 +46,7 @@ export function testPipeline({
       credentials,
       standsInFor: () => [],
       prepare: ignore,
-      identify: ({ isPresent, token }) => {
+      identify: ({ isPresent, console, token = console?.token }) => {
         const principal = token === undefined ? undefined : authenticate(token);
         if (principal !== undefined) return principal;
         throw refuseCall(isPresent ? "unrecognized_client" : "missing_authentication", {});

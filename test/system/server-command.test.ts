@@ -109,6 +109,7 @@ describe("holdfast server", function () {
     const things = [...server.output.matchAll(/^ {2}\d\. (.*)$/gm)].map(([, line]) => line ?? "");
     const hasAws = existsSync("/usr/bin/aws");
     assert.equal(things.length, 3);
+    assert.match(server.output, /\/console\/#link=hfl_[^]*trust the CA:\n.*ca\.pem/);
     if (!hasAws) console.warn("      not run: the AWS CLI is missing (apt-get install awscli)");
 
     for (const [at, thing] of things.slice(0, hasAws ? 3 : 2).entries()) {

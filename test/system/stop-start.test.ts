@@ -65,6 +65,10 @@ describe("npm start, npm stop and npm run status", function () {
 
     assert.equal(exitCode, 0, output);
     assert.match(output, /Holdfast is up\./);
+    assert.match(
+      output,
+      /https:\/\/127\.0\.0\.1:\d+\/console\/#link=hfl_[^]*trust the CA:\n.*\.pem/,
+    );
     await ask(0, "CreateSecret", kept);
     for (const at of nodes().keys()) {
       assert.equal(await ask(at, "GetSecretValue", { secretId: "kept" }), "a value");

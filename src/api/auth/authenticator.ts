@@ -11,6 +11,10 @@ import {
 } from "../../contract/errors/errors.ts";
 import { readBearer, readShownToken } from "../../crypto/credential-text.ts";
 import type { Log } from "../../observability/log.ts";
+import type {
+  ConsoleCredential,
+  ConsoleCredentials,
+} from "../../services/access/console-credentials.ts";
 import { mayBeAsked } from "../../services/access/provider-check.ts";
 import type { AuthorizationParts } from "../../services/authorization/authorization.ts";
 import {
@@ -21,7 +25,6 @@ import {
 import { whyRefused } from "../../services/authorization/decisions.ts";
 import type { FunctionRules } from "../../services/function-address.ts";
 import { identityIn } from "./client-certificates.ts";
-import type { ConsoleSessions } from "./console-sessions.ts";
 import type { CredentialStore } from "./credentials.ts";
 import { discoverKeys } from "./oidc-discovery.ts";
 import { fetchKeys, ProviderKeys, TokenProofs } from "./oidc.ts";
@@ -33,8 +36,8 @@ export interface Credential {
   readonly token: string | undefined;
   /** The connection's client certificate. It counts only if no token is present. */
   readonly certificate: X509Certificate | undefined;
-  /** A session of the web console, in place of a token. Only the console's transport sets it. */
-  readonly cookie?: string | undefined;
+  /** A cookie, link or code, in place of a token. Only the console's transport sets it. */
+  readonly console?: ConsoleCredential | undefined;
   /** The token is to be exchanged for a session: it must be a JWT, and bindings do not count. */
   readonly isWebIdentity?: true;
 }
@@ -42,9 +45,9 @@ export interface Credential {
 /** What a caller that failed to authenticate had presented. */
 export type PresentedCredential = Partial<Credential> & { readonly accessKeyId?: string };
 
-/** A token (`hft_`), a session (`hfs_`) or a JWT, each within a length limit (RFC 6750 2.1). */
+/** A token (`hft_`), a session (`hfs_`, `hfc_`) or a JWT, of limited length (RFC 6750 2.1). */
 const bearer =
-  /^(?:[Bb]earer|BEARER) (hft_[A-Za-z0-9_-]{1,250}|hfs_[A-Za-z0-9_-]{1,6000}|eyJ[\w.-]{1,8000})$/;
+  /^(?:[Bb]earer|BEARER) (hft_[A-Za-z0-9_-]{1,250}|hf[sc]_[A-Za-z0-9_-]{1,6000}|eyJ[\w.-]{1,8000})$/;
 
 /** `authorization`: every value of that header. */
 export function bearerCredential(
@@ -59,7 +62,7 @@ export function bearerCredential(
 
 export interface AuthenticatorDeps extends Pick<AuthorizationParts, "known" | "decisions"> {
   readonly credentials: CredentialStore;
-  readonly sessions: ConsoleSessions;
+  readonly console: Pick<ConsoleCredentials, "principalOf">;
   readonly account: string;
   readonly clock: Clock;
   /** The URLs from which a JWKS may be fetched. */
@@ -137,9 +140,10 @@ export class Authenticator {
     throw refuseCall(webIdentityErrors[this.#jwts.faultKindOf(token)], {});
   }
 
-  #byToken({ token, cookie }: Credential): Principal | undefined {
-    if (cookie !== undefined) return this.#deps.sessions.principalOf(cookie);
+  #byToken({ token, console }: Credential): Principal | undefined {
+    if (console !== undefined) return this.#deps.console.principalOf(console);
     if (token === undefined) return undefined;
+    if (token.startsWith("hfc_")) return this.#deps.console.principalOf({ kind: "cli", token });
     const identity = jwtForm.test(token) ? this.#jwts.identityOf(token) : undefined;
     return (identity && principalFor(identity, this.#deps)) ?? this.credentials.bearerToken(token);
   }
@@ -165,7 +169,10 @@ export class Authenticator {
     return new RefusedError({ code, facts: { ...facts, decision } } as Refusal, { cause: error });
   }
 
-  #reasonFor({ accessKeyId, token = "", certificate }: PresentedCredential): string {
+  #reasonFor({ accessKeyId, token = "", certificate, console }: PresentedCredential): string {
+    if (console !== undefined || token.startsWith("hfc_")) {
+      return "The console session, link or single sign-on token has expired, was used or ended, or has lost the credential that it came from.";
+    }
     if (accessKeyId !== undefined) return this.#reasonForKey(accessKeyId);
     if (token === "" && certificate !== undefined) {
       const identity = this.#identityIn(certificate);

@@ -21,19 +21,28 @@ const maxChainLength = 8;
 export async function discoverKeys(provider: Provider, rules: FunctionRules): Promise<string> {
   const { issuer } = provider;
   const signal = AbortSignal.timeout(timeoutMs);
-  const get = async (url: string): Promise<string> => {
-    const problem = discoveryProblem(url, rules);
-    if (problem !== undefined) throw new Error(`The URL ${url.slice(0, 200)} must ${problem}`);
-    // An administrator chose the issuer's host, which may be this machine. The issuer chose others.
-    const plainOnLoopback = rules.plainOnLoopback || hostOf(url) === hostOf(issuer);
-    const addresses = await checkedAddresses(hostOf(url), { ...rules, plainOnLoopback }, signal);
-    const lookup: LookupFunction = (_host, _options, found) => {
-      found(null, addresses);
-    };
-    return fetchTrusting(url, provider, { signal, lookup, autoSelectFamily: true });
-  };
+  const get = async (url: string): Promise<string> =>
+    fetchTrusting(url, provider, await checkedRoute(url, issuer, rules, signal));
   const text = await get(`${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
   return get(keysUrlIn(text, issuer));
+}
+
+/** The options of a request to a URL that the issuer named. Rejects if it is not allowed. */
+export async function checkedRoute(
+  url: string,
+  issuer: string,
+  rules: FunctionRules,
+  signal: AbortSignal,
+): Promise<FetchOptions> {
+  const problem = discoveryProblem(url, rules);
+  if (problem !== undefined) throw new Error(`The URL ${url.slice(0, 200)} must ${problem}`);
+  // An administrator chose the issuer's host, which may be this machine. The issuer chose others.
+  const plainOnLoopback = rules.plainOnLoopback || hostOf(url) === hostOf(issuer);
+  const addresses = await checkedAddresses(hostOf(url), { ...rules, plainOnLoopback }, signal);
+  const lookup: LookupFunction = (_host, _options, found) => {
+    found(null, addresses);
+  };
+  return { signal, lookup, autoSelectFamily: true };
 }
 
 function keysUrlIn(text: string, issuer: string): string {

@@ -207,7 +207,7 @@ async function verifyWithEach(
  * Strings, numbers and booleans, and those in a list. A nested claim is named by its JSON Pointer
  * (RFC 6901), such as `/realm_access/roles`: names with dots are common at the top level.
  */
-function claimsIn(payload: JWTPayload): OutsideIdentity["claims"] {
+export function claimsIn(payload: JWTPayload): OutsideIdentity["claims"] {
   const claims = new Map<string, readonly string[]>();
   const add = (name: string, value: unknown): void => {
     const values = [value].flat().filter((each) => scalarTypes.includes(typeof each));

@@ -1,9 +1,13 @@
-// `holdfast login`, `logout` and `profile`: stored connection settings.
-import { statSync } from "node:fs";
-import { resolve } from "node:path";
-import type { Command } from "commander";
+// `holdfast login`, `logout` and `profile`, which store connection settings, and `console`.
+import { mkdirSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { Option, type Command } from "commander";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
+import { writeWholeFile } from "../../base/whole-file.ts";
+import type { HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment } from "../../client/environment.ts";
+import { openBrowser } from "../core/browser.ts";
 import { command } from "../core/command.ts";
 import { connect, givenSettings, settingsOf, type Settings } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
@@ -16,6 +20,7 @@ import {
   requireProfile,
   type Profile,
 } from "../core/profiles.ts";
+import { consoleOriginOf, tokenBySingleSignOn } from "./login-sso.ts";
 
 const profileArgument = ["<profile>", "the profile's name"] as const;
 
@@ -25,12 +30,29 @@ export const commands = [
     "verify a token and store it in a profile, with the endpoint and the CA",
     "--endpoint secrets.example.com:7400 --ca-file ca.pem",
     "--profile staging --endpoint 10.0.0.11:7400 --token-file token",
+    "--sso --endpoint secrets.example.com:7400",
   )
     .details("The token comes from --token-file or HOLDFAST_TOKEN, or else from a prompt.")
     .option("--token-stdin", "prompt for the token or read it from a pipe; ignore HOLDFAST_TOKEN")
+    .addOption(
+      new Option(
+        "--sso [url]",
+        "sign in with a browser, through the console at this URL",
+      ).conflicts("tokenStdin"),
+    )
     .run(login),
 
-  command("logout", "remove the token from a profile; it is not revoked", "", "--profile staging")
+  command("console", "open the web console, signed in as the current principal", "", "--print-url")
+    .details("The link works once, for 10 minutes. BROWSER names the program that opens it.")
+    .option("--print-url", "print the link instead of opening it")
+    .call(openConsole),
+
+  command(
+    "logout",
+    "remove the token from a profile; only a token of --sso is revoked",
+    "",
+    "--profile staging",
+  )
     .option("--all", "from every profile")
     .run(logout),
 
@@ -67,19 +89,69 @@ export const commands = [
     }),
 ];
 
-async function login({ tokenStdin }: { tokenStdin?: true }, self: Command): Promise<Output> {
+async function openConsole(
+  client: HoldfastClient,
+  { printUrl }: { printUrl?: true },
+): Promise<Output> {
+  const { url = "", validSeconds } = await client.createConsoleLink();
+  const json = { Url: url, ValidSeconds: validSeconds };
+  if (printUrl) return { json, text: url };
+  const lead = (await openPrivately(url))
+    ? "Opened the console in your browser. If no page appeared, use this link, which works once:"
+    : "No browser could be started. Open this link, which works once:";
+  return { json, text: `${lead}\n  ${url}` };
+}
+
+/** Through a page that only this user can read, so that the link is in no process's arguments. */
+async function openPrivately(url: string): Promise<boolean> {
+  const page = join(dirname(profilesPath()), "open-console.html");
+  const escaped = url.replace(/[&"<>]/g, (character) => `&#${character.charCodeAt(0)};`);
+  if (!url.startsWith("https://")) return false;
+  try {
+    mkdirSync(dirname(page), { recursive: true, mode: 0o700 });
+    writeWholeFile(
+      page,
+      `<!doctype html><meta http-equiv="refresh" content="0;url=${escaped}">`,
+      "owner",
+    );
+  } catch {
+    // The caller prints the link.
+    return false;
+  }
+  return openBrowser(pathToFileURL(page).href);
+}
+
+interface LoginOptions {
+  readonly tokenStdin?: true;
+  readonly sso?: true | string;
+}
+
+async function withToken(
+  profile: Profile,
+  { tokenStdin, sso }: LoginOptions,
+  given: Settings,
+): Promise<Profile> {
+  if (sso === undefined) {
+    const token = (tokenStdin ? undefined : given["HOLDFAST_TOKEN"]?.trim()) ?? (await askToken());
+    return { ...profile, token };
+  }
+  const origin = consoleOriginOf(sso === true ? profile.console : sso, profile.endpoint);
+  const { ca } = optionsFromEnvironment(settingsOf({ ...profile, token: "not yet known" }));
+  return { ...profile, console: origin, token: await tokenBySingleSignOn({ origin, ca }) };
+}
+
+async function login(options: LoginOptions, self: Command): Promise<Output> {
   const named = namedProfile(self);
   const given = givenSettings(self);
   const { current, byName } = readProfiles();
   // Without an endpoint this renews a login; with one it must not replace a named profile.
   const isRenewal = given["HOLDFAST_ENDPOINT"] === undefined;
   const name = named ?? (isRenewal ? current : undefined) ?? "default";
-  const profile = profileFrom(given, byName.get(name));
-  const token = (tokenStdin ? undefined : given["HOLDFAST_TOKEN"]?.trim()) ?? (await askToken());
+  const profile = await withToken(profileFrom(given, byName.get(name)), options, given);
 
-  using client = await connect(optionsFromEnvironment(settingsOf({ ...profile, token })));
+  using client = await connect(optionsFromEnvironment(settingsOf(profile)));
   const { arn: principal } = await client.whoAmI();
-  const stored = { ...profile, token, principal };
+  const stored = { ...profile, principal };
   const nowCurrent = await changeProfiles((profiles) => {
     profiles.byName.set(name, stored);
     if (named === undefined || profiles.current === undefined) profiles.current = name;
@@ -103,8 +175,8 @@ function profileFrom(given: Settings, before: Profile | undefined): Profile {
   if (endpoint === undefined) {
     throw new UsageError("No endpoint was given: use --endpoint with the host:port of a node");
   }
-  const kept = before?.endpoint === endpoint ? settingsOf(before) : {};
-  const settings = { ...kept, ...given };
+  const kept = before?.endpoint === endpoint ? before : undefined;
+  const settings = { ...(kept && settingsOf(kept)), ...given };
   // Reports a bad endpoint or file before the prompt.
   optionsFromEnvironment({ ...settings, HOLDFAST_TOKEN: "not yet known" });
   const { HOLDFAST_CA_FILE: caFile, HOLDFAST_OTHER_REGIONS: others } = settings;
@@ -113,6 +185,7 @@ function profileFrom(given: Settings, before: Profile | undefined): Profile {
     caFile: caFile === undefined ? undefined : lastingPath(caFile),
     region: settings["HOLDFAST_REGION"],
     otherRegions: others?.split(":").filter(Boolean).map(lastingPath).join(":"),
+    console: kept?.console,
   };
 }
 
@@ -144,9 +217,27 @@ async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
     });
   }
   warnOfVariables(["HOLDFAST_TOKEN"], self);
-  const text = `Logged out of ${names.map((each) => `"${each}"`).join(", ")}.
-A token stays valid until it expires or "holdfast access token delete" revokes it.`;
+  const revoked = await Promise.all(
+    names.map((each) => revokeSignOn(requireProfile(stored, each))),
+  );
+  const note = revoked.includes(false)
+    ? '\nA token stays valid until it expires or "holdfast access token delete" revokes it.'
+    : "";
+  const text = `Logged out of ${names.map((each) => `"${each}"`).join(", ")}.${note}`;
   return { json: { LoggedOut: names }, text: names.length === 0 ? "Not logged in." : text };
+}
+
+/** Whether the profile's token was one of `login --sso`, and is now revoked. */
+async function revokeSignOn(profile: Profile): Promise<boolean> {
+  if (profile.token?.startsWith("hfc_") !== true) return false;
+  try {
+    using client = await connect(optionsFromEnvironment(settingsOf(profile)));
+    await client.endConsoleSession();
+    return true;
+  } catch {
+    // Logging out must work offline.
+    return false;
+  }
 }
 
 function warnOfVariables(variables: readonly string[], self: Command): void {

@@ -1,9 +1,10 @@
-// `holdfast server`: runs a node in the foreground. Tokens and shares appear only on a terminal.
-import { existsSync } from "node:fs";
+// `holdfast server`: runs a node in the foreground. Tokens and shares appear only on a terminal;
+// the single-use console link of `server dev` is the exception.
+import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { Option, type Command } from "commander";
-import { shellQuoted, shellWord } from "../../base/env-file.ts";
+import { shellQuoted, shellWord, variablesIn } from "../../base/env-file.ts";
 import type {
   AutoOrder,
   LaunchEvent,
@@ -14,7 +15,10 @@ import type {
 import type { NextSeal } from "../../contract/local/node-order.ts";
 import { printErr, printOut } from "../../base/terminal.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
+import { optionsFromEnvironment } from "../../client/environment.ts";
+import { consoleInvitation } from "../core/browser.ts";
 import { command, wholeNumber } from "../core/command.ts";
+import { connect } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { isStructured, printLine } from "../core/output.ts";
 import { askNode, requireNode } from "../local/operator-socket.ts";
@@ -174,7 +178,7 @@ async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Pro
       case "ready":
         await (isStructured(self)
           ? printLine({ json: readyJson(event) }, self)
-          : printOut(readyText(event, order, process.stdout.isTTY ? "terminal" : "log")));
+          : printOut(await readyText(event, order, process.stdout.isTTY ? "terminal" : "log")));
     }
   });
 }
@@ -210,14 +214,19 @@ function readyJson({ nodeId, region, grpc, https }: ReadyEvent): Record<string, 
   return { Ready: true, NodeId: nodeId, Region: region, GrpcAddress: grpc, HttpsAddress: https };
 }
 
-function readyText(ready: ReadyEvent, order: ManagedOrder, output: "terminal" | "log"): string {
+async function readyText(
+  ready: ReadyEvent,
+  order: ManagedOrder,
+  output: "terminal" | "log",
+): Promise<string> {
   const { nodeId, region, grpc, https, bootstrap, keyBesideData } = ready;
   const source = `. ${shellWord(join(order.dataDir, "admin.env"))}`;
   const paragraphs = [
     `Holdfast is ready: node ${nodeId} of region ${region}.\n  AWS API  https://${https}\n  gRPC     ${grpc}`,
   ];
-  if (order.kind === "dev") paragraphs.push(thingsToTry(source));
-  else if (bootstrap !== undefined) {
+  if (order.kind === "dev") {
+    paragraphs.push(...(await invitation(order.dataDir)), thingsToTry(source));
+  } else if (bootstrap !== undefined) {
     const how = order.kind === "auto" ? credentialsCommand : source;
     paragraphs.push(`To act as the user "${bootstrap.user}", who may do everything:\n  ${how}`);
     if (order.kind !== "auto") {
@@ -230,6 +239,17 @@ function readyText(ready: ReadyEvent, order: ManagedOrder, output: "terminal" | 
 }
 
 const credentialsCommand = "holdfast cluster credentials HOST --cluster-secret-file FILE --to DIR";
+
+/** Nothing if the user has moved admin.env or revoked its token. */
+async function invitation(dataDir: string): Promise<readonly string[]> {
+  try {
+    const variables = variablesIn(readFileSync(join(dataDir, "admin.env"), "utf8"));
+    using client = await connect(optionsFromEnvironment(variables));
+    return [await consoleInvitation(client, variables["HOLDFAST_CA_FILE"])];
+  } catch {
+    return [];
+  }
+}
 
 function thingsToTry(source: string): string {
   return `In another terminal, load the credentials:

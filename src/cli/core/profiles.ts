@@ -17,6 +17,8 @@ export interface Profile {
   readonly caFile?: string | undefined;
   readonly region?: string | undefined;
   readonly otherRegions?: string | undefined;
+  /** The console through which `login --sso` last signed in. */
+  readonly console?: string | undefined;
   /** The ARN that the token authenticated as at login. */
   readonly principal?: string | undefined;
 }

@@ -1,58 +1,243 @@
-// The sign-in page.
+// The sign-in page: single sign-on, a token, and why neither may work at the moment.
+import Alert, { type AlertProps } from "@cloudscape-design/components/alert";
+import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
 import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import { useState, type ReactNode } from "react";
-import { post } from "../api.ts";
+import { useEffect, useState, type ReactNode } from "react";
+import { ApiError } from "../api.ts";
+import icon from "./icon.svg";
+import { signIn, startSignOn, type Arrival, type Session } from "./session.ts";
+import "./sign-in.css";
 
-export interface SessionState {
-  readonly state: "signed_in" | "signed_out" | "sealed" | "unreachable";
-  readonly region?: string;
-}
+type Notice = readonly [type: AlertProps.Type, text: string];
+
+const notices = new Map<string | undefined, Notice>(
+  Object.entries<Notice>({
+    sealed: ["warning", "This node is sealed. Run “holdfast unseal” on it, or use another node."],
+    unreachable: ["error", "The server cannot be reached. This page keeps trying."],
+    no_leader: [
+      "warning",
+      "The region has no leader. You can sign in to see this node's status, but secrets are unavailable until a majority of the nodes is running.",
+    ],
+    ended: ["info", "Your session has ended. Sign in again to continue."],
+    signed_out: ["success", "You are signed out."],
+    not_revoked: [
+      "warning",
+      "This browser is signed out, but the region could not record it. The session ends at its idle limit.",
+    ],
+    moved: ["info", "Single sign-on works at this address. Select your provider again."],
+    link_invalid: [
+      "error",
+      "This link has expired or was already used. Run “holdfast console” for a new one.",
+    ],
+    link_failed: ["error", "The region could not check the link. Open it again in a moment."],
+    sso_expired: ["error", "The sign-in took too long or was started elsewhere. Try again."],
+    sso_denied: ["error", "The identity provider denied the sign-in."],
+    sso_provider: [
+      "error",
+      "The identity provider failed to respond correctly. The node's log has the cause.",
+    ],
+    sso_unconfigured: ["error", "Single sign-on is not set up for this identity provider."],
+    sso_unbound: [
+      "error",
+      "Your account has no role in this region. Ask an administrator to bind it or one of your groups.",
+    ],
+    sso_ambiguous: ["info", "Your account has several roles. Choose one."],
+    sso_failed: ["error", "Single sign-on failed. Try again."],
+  }),
+);
 
 interface Props {
-  readonly session: SessionState;
-  readonly onSignedIn: () => void;
+  readonly session: Session;
+  readonly arrival: Arrival;
+  readonly onSignedIn: () => Promise<void>;
 }
 
-export function SignInPage({ session, onSignedIn }: Props): ReactNode {
-  const [token, setToken] = useState("");
-  const [error, setError] = useState<string>();
+export function SignInPage({ session, arrival, onSignedIn }: Props): ReactNode {
+  const { state, region, hasLeader } = session;
+  const isAvailable = state === "signed_out" || state === "signed_in";
+  const leaderless = hasLeader === false ? "no_leader" : undefined;
+  const shown = [isAvailable ? leaderless : state, arrival.notice].filter((name) =>
+    notices.has(name),
+  );
+  const isForCli = arrival.cli !== undefined;
+  useEffect(() => {
+    document.title = "Sign in · Holdfast";
+  }, []);
+
   return (
-    <main>
+    <main className="sign-in">
+      <div className="sign-in-brand">
+        <img src={icon} alt="" width={36} height={36} />
+        <Box fontSize="heading-xl" fontWeight="bold">
+          Holdfast
+        </Box>
+      </div>
       <Container
         header={
-          <Header variant="h1" description={session.region}>
-            Sign in to Holdfast
+          <Header variant="h1" description={region && `Region ${region}`}>
+            {isForCli ? "Sign in the command line" : "Sign in"}
           </Header>
         }
       >
-        <form
-          onSubmit={(event) => {
-            event.preventDefault();
-            const headers = { authorization: `Bearer ${token.trim()}` };
-            post("sign-in", {}, { headers }).then(onSignedIn, (failure: unknown) => {
-              setError((failure as Error).message);
-            });
-          }}
-        >
-          <SpaceBetween size="m">
-            <FormField label="Token" errorText={error}>
-              <Input
-                type="password"
-                value={token}
-                onChange={({ detail }) => {
-                  setToken(detail.value);
-                }}
-              />
-            </FormField>
-            <Button variant="primary">Sign in</Button>
-          </SpaceBetween>
-        </form>
+        <SpaceBetween size="l">
+          {shown.map((name) => (
+            <NoticeAlert key={name} name={name} requestId={arrival.requestId} />
+          ))}
+          {isAvailable && <Methods session={session} arrival={arrival} onSignedIn={onSignedIn} />}
+        </SpaceBetween>
       </Container>
     </main>
+  );
+}
+
+function Methods({ session, arrival, onSignedIn }: Props): ReactNode {
+  const hasSso = (session.sso ?? []).length > 0;
+  return (
+    <SpaceBetween size="l">
+      {arrival.cli !== undefined && (
+        <Box>
+          Continue only if you have just run <code>holdfast login --sso</code> on this computer.
+        </Box>
+      )}
+      {hasSso && <SignOnButtons session={session} arrival={arrival} />}
+      {arrival.cli === undefined && (
+        <TokenForm variant={hasSso ? "normal" : "primary"} onSignedIn={onSignedIn} />
+      )}
+    </SpaceBetween>
+  );
+}
+
+function NoticeAlert(props: {
+  readonly name: string | undefined;
+  readonly requestId?: string | undefined;
+}): ReactNode {
+  const [type = "info", text] = notices.get(props.name) ?? [];
+  return (
+    <div role="status">
+      <Alert type={type}>
+        {text}
+        {type === "error" && props.requestId !== undefined && (
+          <Box variant="small" display="block">
+            Request ID: {props.requestId}
+          </Box>
+        )}
+      </Alert>
+    </div>
+  );
+}
+
+function SignOnButtons({ session, arrival }: Omit<Props, "onSignedIn">): ReactNode {
+  const { provider: chosen, principals, cli } = arrival;
+  const [pending, setPending] = useState<string>();
+  const [error, setError] = useState<string>();
+  const choices =
+    chosen !== undefined && principals.length > 0
+      ? principals.map((principal) => ({
+          provider: chosen,
+          principal,
+          text: `Continue as ${principal}`,
+        }))
+      : (session.sso ?? []).map(({ provider, label }) => ({
+          provider,
+          principal: undefined,
+          text: `Continue with ${label}`,
+        }));
+  return (
+    <SpaceBetween size="xs">
+      {error !== undefined && (
+        <div role="alert">
+          <Alert type="error">{error}</Alert>
+        </div>
+      )}
+      {choices.map(({ provider, principal, text }) => (
+        <Button
+          key={text}
+          variant="primary"
+          fullWidth
+          loading={pending === text}
+          onClick={() => {
+            setPending(text);
+            void startSignOn(session, { provider, principal, cli })
+              .catch((failure: unknown) => {
+                setError((failure as Error).message);
+              })
+              .then(() => {
+                setPending(undefined);
+              });
+          }}
+        >
+          {text}
+        </Button>
+      ))}
+    </SpaceBetween>
+  );
+}
+
+function TokenForm(
+  props: Pick<Props, "onSignedIn"> & { variant: "primary" | "normal" },
+): ReactNode {
+  const [token, setToken] = useState("");
+  const [error, setError] = useState<string>();
+  const [isPending, setIsPending] = useState(false);
+
+  async function submit(): Promise<void> {
+    setIsPending(true);
+    try {
+      await signIn(token.trim());
+      await props.onSignedIn();
+      // Shown only if this page is still there.
+      setError("The browser did not keep the session. Allow cookies for this site.");
+    } catch (failure) {
+      const isRejected = failure instanceof ApiError && failure.status === 401;
+      setError(
+        isRejected
+          ? "This token is not valid in this region. It may be mistyped, expired or revoked."
+          : (failure as Error).message,
+      );
+    }
+    setIsPending(false);
+  }
+
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (token.trim() === "") setError("Enter a token.");
+        else void submit();
+      }}
+    >
+      <SpaceBetween size="m">
+        <FormField
+          label="Token"
+          stretch
+          errorText={error}
+          constraintText={
+            <>
+              Or run <code>holdfast console</code> in a terminal.
+            </>
+          }
+        >
+          <Input
+            type="password"
+            placeholder="hft_…"
+            autoFocus={props.variant === "primary"}
+            autoComplete={false}
+            value={token}
+            onChange={({ detail }) => {
+              setToken(detail.value);
+              setError(undefined);
+            }}
+          />
+        </FormField>
+        <Button variant={props.variant} fullWidth loading={isPending}>
+          Sign in
+        </Button>
+      </SpaceBetween>
+    </form>
   );
 }

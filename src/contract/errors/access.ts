@@ -50,6 +50,15 @@ export interface Entity {
   name: string;
 }
 
+const ssoCauses = {
+  unconfigured: "console.sso or the region has no OIDC provider of this name",
+  expired: "the attempt has expired, or was started in another browser",
+  denied: "the identity provider denied it",
+  provider: "the identity provider did not respond correctly; see the node's log",
+  unbound: "the identity is not bound to an enabled principal",
+  ambiguous: "the identity is bound to several principals",
+};
+
 function decisionNote(decision: string | undefined): string {
   return decision === undefined ? "" : ` (decision ${decision})`;
 }
@@ -102,6 +111,19 @@ export const accessErrors = {
   identity_claim_rejected: error<{ reason: string }>(
     ["INVALID_ARGUMENT", "IDPRejectedClaimException"],
     ({ reason }) => `The token's session tags or source identity are invalid. ${reason}`,
+  ),
+  sso_failed: error<{ cause: keyof typeof ssoCauses; detail: string }>(
+    ["UNAUTHENTICATED", "UnrecognizedClientException"],
+    ({ cause, detail }) =>
+      `Single sign-on failed: ${ssoCauses[cause]}${detail === "" ? "" : ` (${detail})`}.`,
+  ),
+  console_disabled: error(
+    ["FAILED_PRECONDITION", "InvalidRequestException"],
+    "The web console is switched off on this node. Set console.enabled in its configuration.",
+  ),
+  console_link_nested: error(
+    ["FAILED_PRECONDITION", "InvalidRequestException"],
+    'A console session cannot create a sign-in link. Run "holdfast console" instead.',
   ),
 
   access_denied: error<Denial>(

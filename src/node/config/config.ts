@@ -8,6 +8,7 @@ import { clusterId, nodeId } from "../../base/ids.ts";
 import { readFailure } from "../../base/text-file.ts";
 import type { FirstStart } from "../../services/access/first-start.ts";
 import * as sections from "./sections.ts";
+import { consoleFiles, consoleSection, withConsolePaths } from "./console-section.ts";
 import { firstStartSchema } from "./first-start-schema.ts";
 import { defaultGrpcServer, grpcServers } from "../../transport/grpc/server.ts";
 import { trustedProxiesSection } from "../../api/auth/client-address.ts";
@@ -182,9 +183,7 @@ export const configurationSchema = z.strictObject({
     .prefault({})
     .describe("Rate limits and quotas. Use the same values on every node of a region."),
   watch: sections.watchSection.prefault({}).describe("Limits on Watch streams."),
-  console: sections.consoleSection
-    .prefault({})
-    .describe("The web console. Use the same values on every node of a region."),
+  console: consoleSection.prefault({}).describe("The web console. Keep it equal on all nodes."),
   audit: sections.auditSection.prefault({}).describe("The audit log."),
   backup: sections.backupSection
     .optional()
@@ -299,6 +298,7 @@ function withAbsolutePaths(configuration: ParsedFile, folder: string): Configura
     ...configuration,
     dataDir: seen(configuration.dataDir),
     audit: sections.withSeenPaths(configuration.audit, seen),
+    console: withConsolePaths(configuration.console, seen),
     ...(configuration.backup && { backup: sections.withBackupPaths(configuration.backup, seen) }),
     ...(rootKeyFile === undefined ? {} : { rootKeyFile: seen(rootKeyFile) }),
     ...(operatorSocket === undefined ? {} : { operatorSocket: seen(operatorSocket) }),
@@ -333,6 +333,7 @@ function checkFiles(path: string, configuration: Configuration): void {
     "tls.peer.key": tls.peer.key,
     ...(rootKeyFile === undefined ? Object.fromEntries(keyFiles) : { rootKeyFile }),
     ...(administratorFile === undefined ? {} : { administratorFile }),
+    ...consoleFiles(configuration.console),
   };
   for (const [field, file] of Object.entries(files)) {
     try {

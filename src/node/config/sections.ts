@@ -402,16 +402,6 @@ export const watchSection = z.strictObject({
     .describe("The interval between heartbeats."),
 });
 
-export const consoleSection = z.strictObject({
-  enabled: z.boolean().default(true).describe("Whether to serve the console at `/console`."),
-  idleMinutes: wholeNumber({ from: 1, to: 1_440 })
-    .default(30)
-    .describe("A session ends after this long without activity."),
-  sessionHours: wholeNumber({ from: 1, to: 168 })
-    .default(12)
-    .describe("A session ends this long after sign-in, whatever the activity."),
-});
-
 export function watchLimits({ queueKiB, ...same }: z.infer<typeof watchSection>): WatchLimits {
   return { ...same, queueBytes: queueKiB * 1024 };
 }

@@ -11,6 +11,7 @@ import { LruCache, remembering } from "../../base/lru-cache.ts";
 import type {
   AccessKeyRecord,
   AccessTokenRecord,
+  ConsoleRevocations,
   IdentityProvider,
   NamedPolicy,
   PrincipalRecord,
@@ -22,7 +23,14 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import type { FactTag } from "../../access/access-facts.ts";
-import type { Principal, Session, SessionPolicy, SessionRole } from "../../access/principal.ts";
+import {
+  shareOf,
+  type ConsoleGrant,
+  type Principal,
+  type Session,
+  type SessionPolicy,
+  type SessionRole,
+} from "../../access/principal.ts";
 import type { WebIdentity } from "../../access/web-identity.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
@@ -53,6 +61,7 @@ export class KnownPrincipals {
   readonly #tokens = new LruCache<string, AccessTokenRecord | "none">(rememberedRecords);
   readonly #providers = new LruCache<string, IdentityProvider | "none">(rememberedProviders);
   readonly #policies = new LruCache<string, SharedPolicy | "none">(rememberedRecords);
+  readonly #revocations = new LruCache<string, ConsoleRevocations | "none">(rememberedProviders);
   #standsInFor: readonly string[] | undefined;
   readonly #compiled = new LruCache<string, CompiledPolicy>(rememberedTexts);
 
@@ -94,6 +103,13 @@ export class KnownPrincipals {
   accessToken(id: string): AccessTokenRecord | undefined {
     return this.#remembered(this.#tokens, id, (view) =>
       readRecord(view, recordTables.accessToken, id),
+    );
+  }
+
+  consoleRevocations(principal: Principal): ConsoleRevocations | undefined {
+    const id = shareOf(principal);
+    return this.#remembered(this.#revocations, id, (view) =>
+      readRecord(view, recordTables.consoleRevocations, id),
     );
   }
 
@@ -167,7 +183,7 @@ export class KnownPrincipals {
     if (this.#revision === revision) return;
     this.#revision = revision;
     const caches = [this.#principals, this.#keys, this.#tokens, this.#providers, this.#policies];
-    for (const cache of caches) cache.clear();
+    for (const cache of [...caches, this.#revocations]) cache.clear();
   }
 
   #known(view: RecordsView, record: PrincipalRecord): KnownPrincipal {
@@ -239,6 +255,15 @@ export function standingOf(
   known: KnownPrincipals,
   now: EpochMs,
 ): Standing | NoStanding {
+  const end = principal.console && endOfGrant(principal.console, principal, known, now);
+  return end ?? standingByKind(principal, known, now);
+}
+
+function standingByKind(
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): Standing | NoStanding {
   switch (principal.kind) {
     case "administrator":
       return isSpent(principal, known, now) ? "revoked" : asAdministrator(principal, known);
@@ -259,6 +284,36 @@ const noPolicies: Standing = { identity: [], boundary: undefined, tags: [] };
 
 function isTrusted({ provider, providerCreatedAt }: WebIdentity, known: KnownPrincipals): boolean {
   return known.identityProvider(provider)?.createdAt === providerCreatedAt;
+}
+
+function endOfGrant(
+  grant: ConsoleGrant,
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): "expired" | "revoked" | undefined {
+  if (grant.expiresAt <= now) return "expired";
+  if (isRevoked(grant, known.consoleRevocations(principal))) return "revoked";
+  if (grant.sessionsEnded !== sessionsEndedOf(principal, known)) return "revoked";
+  // A role session from single sign-on ends with its binding.
+  const { credential = "" } = principal;
+  const isIdentity = credential.startsWith("identity:");
+  if (isIdentity && known.holderOf(credential, now) === undefined) return "revoked";
+  return grant.parent && endOfGrant(grant.parent, principal, known, now);
+}
+
+export function isRevoked(
+  grant: ConsoleGrant,
+  revocations: ConsoleRevocations | undefined,
+): boolean {
+  if (revocations === undefined) return false;
+  const { revoked, issuedThrough } = revocations;
+  return grant.issuedAt <= issuedThrough || revoked.some(({ id }) => id === grant.id);
+}
+
+/** Zero for a role session, which carries its own count. */
+export function sessionsEndedOf({ arn }: Principal, known: KnownPrincipals): number {
+  return known.principal(idOf(arn))?.record.sessionsEnded ?? 0;
 }
 
 function asUser(principal: Principal, known: KnownPrincipals, now: EpochMs): Standing | NoStanding {

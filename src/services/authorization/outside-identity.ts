@@ -31,16 +31,12 @@ export const nodeNames = "spiffe://holdfast/cluster/";
  * several, the one with the most claims counts; of two with as many, neither does.
  */
 export function principalFor(
-  { provider, claims, expiresAt }: OutsideIdentity,
+  identity: OutsideIdentity,
   { known, account }: { readonly known: KnownPrincipals; readonly account: string },
 ): Principal | undefined {
-  const isMet = (bound: BoundIdentity): boolean =>
-    bound.claims.length > 0 &&
-    bound.claims.every(({ key, value }) => claims.get(key)?.includes(value) === true);
-  const [best, next] = provider.identities
-    .filter(isMet)
-    .sort((one, other) => other.claims.length - one.claims.length);
-  if (best === undefined || next?.claims.length === best.claims.length) return undefined;
+  const { provider, expiresAt } = identity;
+  const [best, next] = bestBindings(identity);
+  if (best === undefined || next !== undefined) return undefined;
   const record = known.principal(best.principal)?.record;
   if (record?.uniqueId !== best.uniqueId || record.disabled) return undefined;
   const credential = credentialOf({ provider, identity: best.id, expiresAt });
@@ -63,6 +59,15 @@ export function webIdentityOf({ provider, claims }: OutsideIdentity, account: st
   };
   const arn = oidcProviderArn(account, provider.issuer);
   return { arn, account, kind: "web_identity", token: { identity, claims } };
+}
+
+/** Of the bindings that match, those with the most claims. */
+export function bestBindings({ provider, claims }: OutsideIdentity): readonly BoundIdentity[] {
+  const matching = provider.identities.filter((bound) =>
+    bound.claims.every(({ key, value }) => claims.get(key)?.includes(value) === true),
+  );
+  const most = Math.max(1, ...matching.map((bound) => bound.claims.length));
+  return matching.filter((bound) => bound.claims.length === most);
 }
 
 /** Tells all that has to be looked up again with each decision. */

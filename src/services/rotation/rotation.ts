@@ -32,7 +32,7 @@ import { requireOwner, rotatorOf } from "../secrets/ownership.ts";
 import { findOwnSecret } from "../secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
-import { encodePrincipal } from "../principal-codec.ts";
+import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { requireRotatable } from "../keys/key-of-secret.ts";
 import { sealFor } from "../secrets/request-value.ts";
@@ -219,7 +219,7 @@ function wishOf(
   const isTold = [rotationLambdaArn, rules, partner].some((member) => member !== undefined);
   const principal =
     before === undefined || isTold
-      ? encodePrincipal({ ...caller.principal, credential: undefined })
+      ? encodePrincipal(storedPrincipal(caller.principal))
       : before.principal;
   return { functionArn, rules, partner, principal };
 }

@@ -26,7 +26,7 @@ import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
 import { requireOpening } from "../keys/key-of-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { encodePrincipal } from "../principal-codec.ts";
+import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { placeSecrets } from "./place-secrets.ts";
 import { shownDay } from "./shown-secret.ts";
 
@@ -104,7 +104,7 @@ function overwriting({
   caller,
 }: Pick<OperationCall, "parts" | "caller">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
   if (featureLevel(parts.group.view) < overwriterFeatureLevel) return { overwrites: true };
-  const principal = encodePrincipal({ ...caller.principal, credential: undefined }, caller);
+  const principal = encodePrincipal(storedPrincipal(caller.principal), caller);
   return { overwrites: true, overwrittenBy: textOf(principal) ?? "" };
 }
 

@@ -42,6 +42,7 @@ export const recordTables = {
   backupSchedule: recordTable("backup-schedule", "BackupSchedule"),
   recoveryHold: recordTable("recovery-hold", "RecoveryHold"),
   authority: recordTable("authority", "RegionAuthority"),
+  consoleRevocations: recordTable("console-revocations", "ConsoleRevocations"),
   enrollment: recordTable("enrollment", "Enrollment"),
   firstStart: recordTable("first-start", "FirstStart"),
   usageCalls: recordTable("usage-calls", "UsageMonth"),

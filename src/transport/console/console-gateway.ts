@@ -2,27 +2,17 @@
 //
 //   POST /console/api/call/<Operation>   any unary operation, as JSON
 //   POST /console/api/watch              Watch, as one JSON document per line
-//   POST /console/api/session, sign-in, sign-out
+//        /console/api/…                  signing in and out: sign-in-routes.ts
 //   GET  anything else                   static files
-import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
-import { bearerCredential } from "../../api/auth/authenticator.ts";
 import { originOf, type TrustedProxies } from "../../api/auth/client-address.ts";
-import type { ConsoleSessions } from "../../api/auth/console-sessions.ts";
 import { malformedHead } from "../../api/auth/sigv4.ts";
-import type {
-  AuthenticatedRequest,
-  CallTime,
-  PendingRequest,
-  Pipeline,
-  UnaryName,
-} from "../../api/pipeline.ts";
-import type { Clock } from "../../base/clock.ts";
+import type { Pipeline, UnaryName } from "../../api/pipeline.ts";
 import { fromWire, toWire } from "../../base/message-shape.ts";
 import { packageFolder } from "../../base/package-folder.ts";
 import { decodeConsoleRequest } from "../../contract/codec.ts";
-import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { publicOperationNamed, type CallName } from "../../contract/operations.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
 import { bodyLimitBytes, withinDeadline } from "../https/aws-gateway.ts";
@@ -34,30 +24,19 @@ import {
   hangUp,
   readBody,
 } from "../https/request-body.ts";
-import { Cookie, errorBody, jsonOf, securityHeaders, sendJson } from "./responses.ts";
+import { errorBody, jsonOf, securityHeaders, sendJson } from "./responses.ts";
+import { consoleHeader, SignInRoutes, type Exchange, type SignInDeps } from "./sign-in-routes.ts";
 import { StaticFiles } from "./static-files.ts";
 
-export interface ConsoleGatewayDeps {
+export interface ConsoleGatewayDeps extends SignInDeps {
   readonly pipeline: Pipeline;
-  readonly sessions: Pick<ConsoleSessions, "start" | "renew">;
   readonly proxies: TrustedProxies;
-  readonly clock: Clock;
-  readonly region: string;
-  readonly clusterId: string;
-  readonly idleMs: number;
 }
 
-interface Exchange {
-  readonly http: IncomingMessage;
-  readonly response: ServerResponse;
-  readonly request: PendingRequest;
-  readonly address: string | undefined;
-}
+/** `operation` names the request in metrics and in the audit log. */
+type Route = readonly [operation: string | undefined, serve: (exchange: Exchange) => Promise<void>];
 
-interface Route {
-  readonly operation?: CallName;
-  readonly serve: (exchange: Exchange) => Promise<void>;
-}
+export const signOnCallbackPath = "/console/api/sso/callback";
 
 const timeoutMs = 30_000;
 /** A stream ends when the browser reads nothing for this long. */
@@ -66,68 +45,89 @@ const maxBatchBytes = 4 * 1024 * 1024;
 
 export class ConsoleGateway {
   readonly #deps: ConsoleGatewayDeps;
-  readonly #cookie: Cookie;
+  readonly #signIn: SignInRoutes;
   readonly #files = new StaticFiles(join(packageFolder(), "dist/console"));
   readonly #budget = new BodyBudget({ bytes: 16 * maxBatchBytes, networkBytes: 2 * maxBatchBytes });
+  /** By the path after /console/api/. All are POST. */
   readonly #routes = new Map<string, Route>([
-    ["watch", { operation: "Watch", serve: (exchange) => this.#watch(exchange) }],
-    ["session", { serve: (exchange) => this.#session(exchange) }],
-    ["sign-in", { serve: (exchange) => this.#signIn(exchange) }],
-    ["sign-out", { serve: (exchange) => this.#signOut(exchange) }],
+    ["watch", ["Watch", (exchange) => this.#watch(exchange)]],
+    ["session", [undefined, (exchange) => this.#signIn.describe(exchange)]],
+    ["sign-in", ["ConsoleLogin", (exchange) => this.#signIn.signIn(exchange)]],
+    ["sign-out", ["EndConsoleSession", (exchange) => this.#signIn.signOut(exchange)]],
+    ["sso/start", ["ConsoleLogin", (exchange) => this.#signIn.startSignOn(exchange)]],
+    ["sso/token", ["RedeemConsoleLink", (exchange) => this.#signIn.redeemCode(exchange)]],
   ]);
 
   constructor(deps: ConsoleGatewayDeps) {
     this.#deps = deps;
-    // Browsers ignore the port, so clusters on one host need different names.
-    const cluster = createHash("sha256").update(deps.clusterId).digest("hex").slice(0, 8);
-    this.#cookie = new Cookie(`holdfast-${deps.region}-${cluster}`, "Strict", deps.idleMs);
+    this.#signIn = new SignInRoutes(deps);
   }
 
   /** Rejects only with an `InvariantViolation`, which stops the process. */
-  readonly handle = async (http: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const path = (http.url ?? "").replace(/^\/console\/?|\?.*/g, "");
-    if (!path.startsWith("api/") && (http.method === "GET" || http.method === "HEAD")) {
-      return this.#files.serve(path, http, response);
+  readonly handle = (http: IncomingMessage, response: ServerResponse): Promise<void> => {
+    const path = (http.url ?? "").replace(/\?.*/, "");
+    if (http.method === "GET" && path === signOnCallbackPath) {
+      return this.#serve(http, response, [
+        "ConsoleLogin",
+        (exchange) => this.#signIn.finishSignOn(exchange),
+      ]);
     }
-    const { pipeline, proxies } = this.#deps;
-    const { operation, serve } = this.#routeOf(http.method, path);
+    if (!path.startsWith("/console/api/") && (http.method === "GET" || http.method === "HEAD")) {
+      return this.#files.serve(path.slice("/console/".length), http, response);
+    }
+    const [operation, serve] = this.#routeOf(http.method === "POST" ? path : "");
+    const guarded = (exchange: Exchange): Promise<void> => {
+      requireSameOrigin(http);
+      return serve(exchange);
+    };
+    return this.#serve(http, response, [operation, guarded]);
+  };
+
+  #routeOf(path: string): Route {
+    const [, route = "", name = ""] = /^\/console\/api\/(call\/(.*)|.*)$/.exec(path) ?? [];
+    const operation = name === "Status" ? name : publicOperationNamed(name);
+    if (operation !== undefined) return [operation, (exchange) => this.#call(exchange, operation)];
+    // Only an authenticated caller learns which operations exist.
+    const unknown = async (exchange: Exchange): Promise<never> => {
+      await this.#signIn.authenticate(exchange);
+      throw refuseCall("unknown_operation", {});
+    };
+    return this.#routes.get(route) ?? [undefined, unknown];
+  }
+
+  async #serve(
+    http: IncomingMessage,
+    response: ServerResponse,
+    [operation, serve]: Route,
+  ): Promise<void> {
+    const { pipeline, proxies, clock } = this.#deps;
     const origin = originOf(proxies.clientOf(http), http.headers["user-agent"]);
     const deadline = operation === "Watch" ? undefined : Infinity;
     const request = pipeline.open({ operation, origin, accessKeyId: undefined, deadline });
+    const time = { deadlineMs: clock.monotonicMs() + timeoutMs, signal: hangUp(response) };
+    const read: Exchange["readBody"] = (limitBytes) => {
+      // It may have gone while it was being authenticated.
+      if (time.signal.aborted) throw new CallerGone();
+      checkBodyLength(http, limitBytes);
+      if (expectsContinue(http)) response.writeContinue();
+      const address = origin.sourceIp;
+      return readBody(http, { limitBytes, budget: this.#budget, leftMs: timeoutMs, address });
+    };
     response.setHeader("x-holdfast-request-id", request.requestId);
     try {
-      requireSameOrigin(http);
-      await serve({ http, response, request, address: origin.sourceIp });
+      await serve({ http, response, request, time, readBody: read });
     } catch (error) {
       if (error instanceof CallerGone) return;
       const body = errorBody(request, error);
       if (response.headersSent) response.end(`${jsonOf({ error: body })}\n`);
       else sendJson(response, body.status, body);
     }
-  };
-
-  #routeOf(method: string | undefined, path: string): Route {
-    const [, route = "", name = ""] = /^api\/(call\/(.*)|.*)$/.exec(path) ?? [];
-    const operation = name === "Status" ? name : publicOperationNamed(name);
-    const found: Route | undefined =
-      operation === undefined
-        ? this.#routes.get(route)
-        : { operation, serve: (exchange) => this.#call(exchange, operation) };
-    if (method === "POST" && found !== undefined) return found;
-    return {
-      // Only an authenticated caller learns which operations exist.
-      serve: async (exchange) => {
-        await this.#authenticate(exchange);
-        throw refuseCall("unknown_operation", {});
-      },
-    };
   }
 
   async #call(exchange: Exchange, operation: UnaryName): Promise<void> {
-    const { response } = exchange;
-    const time = this.#timeOf(response);
-    const request = await this.#authenticate(exchange);
-    const work = request.call(operation, await this.#readRequest(exchange, operation), time);
+    const { response, time } = exchange;
+    const request = await this.#signIn.authenticate(exchange);
+    const work = request.call(operation, await readRequest(exchange, operation), time);
     const leftMs = time.deadlineMs - this.#deps.clock.monotonicMs();
     const onLateError = (error: unknown): unknown => request.fail(error);
     const result = await (operation === "Status"
@@ -139,10 +139,9 @@ export class ConsoleGateway {
   }
 
   async #watch(exchange: Exchange): Promise<void> {
-    const { response } = exchange;
-    const time = this.#timeOf(response);
-    const request = await this.#authenticate(exchange);
-    const draft = await this.#readRequest(exchange, "Watch");
+    const { response, time } = exchange;
+    const request = await this.#signIn.authenticate(exchange);
+    const draft = await readRequest(exchange, "Watch");
     for await (const message of request.stream("Watch", draft, time)) {
       if (!response.headersSent) {
         const streaming = { "content-type": "application/x-ndjson", "x-accel-buffering": "no" };
@@ -153,70 +152,14 @@ export class ConsoleGateway {
     }
     response.end();
   }
-
-  /** What the page needs before it can render. Being signed out is not an error. */
-  async #session(exchange: Exchange): Promise<void> {
-    const { http, response, request } = exchange;
-    const { region } = this.#deps;
-    let state = "signed_out";
-    try {
-      request.requireUnsealed();
-      if (this.#cookie.read(http) !== undefined) {
-        await this.#authenticate(exchange);
-        state = "signed_in";
-      }
-    } catch (error) {
-      if (!(error instanceof RefusedError)) throw error;
-      if (error.refusal.code === "node_locked") state = "sealed";
-      else this.#cookie.clear(response);
-    }
-    sendJson(response, 200, { region, state });
-  }
-
-  async #signIn({ http, response, request }: Exchange): Promise<void> {
-    const credential = bearerCredential(http.headersDistinct["authorization"] ?? [], undefined);
-    const { principal } = await request.authenticate(credential);
-    this.#cookie.set(response, this.#deps.sessions.start(principal));
-    sendJson(response, 200, {});
-  }
-
-  #signOut({ response }: Exchange): Promise<void> {
-    this.#cookie.clear(response);
-    sendJson(response, 200, {});
-    return Promise.resolve();
-  }
-
-  /** Restarts the idle limit, unless the page marked the request as one that it made itself. */
-  async #authenticate({ http, response, request }: Exchange): Promise<AuthenticatedRequest> {
-    const cookie = this.#cookie.read(http);
-    const authenticated = await request.authenticate({
-      isPresent: cookie !== undefined,
-      token: undefined,
-      certificate: undefined,
-      cookie,
-    });
-    if (cookie !== undefined && http.headers[consoleHeader] !== "background") {
-      const renewed = this.#deps.sessions.renew(cookie);
-      if (renewed !== undefined) this.#cookie.set(response, renewed);
-    }
-    return authenticated;
-  }
-
-  async #readRequest({ http, response, address }: Exchange, operation: CallName): Promise<object> {
-    const limitBytes = operation === "ChangeSecrets" ? maxBatchBytes : bodyLimitBytes;
-    checkBodyLength(http, limitBytes);
-    if (expectsContinue(http)) response.writeContinue();
-    const limits = { limitBytes, budget: this.#budget, leftMs: timeoutMs, address };
-    using body = await readBody(http, limits);
-    return normalized(`${operation}Request`, decodeConsoleRequest(operation, body.bytes));
-  }
-
-  #timeOf(response: ServerResponse): CallTime {
-    return { deadlineMs: this.#deps.clock.monotonicMs() + timeoutMs, signal: hangUp(response) };
-  }
 }
 
-const consoleHeader = "x-holdfast-console";
+async function readRequest(exchange: Exchange, operation: CallName): Promise<object> {
+  using body = await exchange.readBody(
+    operation === "ChangeSecrets" ? maxBatchBytes : bodyLimitBytes,
+  );
+  return normalized(`${operation}Request`, decodeConsoleRequest(operation, body.bytes));
+}
 
 /**
  * CSRF protection. Another origin can set a custom header only after a CORS preflight, which is

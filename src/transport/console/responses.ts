@@ -110,7 +110,11 @@ export class Cookie {
 
   set(response: ServerResponse, value: string): void {
     const lifetime = `Max-Age=${value === "" ? 0 : this.#seconds}`;
-    response.setHeader("set-cookie", `${this.#name}=${value}; ${lifetime}; ${this.#attributes}`);
+    const others = [response.getHeader("set-cookie") ?? []].flat().map(String);
+    response.setHeader("set-cookie", [
+      ...others.filter((cookie) => !cookie.startsWith(`${this.#name}=`)),
+      `${this.#name}=${value}; ${lifetime}; ${this.#attributes}`,
+    ]);
   }
 
   clear(response: ServerResponse): void {

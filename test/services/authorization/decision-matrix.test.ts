@@ -312,8 +312,7 @@ describe("the decision on every operation", () => {
         changeUser(node, nameOf(asking), (record) => ({ ...record, disabled: true })),
       );
       const looks =
-        !["WhoAmI", "LintPolicy", "ChangeSecrets", "CheckPermissions"].includes(operation) &&
-        operationKind(operation) !== "local";
+        askedActions[operation][1] !== "anybody" && operationKind(operation) !== "local";
       const wanted = looks ? "unrecognized_client" : "allowed";
       assert.equal(await decisionOn(node, operation, asking), wanted, operation);
     }

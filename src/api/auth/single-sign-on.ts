@@ -1,0 +1,278 @@
+// The OpenID Connect client of the web console: the authorization code flow with PKCE, state and
+// nonce. The issuer and the bindings are those of an identity provider in the region's records.
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { request as requestPlain, type IncomingMessage } from "node:http";
+import { request as requestSecurely } from "node:https";
+import type { Configuration, CustomFetch } from "openid-client";
+import type { Principal } from "../../access/principal.ts";
+import { epochMs } from "../../base/ids.ts";
+import { RefusedError, refuseCall, type RefusalFacts } from "../../contract/errors/errors.ts";
+import type { IdentityProvider } from "../../generated/record-types.ts";
+import type { Log } from "../../observability/log.ts";
+import { mayBeAsked } from "../../services/access/provider-check.ts";
+import { sessionPrincipal } from "../../services/access/session-credentials.ts";
+import {
+  bestBindings,
+  principalFor,
+  type OutsideIdentity,
+} from "../../services/authorization/outside-identity.ts";
+import type { FunctionRules } from "../../services/function-address.ts";
+import type { ServiceParts } from "../../services/parts.ts";
+import { checkedRoute } from "./oidc-discovery.ts";
+import { claimsIn } from "./oidc.ts";
+
+export interface SsoClient {
+  readonly provider: string;
+  readonly label?: string | undefined;
+  readonly clientId?: string | undefined;
+  readonly clientSecretFile?: string | undefined;
+  readonly scopes: readonly string[];
+  readonly nameClaim: string;
+  readonly userInfo: boolean;
+}
+
+export interface SingleSignOnDeps extends Pick<
+  ServiceParts,
+  "access" | "clock" | "identity" | "functionRules"
+> {
+  readonly clients: readonly SsoClient[];
+  readonly redirectUri: string;
+  /** How long a sign-on is valid. The ID token's own lifetime is usually minutes. */
+  readonly lifetimeMs: number;
+  readonly log: Pick<Log, "warn">;
+}
+
+/** What the browser keeps, encrypted, while it is at the provider. */
+export interface Attempt {
+  readonly provider: string;
+  readonly state: string;
+  readonly nonce: string;
+  readonly verifier: string;
+  /** The user's choice, if several roles fit. */
+  readonly principal: string | undefined;
+}
+
+interface Discovered {
+  readonly changedAt: number;
+  readonly atMs: number;
+  readonly configuration: Promise<Configuration>;
+}
+
+const discoveryCacheMs = 300_000;
+const timeoutSeconds = 10;
+const maxResponseBytes = 256 * 1024;
+/** Unauthenticated callers cause these requests. */
+const maxInFlight = 64;
+
+/** Its methods throw `sso_failed`. */
+export class SingleSignOn {
+  readonly #deps: SingleSignOnDeps;
+  readonly #discovered = new Map<string, Discovered>();
+  #inFlight = 0;
+
+  constructor(deps: SingleSignOnDeps) {
+    this.#deps = deps;
+  }
+
+  /** For the sign-in page. */
+  providers(): readonly { readonly provider: string; readonly label: string }[] {
+    return this.#deps.clients.map(({ provider, label = provider }) => ({ provider, label }));
+  }
+
+  /** Returns where to send the browser. */
+  start(name: string, principal?: string): Promise<{ url: string; attempt: Attempt }> {
+    return this.#withProvider(name, async (configuration, { scopes }) => {
+      const oidc = await import("openid-client");
+      const [state, nonce] = [oidc.randomState(), oidc.randomNonce()];
+      const verifier = oidc.randomPKCECodeVerifier();
+      const url = oidc.buildAuthorizationUrl(configuration, {
+        redirect_uri: this.#deps.redirectUri,
+        scope: [...new Set(["openid", ...scopes])].join(" "),
+        code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
+        code_challenge_method: "S256",
+        state,
+        nonce,
+      });
+      if (!mayBeAsked(url.href, this.#deps.functionRules)) {
+        throw new Error("The authorization endpoint does not use https://");
+      }
+      return { url: url.href, attempt: { provider: name, state, nonce, verifier, principal } };
+    });
+  }
+
+  /** `query` is that of the provider's redirect. Returns the principal and the `sub` claim. */
+  finish(attempt: Attempt, query: string): Promise<{ principal: Principal; subject: string }> {
+    return this.#withProvider(attempt.provider, async (configuration, client, provider) => {
+      const oidc = await import("openid-client");
+      const url = new URL(`${this.#deps.redirectUri}?${query}`);
+      if (url.searchParams.get("state") !== attempt.state) throw ssoFailure("expired");
+      const error = url.searchParams.get("error");
+      if (error !== null) throw ssoFailure("denied", error.slice(0, 64));
+      const tokens = await oidc.authorizationCodeGrant(configuration, url, {
+        pkceCodeVerifier: attempt.verifier,
+        expectedState: attempt.state,
+        expectedNonce: attempt.nonce,
+        idTokenExpected: true,
+      });
+      const idToken = tokens.claims();
+      const subject = idToken?.sub ?? "";
+      const more = client.userInfo
+        ? await oidc.fetchUserInfo(configuration, tokens.access_token, subject)
+        : {};
+      const claims = claimsIn({ ...more, ...idToken });
+      const expiresAt = epochMs(this.#deps.clock.now() + this.#deps.lifetimeMs);
+      const identity = { provider, claims, expiresAt };
+      return { principal: this.#principalOf(identity, client, attempt.principal), subject };
+    });
+  }
+
+  /** A role is entered as a session with the person's name, so that the audit log shows who. */
+  #principalOf(identity: OutsideIdentity, client: SsoClient, chosen?: string): Principal {
+    const { access, clock } = this.#deps;
+    const { account } = this.#deps.identity;
+    const { provider, claims, expiresAt } = identity;
+    const candidates = new Map(
+      bestBindings(identity).flatMap((binding) => {
+        const only = { ...identity, provider: { ...provider, identities: [binding] } };
+        const principal = principalFor(only, { known: access.known, account });
+        const isWanted =
+          principal !== undefined && (chosen ?? binding.principal) === binding.principal;
+        return isWanted ? [[binding.principal, principal] as const] : [];
+      }),
+    );
+    const [first, second] = candidates;
+    if (first === undefined) throw ssoFailure("unbound", described(claims));
+    if (second !== undefined) throw ssoFailure("ambiguous", [...candidates.keys()].join(" "));
+    const [id, principal] = first;
+    const record = access.known.principal(id)?.record;
+    if (record === undefined || !id.startsWith("role/")) return principal;
+    const { uniqueId, sessionsEnded = 0 } = record;
+    const name = sessionName(claims, client.nameClaim);
+    const session = {
+      name,
+      role: { id, uniqueId, sessionsEnded },
+      issuedAt: clock.now(),
+      expiresAt,
+    };
+    return sessionPrincipal(account, session, principal.credential ?? "");
+  }
+
+  async #withProvider<Result>(
+    name: string,
+    use: (found: Configuration, client: SsoClient, provider: IdentityProvider) => Promise<Result>,
+  ): Promise<Result> {
+    const { clients, access, log } = this.#deps;
+    const client = clients.find((each) => each.provider === name);
+    const provider = client && access.known.identityProvider(name);
+    if (client === undefined || provider?.kind !== "oidc") throw ssoFailure("unconfigured");
+    if (this.#inFlight >= maxInFlight) {
+      throw refuseCall("rate_exceeded", { of: "waiting_sign_ins" });
+    }
+    this.#inFlight += 1;
+    try {
+      return await use(await this.#configurationOf(client, provider), client, provider);
+    } catch (error) {
+      if (error instanceof RefusedError || !(error instanceof Error)) throw error;
+      // The provider's keys or the client secret may have changed.
+      this.#discovered.delete(name);
+      log.warn(`Single sign-on with identity provider "${name}" failed`, {
+        reason: reasonOf(error),
+      });
+      throw ssoFailure("provider");
+    } finally {
+      this.#inFlight -= 1;
+    }
+  }
+
+  #configurationOf(client: SsoClient, provider: IdentityProvider): Promise<Configuration> {
+    const { name, changedAt } = provider;
+    const atMs = this.#deps.clock.monotonicMs();
+    const cached = this.#discovered.get(name);
+    const isFresh = cached?.changedAt === changedAt && atMs - cached.atMs < discoveryCacheMs;
+    if (isFresh) return cached.configuration;
+    const configuration = discover(client, provider, this.#deps.functionRules);
+    this.#discovered.set(name, { changedAt, atMs, configuration });
+    return configuration;
+  }
+}
+
+export function ssoFailure(cause: RefusalFacts["sso_failed"]["cause"], detail = ""): RefusedError {
+  return refuseCall("sso_failed", { cause, detail });
+}
+
+async function discover(
+  { clientId, clientSecretFile }: SsoClient,
+  provider: IdentityProvider,
+  rules: FunctionRules,
+): Promise<Configuration> {
+  const oidc = await import("openid-client");
+  const secret = clientSecretFile && (await readFile(clientSecretFile, "utf8")).trim();
+  const authenticate: ReturnType<typeof oidc.None> = (server, ...rest) => {
+    const acceptsPost =
+      server.token_endpoint_auth_methods_supported?.includes("client_secret_post");
+    const withSecret = acceptsPost === true ? oidc.ClientSecretPost : oidc.ClientSecretBasic;
+    (secret === undefined ? oidc.None() : withSecret(secret))(server, ...rest);
+  };
+  return oidc.discovery(new URL(provider.issuer), clientId ?? provider.audience, {}, authenticate, {
+    [oidc.customFetch]: boundedFetch(provider, rules),
+    timeout: timeoutSeconds,
+    // oxlint-disable-next-line typescript/no-deprecated -- `checkedRoute` decides instead
+    execute: [oidc.enableNonRepudiationChecks, oidc.allowInsecureRequests],
+  });
+}
+
+/** Trusts the provider's CAs, follows no redirect, and limits the size of the response. */
+function boundedFetch(
+  { issuer, authorities }: IdentityProvider,
+  rules: FunctionRules,
+): CustomFetch {
+  return async (url, { method, headers, body, signal }) => {
+    const route = await checkedRoute(
+      url,
+      issuer,
+      rules,
+      signal ?? AbortSignal.timeout(timeoutSeconds * 1000),
+    );
+    const ca = authorities === "" ? undefined : authorities;
+    const send = url.startsWith("https:") ? requestSecurely : requestPlain;
+    const request = send(url, { ...route, method, headers, ca, agent: false });
+    // After the response has begun, its own stream reports a failure.
+    request.on("error", () => undefined);
+    request.end(body instanceof URLSearchParams ? body.toString() : undefined);
+    const [response] = (await once(request, "response")) as [IncomingMessage];
+    const chunks: Buffer[] = [];
+    let length = 0;
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      length += chunk.length;
+      if (length > maxResponseBytes) throw new Error("The response is larger than 256 KiB");
+      chunks.push(chunk);
+    }
+    return new Response(Buffer.concat(chunks), {
+      status: response.statusCode ?? 500,
+      headers: { "content-type": response.headers["content-type"] ?? "" },
+    });
+  };
+}
+
+/** The messages of openid-client hold no token. `error` is an OAuth code such as invalid_client. */
+function reasonOf(error: Error): string {
+  const code = "error" in error && typeof error.error === "string" ? error.error : undefined;
+  const cause = error.cause instanceof Error && !(error.cause instanceof SyntaxError);
+  const parts = [error.message, code, cause ? (error.cause as Error).message : undefined];
+  return parts.filter(Boolean).join(": ").slice(0, 300);
+}
+
+function sessionName(claims: OutsideIdentity["claims"], nameClaim: string): string {
+  const isUnverified = nameClaim === "email" && claims.get("email_verified")?.[0] === "false";
+  const [name = ""] = (isUnverified ? undefined : claims.get(nameClaim)) ?? claims.get("sub") ?? [];
+  return name.replace(/[^\w+=,.@-]/g, "-").slice(0, 64);
+}
+
+/** What an administrator needs in order to write the missing binding. */
+function described(claims: OutsideIdentity["claims"]): string {
+  const values = ["sub", "email", "groups"].flatMap((name) =>
+    (claims.get(name) ?? []).map((value) => `${name}=${value}`),
+  );
+  return `claims: ${[...claims.keys()].join(" ")}; ${values.join(", ")}`.slice(0, 1_000);
+}

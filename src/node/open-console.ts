@@ -1,0 +1,70 @@
+// Builds the web console's credentials and transport from the node's configuration.
+import type { TrustedProxies } from "../api/auth/client-address.ts";
+import { SingleSignOn } from "../api/auth/single-sign-on.ts";
+import type { Pipeline } from "../api/pipeline.ts";
+import type { Log } from "../observability/log.ts";
+import { ConsoleCredentials } from "../services/access/console-credentials.ts";
+import type { ServiceParts } from "../services/parts.ts";
+import { ConsoleGateway, signOnCallbackPath } from "../transport/console/console-gateway.ts";
+import type { RouteHandler } from "../transport/https/listen.ts";
+import { loadAdministrator, parseAddress, type Configuration } from "./config/config.ts";
+
+export function consoleCredentialsOf(
+  configuration: Configuration,
+  services: ServiceParts,
+): ConsoleCredentials {
+  const { enabled, url, idleMinutes, sessionHours } = configuration.console;
+  const { administratorFile: file } = configuration;
+  const administrator = file === undefined ? undefined : loadAdministrator(file);
+  return new ConsoleCredentials(services, {
+    enabled,
+    url: new URL(url ?? ownUrl(configuration)).origin,
+    idleMs: idleMinutes * 60_000,
+    lifetimeMs: sessionHours * 3_600_000,
+    administrator:
+      administrator && `${administrator.tokenSha256} ${administrator.accessKeyId ?? ""}`,
+  });
+}
+
+/** The advertised address may be a wildcard, or missing from the certificate. */
+function ownUrl({ listen, advertise = listen, hostNames }: Configuration): string {
+  const { host = "", port = 443 } = parseAddress(advertise.https) ?? {};
+  const candidates = [...(hostNames.includes(host) ? [host] : []), ...hostNames];
+  const urls = candidates.flatMap((name) => [
+    `https://${name}:${port}`,
+    `https://[${name}]:${port}`,
+  ]);
+  return urls.find((url) => URL.canParse(url)) ?? `https://localhost:${port}`;
+}
+
+interface ConsoleDeps {
+  readonly configuration: Configuration;
+  readonly services: ServiceParts;
+  readonly consoleCredentials: ConsoleCredentials;
+  readonly log: Log;
+}
+
+/** Undefined if the console is switched off. */
+export function consoleRoute(
+  { configuration, services, consoleCredentials: credentials, log }: ConsoleDeps,
+  { pipeline, proxies }: { readonly pipeline: Pipeline; readonly proxies: TrustedProxies },
+): RouteHandler | undefined {
+  const { enabled, url, lifetimeMs } = credentials.settings;
+  if (!enabled) return undefined;
+  const { region, clusterId } = configuration;
+  const clients = configuration.console.sso;
+  const redirectUri = url + signOnCallbackPath;
+  return new ConsoleGateway({
+    pipeline,
+    proxies,
+    credentials,
+    sso: new SingleSignOn({ ...services, clients, redirectUri, lifetimeMs, log }),
+    clock: services.clock,
+    region,
+    clusterId,
+    hasLeader: () => {
+      const leadership = services.group.leadership();
+      return leadership.kind === "leader" || leadership.leader !== undefined;
+    },
+  }).handle;
+}
