@@ -45,6 +45,10 @@ const protocols = [iamProtocol, stsProtocol, kmsProtocol, secretsManagerProtocol
 
 function protocolFor(headers: IncomingHttpHeaders): AwsProtocol {
   const service = signedService(headers);
+  // Nearly every request: it need not be offered to the other APIs.
+  if (service === "secretsmanager" && secretsManagerProtocol.operationOf(headers) !== undefined) {
+    return secretsManagerProtocol;
+  }
   if (service !== undefined && !protocols.some((each) => each.service === service)) {
     return unsupportedProtocol(service, headers);
   }
