@@ -4,7 +4,7 @@ import { I18nProvider } from "@cloudscape-design/components/i18n";
 import english from "@cloudscape-design/components/i18n/messages/all.en";
 import { QueryClientProvider } from "@tanstack/react-query";
 import { lazy, useState, type ReactNode } from "react";
-import { createBrowserRouter, Navigate, useRouteError, type RouteObject } from "react-router";
+import { createBrowserRouter, useRouteError, type RouteObject } from "react-router";
 import { RouterProvider } from "react-router/dom";
 import "./frame/frame.css";
 import { Frame } from "./frame/frame.tsx";
@@ -44,7 +44,6 @@ const routes: RouteObject[] = [
     path,
     Component: lazy(async () => ({ default: (await load()).Screen })),
   })),
-  { path: "/", element: <Navigate to="/secrets" replace /> },
   { path: "*", Component: NotFound },
 ];
 

@@ -4,6 +4,7 @@
 import { before, it } from "mocha";
 import type { Page } from "playwright-core";
 import { describeConsole, screenshot, type Harness } from "./browser.ts";
+import { seedOperations } from "./sample-operations.ts";
 import { seedSecrets } from "./sample-secrets.ts";
 
 interface Shot {
@@ -20,6 +21,17 @@ const shots: Readonly<Record<string, Shot>> = {
   "not-found": { path: "/nowhere", text: "no page at this address" },
 
   // Operations
+  overview: { path: "/", text: "not ready to take over" },
+  rotations: { path: "/rotation", text: "Failed" },
+  "rotation-runs": { path: "/rotation/secret/shop/prod/session-key", text: "Succeeded" },
+  "rotation-wizard": { path: "/rotation/configure/shop/prod/session-key", text: "random-value", prepare: (page) => page.getByRole("button", { name: "Next" }).click().then(() => page.getByText(/in 1\d hours/).waitFor()) },
+  regions: { path: "/regions", text: "to take over", prepare: (page) => page.getByRole("application").waitFor() },
+  failover: { path: "/regions/failover", text: "Unavailable region", prepare: (page) => page.getByRole("button", { name: "Next" }).click().then(() => page.getByText("Last contact with").waitFor()) },
+  principals: { path: "/access", text: "user/storefront" },
+  principal: { path: "/access/principal?name=user/storefront", text: "Preview deployments" },
+  policy: { path: "/access/policy?name=read-shop-prod", text: "no mistakes" },
+  keys: { path: "/keys", text: "alias/payments" },
+  key: { path: "/keys/alias/payments", text: "no mistakes" },
 
   // Records
 };
@@ -30,6 +42,7 @@ describeConsole(
   "screenshots",
   (harness) => {
     before(() => seedSecrets(harness));
+    before(() => seedOperations(harness));
 
     for (const [name, { path, text, prepare }] of Object.entries(shots)) {
       it(name, async () => {

@@ -15,9 +15,14 @@ export interface ScreenRow {
 // prettier-ignore
 export const screens: readonly ScreenRow[] = [
   // Home
+  { path: "/", title: "Overview", load: () => import("../overview/screen.tsx") },
 
   // Secrets
   // Operations
+  { path: "/rotation/*", title: "Rotation", needs: ["ListRotations", "RotateSecret"], load: () => import("../rotation/screen.tsx") },
+  { path: "/regions/*", title: "Regions and cluster", load: () => import("../regions/screen.tsx") },
+  { path: "/access/*", title: "Access", needs: ["ListPrincipals", "ListGroups", "ListPolicies", "ListIdentityProviders", "TestAccess"], load: () => import("../access/screen.tsx") },
+  { path: "/keys/*", title: "Keys", needs: ["ListKeys"], load: () => import("../keys/screen.tsx") },
 
   // Records
   { path: "/audit", title: "Audit", needs: ["SearchAudit"], load: () => import("../audit/screen.tsx") },

@@ -1,0 +1,70 @@
+// The region's encryption keys.
+import type { ReactNode } from "react";
+import { Route, Routes, useNavigate } from "react-router";
+import { ChangeButton } from "../ui/change-button.tsx";
+import { Page } from "../ui/page.tsx";
+import { ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
+import { Loaded } from "../ui/states.tsx";
+import { Time } from "../ui/time.tsx";
+import { useWholeList } from "../ui/whole-list.ts";
+import { aliasField, aliasOf, KeyPage, nameOf, rotationOf, stateOf } from "./key-page.tsx";
+
+export function Screen(): ReactNode {
+  return (
+    <Routes>
+      <Route index element={<Keys />} />
+      <Route path="*" element={<KeyPage />} />
+    </Routes>
+  );
+}
+
+function Keys(): ReactNode {
+  const navigate = useNavigate();
+  const create = (
+    <ChangeButton
+      operation="CreateKey"
+      label="Create key"
+      variant="primary"
+      success="Created the key."
+      fields={{
+        alias: { ...aliasField, optional: true },
+        description: { label: "Description", optional: true },
+      }}
+      request={({ alias, description }) => ({
+        aliasName: alias === "" ? undefined : aliasOf(alias),
+        description,
+      })}
+      onSuccess={({ keyMetadata }) => void navigate(`/keys/${keyMetadata?.keyId ?? ""}`)}
+    />
+  );
+  return (
+    <Page
+      title="Keys"
+      actions={create}
+      description="The KMS keys that encrypt this region's secrets. Key material never leaves the region."
+    >
+      <Loaded query={useWholeList("ListKeys")}>
+        {(list) => (
+          <ListPanel
+            {...list}
+            title="Keys"
+            empty="There are no keys."
+            textOf={({ keyId, aliases, description }) => [keyId, ...aliases, description].join(" ")}
+            columns={{
+              Key: (key) => (
+                <>
+                  <PageLink to={`/keys/${key.keyId ?? ""}`}>{nameOf(key)}</PageLink>
+                  <Secondary>{key.description}</Secondary>
+                </>
+              ),
+              ID: ({ keyId }) => <span className="mono">{keyId}</span>,
+              State: stateOf,
+              Rotation: rotationOf,
+              Created: ({ creationDate }) => <Time at={creationDate} />,
+            }}
+          />
+        )}
+      </Loaded>
+    </Page>
+  );
+}

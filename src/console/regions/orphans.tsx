@@ -1,0 +1,127 @@
+// Orphans: writes that this region had not replicated when another took over.
+import Alert from "@cloudscape-design/components/alert";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import type { ReactNode } from "react";
+import type { GetOrphanResponse, OrphanEntry } from "../../generated/public-contract.ts";
+import { useCall } from "../ui/calls.ts";
+import { useCan } from "../ui/can.ts";
+import { ChangeButton } from "../ui/change-button.tsx";
+import { secretPath } from "../ui/links.ts";
+import { Facts, ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
+import { Loaded } from "../ui/states.tsx";
+import { Time } from "../ui/time.tsx";
+import { useWholeList } from "../ui/whole-list.ts";
+
+export function Orphans(): ReactNode {
+  const { data: linked } = useCall(
+    "ListRegions",
+    {},
+    { enabled: useCan("ListRegions") === true, refetchMs: 5000 },
+  );
+  const others = linked?.regions.filter(({ hasOrphans }) => hasOrphans === true) ?? [];
+  return (
+    <SpaceBetween size="l">
+      {others.map(({ region }) => (
+        <Alert key={region} type="warning">
+          {region} retains unreplicated writes. Review them in that region's console.
+        </Alert>
+      ))}
+      <Loaded query={useWholeList("ListOrphans")}>
+        {(list) => (
+          <ListPanel
+            {...list}
+            title="Unreplicated writes"
+            textOf={({ name = "", id = "" }) => `${name} ${id}`}
+            empty="This region retains none."
+            description="Writes that only this region had when another took over. They are kept until you adopt or discard them."
+            columns={{
+              Secret: ({ name = "" }) => <PageLink to={secretPath(name)}>{name}</PageLink>,
+              Write: ({ versionId, labels }) =>
+                versionId === undefined ? (
+                  "Settings"
+                ) : (
+                  <>
+                    Value {labels.join(", ")}
+                    <Secondary>{versionId}</Secondary>
+                  </>
+                ),
+              "Written in": ({ writtenIn }) => writtenIn,
+              Written: ({ writtenAt }) => <Time at={writtenAt} format="exact" />,
+              Actions: (orphan) => <OrphanActions {...orphan} />,
+            }}
+          />
+        )}
+      </Loaded>
+    </SpaceBetween>
+  );
+}
+
+function OrphanActions({ id = "", name = "", versionId }: OrphanEntry): ReactNode {
+  const shared = { variant: "inline-link", request: () => ({ id }) } as const;
+  return (
+    <>
+      <ChangeButton
+        {...shared}
+        operation="GetOrphan"
+        label="Reveal"
+        title={`Reveal the write to ${name}`}
+        resultMs={30_000}
+        result={(orphan) => <Content {...orphan} />}
+      >
+        It is shown for 30 seconds, and the audit log records that you read it.
+      </ChangeButton>
+      {versionId !== undefined && (
+        <ChangeButton
+          {...shared}
+          operation="AdoptOrphan"
+          label="Adopt"
+          title={`Adopt the write to ${name}`}
+          success={`Stored it as a new version of ${name}.`}
+          fields={{
+            label: {
+              label: "Staging label",
+              description: "With AWSCURRENT, it replaces the current value.",
+              initial: "AWSCURRENT",
+            },
+          }}
+          request={({ label }) => ({ id, label })}
+        >
+          The value becomes a new version of {name}, in the secret's primary region.
+        </ChangeButton>
+      )}
+      <ChangeButton
+        {...shared}
+        operation="DiscardOrphan"
+        label="Discard"
+        title={`Discard the write to ${name}`}
+        phrase="discard"
+        success="Discarded the write."
+      >
+        No other region has it. This cannot be undone.
+      </ChangeButton>
+    </>
+  );
+}
+
+function Content({
+  secretString,
+  secretBinary,
+  description,
+  labels,
+  tags,
+  resourcePolicy,
+}: GetOrphanResponse): ReactNode {
+  const code = (text: string): ReactNode => <pre className="code mono value">{text}</pre>;
+  if (secretString !== undefined) return code(secretString);
+  if (secretBinary !== undefined) {
+    const hex = Array.from(secretBinary, (byte) => byte.toString(16).padStart(2, "0")).join("");
+    return <Facts columns={1} of={{ "Binary value, in hexadecimal": code(hex) }} />;
+  }
+  const of = {
+    Description: description,
+    Labels: labels.join(", "),
+    Tags: tags.join(", "),
+    "Resource policy": resourcePolicy && code(resourcePolicy),
+  };
+  return <Facts columns={1} of={of} />;
+}

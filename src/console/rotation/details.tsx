@@ -1,0 +1,185 @@
+// The rotation of one secret: its settings, what is wrong, and its recent runs.
+import Alert from "@cloudscape-design/components/alert";
+import Button from "@cloudscape-design/components/button";
+import Container from "@cloudscape-design/components/container";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import type { ReactNode } from "react";
+import type { DescribeRotationResponse, RotationSummary } from "../../generated/public-contract.ts";
+import { useCall } from "../ui/calls.ts";
+import { useCan } from "../ui/can.ts";
+import { ChangeButton } from "../ui/change-button.tsx";
+import { useChange } from "../ui/change.ts";
+import { href, secretPath, useSecretName } from "../ui/links.ts";
+import { Actions, Page } from "../ui/page.tsx";
+import { Facts, PageLink, Panel } from "../ui/panels.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
+import { Time } from "../ui/time.tsx";
+import {
+  CheckResult,
+  Deadline,
+  functionName,
+  isRetrying,
+  RotationState,
+  scheduleOf,
+} from "./summary.tsx";
+import { Runs, stepNames } from "./timeline.tsx";
+
+const risk = "The target may already have the new value, and then rejects the current one.";
+
+export function DetailsPage(): ReactNode {
+  const secretId = useSecretName();
+  const query = useCall("DescribeRotation", { secretId }, { refetchMs: 10_000 });
+  const { rotation, rotationLambdaArn } = query.data ?? {};
+  // Steps change no value, so Watch does not report them.
+  useCall(
+    "DescribeRotation",
+    { secretId },
+    { enabled: rotation?.state === "running", refetchMs: 1000 },
+  );
+  const configure = useCan("RotateSecret", secretId) === true && (
+    <Button href={href(secretPath(secretId, "/rotation/configure"))}>
+      {rotationLambdaArn === undefined ? "Set up rotation" : "Edit"}
+    </Button>
+  );
+  const actions = rotationLambdaArn !== undefined && (
+    <>
+      {configure}
+      <RotationActions secretId={secretId} of={rotation ?? {}} />
+    </>
+  );
+  return (
+    <Page
+      key={secretId}
+      title={secretId}
+      parents={[{ text: "Rotation", path: "/rotation" }]}
+      actions={actions}
+    >
+      <Loaded query={query}>
+        {(response) =>
+          rotationLambdaArn === undefined ? (
+            <Container>
+              <Empty title="This secret is not rotated" action={configure} />
+            </Container>
+          ) : (
+            <Details secretId={secretId} response={response} />
+          )
+        }
+      </Loaded>
+    </Page>
+  );
+}
+
+interface SummaryProps {
+  readonly secretId: string;
+  readonly of: RotationSummary;
+}
+
+function RotationActions({ secretId, of }: SummaryProps): ReactNode {
+  const shared = { resource: secretId, request: () => ({ secretId }) };
+  const isUnfinished = ["running", "failed"].includes(of.state ?? "");
+  return (
+    <>
+      <ChangeButton
+        {...shared}
+        operation="CheckRotation"
+        label="Check"
+        title="Check the rotation"
+        result={(result) => <CheckResult {...result} />}
+      >
+        The check tries what the rotation needs at its target. It does not change the credential.
+      </ChangeButton>
+      {of.enabled === true && (
+        <ChangeButton
+          {...shared}
+          operation="CancelRotateSecret"
+          label="Turn off"
+          title="Turn rotation off"
+          success="Turned rotation off."
+        >
+          The secret keeps its value, and its settings for later.{" "}
+          {isUnfinished && `The unfinished run is cancelled. ${risk}`}
+        </ChangeButton>
+      )}
+      {!isUnfinished && (
+        <ChangeButton
+          {...shared}
+          operation="RotateSecret"
+          label="Rotate now"
+          variant="primary"
+          success="Started the rotation."
+        >
+          The credential changes now, and applications must read the new value.{" "}
+          {of.enabled !== true && "This also turns rotation on again."}
+        </ChangeButton>
+      )}
+    </>
+  );
+}
+
+function Details({
+  secretId,
+  response,
+}: {
+  readonly secretId: string;
+  readonly response: DescribeRotationResponse;
+}): ReactNode {
+  const { rotation = {}, rotationLambdaArn = "", rotationRules, timelines } = response;
+  const isStuck = isRetrying(rotation) || ["failed", "cancelled"].includes(rotation.state ?? "");
+  return (
+    <SpaceBetween size="l">
+      {isStuck && <Trouble secretId={secretId} of={rotation} />}
+      <Panel title="Settings">
+        <Facts
+          of={{
+            Secret: <PageLink to={secretPath(secretId)}>{secretId}</PageLink>,
+            Function: functionName(rotationLambdaArn),
+            "Schedule (UTC)": scheduleOf(rotationRules),
+            "Latest run": <RotationState of={rotation} />,
+            "Last rotated": <Time at={rotation.lastRotatedDate} />,
+            "Next attempt": <Time at={rotation.dueDate} format="exact" />,
+            Deadline: <Deadline of={rotation} />,
+          }}
+        />
+      </Panel>
+      <Runs timelines={timelines} />
+    </SpaceBetween>
+  );
+}
+
+function Trouble({ secretId, of }: SummaryProps): ReactNode {
+  const retry = useChange("RetryRotation", { success: "Resumed the rotation." });
+  const step = stepNames[of.step ?? ""] ?? "";
+  const headers: Readonly<Record<string, string>> = {
+    failed: `The rotation failed at the step "${step}"`,
+    running: "An attempt failed, and the rotation is being retried",
+    cancelled: `The rotation was cancelled at the step "${step}"`,
+  };
+  const actions = (
+    <Actions>
+      {useCan("RetryRotation", secretId) === true && (
+        <Button loading={retry.isPending} onClick={() => void retry.run({ secretId })}>
+          Retry now
+        </Button>
+      )}
+      <ChangeButton
+        operation="AbandonRotation"
+        resource={secretId}
+        label="Abandon"
+        title="Abandon the run"
+        request={() => ({ secretId })}
+        success="Abandoned the run."
+      >
+        {risk} Prefer a retry. The schedule is kept.
+      </ChangeButton>
+    </Actions>
+  );
+  return (
+    <Alert
+      type={of.state === "failed" ? "error" : "warning"}
+      header={headers[of.state ?? ""]}
+      action={actions}
+    >
+      <span className="wrap">{of.problem ?? risk}</span>
+    </Alert>
+  );
+}

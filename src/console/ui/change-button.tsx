@@ -1,0 +1,163 @@
+// A button for one operation, with its dialog. It is hidden from users who may not call it.
+import Alert from "@cloudscape-design/components/alert";
+import Box from "@cloudscape-design/components/box";
+import Button, { type ButtonProps } from "@cloudscape-design/components/button";
+import CopyToClipboard from "@cloudscape-design/components/copy-to-clipboard";
+import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
+import Modal from "@cloudscape-design/components/modal";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useEffect, useState, type ReactNode } from "react";
+import type { Operation, RequestOf, ResponseOf } from "../api.ts";
+import { useCan } from "./can.ts";
+import { useChange, type ChangeOptions } from "./change.ts";
+import { Dialog } from "./dialog.tsx";
+import { useForm, type Field, type Values } from "./form.tsx";
+
+interface ChangeButtonProps<Op extends Operation, Key extends string> extends Omit<
+  ChangeOptions<Op>,
+  "errors"
+> {
+  readonly operation: Op;
+  /** As for `useCan`. */
+  readonly resource?: string | undefined;
+  readonly label: string;
+  /** The dialog's heading, which also names a button in a table's row. Default: the label. */
+  readonly title?: string;
+  readonly variant?: ButtonProps.Variant;
+  /** What the user must type first. */
+  readonly phrase?: string;
+  readonly fields?: Readonly<Record<Key, Field>>;
+  readonly request: (values: Values<Key>) => RequestOf<Op>;
+  /** Shown after the call until the user closes it. Nothing else keeps the response. */
+  readonly result?: (response: ResponseOf<Op>) => ReactNode;
+  /** Closes the result after this time. */
+  readonly resultMs?: number;
+  /** The consequences. */
+  readonly children?: ReactNode;
+}
+
+export function ChangeButton<Op extends Operation, Key extends string = never>(
+  props: ChangeButtonProps<Op, Key>,
+): ReactNode {
+  const { operation, resource, label, title = label, variant = "normal", result, resultMs } = props;
+  const [stage, setStage] = useState<"closed" | "open" | { response: ResponseOf<Op> }>("closed");
+  const isAllowed = useCan(operation, resource) === true;
+  const close = (): void => {
+    setStage("closed");
+  };
+  useEffect(() => {
+    if (typeof stage !== "object" || resultMs === undefined) return undefined;
+    const timer = setTimeout(setStage, resultMs, "closed");
+    return () => {
+      clearTimeout(timer);
+    };
+  }, [stage, resultMs]);
+  const onSuccess = (response: ResponseOf<Op>, request: RequestOf<Op>): void => {
+    setStage(result === undefined ? "closed" : { response });
+    props.onSuccess?.(response, request);
+  };
+  const done = (
+    <Box float="right">
+      <Button variant="primary" onClick={close}>
+        Done
+      </Button>
+    </Box>
+  );
+  return (
+    <>
+      {isAllowed && (
+        <Button
+          variant={variant}
+          formAction="none"
+          wrapText={false}
+          ariaLabel={variant === "inline-link" ? title : label}
+          onClick={() => {
+            setStage("open");
+          }}
+        >
+          {label}
+        </Button>
+      )}
+      {stage === "open" && (
+        <ChangeDialog {...props} title={title} onSuccess={onSuccess} onDismiss={close} />
+      )}
+      {typeof stage === "object" && (
+        <Modal
+          visible
+          header={title}
+          footer={done}
+          onDismiss={({ detail }) => {
+            if (detail.reason !== "overlay") close();
+          }}
+        >
+          {result?.(stage.response)}
+        </Modal>
+      )}
+    </>
+  );
+}
+
+function ChangeDialog<Op extends Operation, Key extends string>(
+  props: ChangeButtonProps<Op, Key> & { readonly title: string; readonly onDismiss: () => void },
+): ReactNode {
+  const { operation, title, label, phrase, request, children, onDismiss } = props;
+  const form = useForm(props.fields ?? ({} as Record<Key, Field>));
+  const change = useChange(operation, { ...props, errors: "inline" });
+  return (
+    <Dialog
+      title={title}
+      action={label === "Edit" ? "Save" : label}
+      phrase={phrase}
+      disabled={!form.isComplete}
+      change={change}
+      onConfirm={() => void change.run(request(form.values))}
+      onDismiss={onDismiss}
+    >
+      {children !== undefined && <div className="wrap">{children}</div>}
+      {form.inputs}
+    </Dialog>
+  );
+}
+
+/** Text with a button that copies it. */
+export function Copyable({
+  label,
+  text = "",
+}: {
+  readonly label: string;
+  readonly text: string | undefined;
+}): ReactNode {
+  return (
+    <span className="wrap">
+      <CopyToClipboard
+        variant="inline"
+        textToCopy={text}
+        copyButtonAriaLabel={`Copy ${label}`}
+        copySuccessText="Copied"
+        copyErrorText="The browser did not allow copying"
+      />
+    </span>
+  );
+}
+
+/** New credentials, by their labels. */
+export function ShownOnce({
+  values,
+}: {
+  readonly values: Readonly<Record<string, string | undefined>>;
+}): ReactNode {
+  const items = Object.entries(values).map(([label, text]) => ({
+    label,
+    value: (
+      <span className="mono">
+        <Copyable label={label} text={text} />
+      </span>
+    ),
+  }));
+  return (
+    <SpaceBetween size="m">
+      <Alert type="warning">Copy it now. It cannot be shown again.</Alert>
+      <KeyValuePairs items={items} />
+    </SpaceBetween>
+  );
+}

@@ -1,0 +1,36 @@
+// Tabs whose selection is in the URL. A tab is offered only to users who may load it.
+import Tabs from "@cloudscape-design/components/tabs";
+import type { ReactNode } from "react";
+import { useSearchParams } from "react-router";
+import type { Operation } from "../api.ts";
+import { useCanEach } from "./can.ts";
+import { Empty, Loading } from "./states.tsx";
+
+interface Tab {
+  readonly id: string;
+  readonly label: string;
+  readonly needs: Operation;
+  readonly content: ReactNode;
+}
+
+export function PermittedTabs({ tabs }: { readonly tabs: readonly Tab[] }): ReactNode {
+  const [parameters, setParameters] = useSearchParams();
+  const can = useCanEach(tabs.map(({ needs }) => needs));
+  if (tabs.some(({ needs }) => can(needs) === undefined)) return <Loading />;
+  const permitted = tabs.filter(({ needs }) => can(needs) === true);
+  const active = permitted.find(({ id }) => id === parameters.get("tab")) ?? permitted[0];
+  if (active === undefined) {
+    return (
+      <Empty title="Nothing to show">Your policies allow none of the listings on this page.</Empty>
+    );
+  }
+  return (
+    <Tabs
+      tabs={permitted}
+      activeTabId={active.id}
+      onChange={({ detail }) => {
+        setParameters({ tab: detail.activeTabId });
+      }}
+    />
+  );
+}

@@ -1,0 +1,143 @@
+import assert from "node:assert/strict";
+import { it } from "mocha";
+import { button, dialogOf, shown, submitDialog } from "./steps.ts";
+import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
+
+const policyOf = (Action: string) =>
+  JSON.stringify({
+    Version: "2012-10-17",
+    Statement: [{ Effect: "Allow", Action, Resource: "*" }],
+  });
+
+describeConsole("the access and key screens", (harness) => {
+  it("grants access with a linted policy and a group, and shows a token once", async () => {
+    await harness.client.createSecret({ name: "billing/stripe", secretString: "sk" });
+    const page = await harness.open("/access/new-policy");
+    await page.getByLabel("Name", { exact: true }).fill("read-billing");
+    await page.getByLabel("Policy document").fill(policyOf("secretsmanager:GetSecretValu"));
+    await shown(page.getByRole("status"), /GetSecretValu.*GetSecretValue/);
+    await checkAccessibility(page);
+    await page.getByLabel("Policy document").fill(policyOf("secretsmanager:GetSecretValue"));
+    await shown(page, "The linter found no mistakes");
+    await button(page, "Format").click();
+    await button(page, "Create policy").click();
+    await shown(page, "A change applies immediately");
+    await screenshot(page, "policy");
+
+    await page.getByRole("link", { name: "Access", exact: true }).first().click();
+    await page.getByRole("tab", { name: "Groups" }).click();
+    await submitDialog(page, ["Create group"], { Name: "billing" });
+    await submitDialog(page, ["Attach policy"], { "Managed policy": "read-billing" });
+    await page.getByRole("link", { name: "read-billing" }).waitFor();
+    await page.getByRole("link", { name: "Access", exact: true }).first().click();
+    await page.getByRole("tab", { name: "Principals" }).click();
+    await submitDialog(page, ["Create principal"], { Name: "invoicer" });
+    await submitDialog(page, ["Add to group"], { Group: "group/billing" });
+    await page.getByRole("link", { name: "group/billing" }).waitFor();
+
+    await submitDialog(page, ["Create token"], { Description: "<b>nightly</b> export" });
+    const token =
+      (await dialogOf(page)
+        .getByText(/^hf\w+_\S+$/)
+        .textContent()) ?? "";
+    await button(page, "Done").click();
+    await shown(page, "<b>nightly</b> export");
+    const read = () => harness.clientFor({ token }).getSecretValue({ secretId: "billing/stripe" });
+    assert.equal((await read()).secretString, "sk");
+    const kept = await page.evaluate<string>(
+      "JSON.stringify([document.documentElement.outerHTML, location.href, {...localStorage}, {...sessionStorage}, history.state])",
+    );
+    assert.ok(!kept.includes(token));
+    const carrying = (await trafficOf(page)).filter((each) => JSON.stringify(each).includes(token));
+    assert.deepEqual(
+      carrying.map(({ url }) => url.split("/").at(-1)),
+      ["CreateToken"],
+    );
+    await checkAccessibility(page);
+    await screenshot(page, "principal");
+
+    await page.getByRole("button", { name: /^Deactivate / }).click();
+    await button(dialogOf(page), "Deactivate").click();
+    await shown(page, "Inactive");
+    await assert.rejects(read(), /invalid/i);
+
+    await page.getByRole("link", { name: "Simulate" }).click();
+    await button(page, "Simulate").click();
+    await shown(page, /policy "?read-billing"? allows it/);
+    await checkAccessibility(page);
+    await screenshot(page, "simulator");
+  });
+
+  it("does not replace a policy that has the new one's name", async () => {
+    await harness.client.putPolicy({
+      policyName: "taken",
+      policyDocument: policyOf("kms:ListKeys"),
+    });
+    const page = await harness.open("/access/new-policy");
+    await button(page, "Read a prefix").click();
+    await shown(page, "The linter found no mistakes");
+    await page.getByLabel("Name", { exact: true }).fill("taken");
+    await shown(page, "A policy with this name exists.");
+    assert.ok(await button(page, "Create policy").isDisabled());
+  });
+
+  it("shows a user only what they may do, and links a denial to its explanation", async () => {
+    const Action = ["holdfast:ListPrincipals", "holdfast:DescribePrincipal"];
+    const token = await harness.createUser("viewer", [{ Effect: "Allow", Action, Resource: "*" }]);
+    const page = await harness.open("/access", { token });
+    await page.getByRole("link", { name: "user/viewer" }).waitFor();
+    assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Principals"]);
+    await page.getByRole("link", { name: "user/viewer" }).click();
+    await page.getByRole("link", { name: "viewer", exact: true }).last().waitFor();
+    assert.equal(await page.getByRole("button", { name: /Delete|Create|Attach|Add/ }).count(), 0);
+    await page.getByRole("link", { name: "Overview" }).click();
+    await shown(page, "Not checked: you lack the permission holdfast:ListRotations.");
+    await shown(page, "3 checks could not run.");
+
+    await page.goto(await harness.url("/keys"));
+    await page.getByRole("link", { name: "Why was this denied?" }).click();
+    await shown(page, "Ask an administrator");
+    const administrator = await harness.open(page.url().replace(/^.*\/console/, ""));
+    await shown(administrator, /user\/viewer may not call kms:ListKeys/);
+    await checkAccessibility(administrator);
+  });
+
+  it("binds the identities of a provider", async () => {
+    await harness.client.createPrincipal({ principal: "role/deployer" });
+    const page = await harness.open("/access?tab=providers");
+    await submitDialog(page, ["Add provider"], {
+      Name: "ci",
+      Issuer: "https://localhost/ci",
+      Audience: "holdfast",
+      "JWKS URL": "https://localhost/ci/keys",
+    });
+    const claims = { Principal: "role/deployer", Claims: "sub=repo:acme/shop?ref=main" };
+    await submitDialog(page, ["Bind an identity of provider/ci", "Bind"], claims);
+    await shown(page.getByRole("table", { name: "Bindings" }), claims.Claims);
+    await checkAccessibility(page);
+  });
+
+  it("creates, rotates and disables a key, and does not delete one that is in use", async () => {
+    const page = await harness.open("/keys");
+    await shown(page, "alias/aws/secretsmanager");
+    await checkAccessibility(page);
+    await submitDialog(page, ["Create key"], { Alias: "payroll", Description: "Salary data" });
+    await submitDialog(page, ["Rotate now"]);
+    await shown(page, "Version 2 now encrypts.");
+    const secretId = "payroll/bank";
+    await harness.client.createSecret({
+      name: secretId,
+      secretString: "x",
+      kmsKeyId: "alias/payroll",
+    });
+    await checkAccessibility(page);
+    await screenshot(page, "key");
+
+    await submitDialog(page, ["Schedule deletion"], { "To confirm": "alias/payroll" });
+    await shown(dialogOf(page).getByRole("alert"), secretId);
+    await button(dialogOf(page), "Cancel").click();
+    await submitDialog(page, ["Disable"]);
+    await button(page, "Enable").waitFor();
+    await assert.rejects(harness.client.getSecretValue({ secretId }), /disabled|decrypt/i);
+  });
+});

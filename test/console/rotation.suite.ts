@@ -1,0 +1,118 @@
+import assert from "node:assert/strict";
+import { after, before, it } from "mocha";
+import { Client } from "pg";
+import type { Page } from "playwright-core";
+import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
+import { button, choose, dialogOf, shown, submitDialog } from "./steps.ts";
+import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
+
+describeConsole("the rotation screens", (harness) => {
+  const secretId = "orders/prod/postgres";
+  let postgres: PostgresServer | undefined;
+
+  async function sql(user: string, password: string, statement = "SELECT 1"): Promise<void> {
+    const { host, port, sslrootcert: ca } = postgres?.place ?? assert.fail("PostgreSQL runs");
+    const client = new Client({ user, password, host, port, database: "postgres", ssl: { ca } });
+    await client.connect();
+    await client.query(statement).finally(() => client.end());
+  }
+
+  async function password(): Promise<string> {
+    const { secretString = "" } = await harness.client.getSecretValue({ secretId });
+    return (JSON.parse(secretString) as { password: string }).password;
+  }
+
+  const newestRun = (page: Page) => page.getByRole("region", { name: /^Rotation \w/ }).first();
+
+  before(async function () {
+    postgres = await postgresServer(this);
+    await sql("postgres", "root", "CREATE ROLE orders LOGIN PASSWORD 'first-password'");
+    const login = { ...postgres.place, username: "orders", password: "first-password" };
+    await harness.client.createSecret({ name: secretId, secretString: JSON.stringify(login) });
+  });
+  after(() => postgres?.[Symbol.asyncDispose]());
+
+  it("rotates a PostgreSQL password through the wizard, without seeing it", async () => {
+    const page = await harness.open("/rotation");
+    await submitDialog(page, ["Set up rotation", "Continue"], { Secret: secretId });
+    await button(page, "Next").click();
+    await shown(page, "Choose a function.");
+    await choose(page, "Function", "postgres-single-user");
+    await button(page, "Next").click();
+
+    await choose(page, "Schedule", "Schedule expression");
+    await page.getByRole("textbox", { name: "Expression" }).fill("rate(1 hours)");
+    await page
+      .getByRole("alert")
+      .getByText(/Rate in hour/)
+      .waitFor();
+    await button(page, "Next").click();
+    await shown(page, "Correct the schedule.");
+    await choose(page, "Schedule", "Weekly");
+    await page.getByLabel("Window in hours").fill("3");
+    await shown(page, "05:00:00 UTC");
+    const firstEnd = page.getByRole("table", { name: "Next dates" }).locator("time").nth(1);
+    const promised = Date.parse((await firstEnd.getAttribute("datetime")) ?? "");
+    await checkAccessibility(page);
+    await screenshot(page, "rotation-schedule");
+    await button(page, "Next").click();
+
+    await shown(page, "Every step was tried and works.");
+    await screenshot(page, "rotation-check");
+    await button(page, "Next").click();
+    await button(page, "Save and rotate").click();
+    await shown(newestRun(page), "Succeeded");
+
+    assert.equal(await newestRun(page).getByRole("img", { name: "Done" }).count(), 4);
+    const { nextRotationDate = 0 } = await harness.client.describeSecret({ secretId });
+    assert.equal(nextRotationDate + 1000, promised);
+    const rotated = await password();
+    await sql("orders", rotated);
+    await assert.rejects(sql("orders", "first-password"), /password authentication failed/);
+    const traffic = JSON.stringify(await trafficOf(page));
+    assert.ok(!traffic.includes(rotated) && !traffic.includes("first-password"));
+  });
+
+  it("shows the step and the cause of a failure, also in the overview, and retries", async () => {
+    await sql("postgres", "root", "ALTER ROLE orders NOLOGIN");
+    const before = await password();
+    const page = await harness.open(`/rotation/secret/${secretId}`);
+    await submitDialog(page, ["Rotate now"]);
+    await shown(page, 'The rotation failed at the step "Set it at the target"');
+    await shown(newestRun(page), /not permitted to log in/);
+    await checkAccessibility(page);
+    await screenshot(page, "rotation-failed");
+    await submitDialog(page, ["Check"]);
+    await shown(dialogOf(page), "The check failed");
+    await button(page, "Done").click();
+
+    await page.getByRole("link", { name: "Rotation", exact: true }).first().click();
+    await button(page, "Failed").click();
+    await shown(page.getByRole("row", { name: secretId }), /not permitted to log in/);
+    await checkAccessibility(page);
+    await page.getByRole("link", { name: "Overview" }).click();
+    await page.getByRole("link", { name: `The rotation of ${secretId} failed.` }).click();
+
+    await sql("postgres", "root", "ALTER ROLE orders LOGIN");
+    await button(page, "Retry now").click();
+    await shown(newestRun(page), "Succeeded");
+    assert.notEqual(await password(), before);
+    await sql("orders", await password());
+  });
+
+  it("does not pass a failed check without consent", async () => {
+    await harness.client.createSecret({ name: "orders/not-a-login", secretString: "text" });
+    const page = await harness.open("/rotation/configure/orders/not-a-login");
+    await choose(page, "Function", "postgres-single-user");
+    await button(page, "Next").click();
+    await button(page, "Next").click();
+    await shown(page, "The check failed");
+    await button(page, "Next").click();
+    await shown(page, "The check has not passed.");
+    await checkAccessibility(page);
+
+    await page.getByLabel("Continue without a passed check").check();
+    await button(page, "Next").click();
+    await shown(page, "Not passed");
+  });
+});
