@@ -28,7 +28,7 @@ const outside = new Map([
   ["client", ["base", "generated", "contract"]],
   ["cli", ["base", "generated", "contract", "client", "agent"]],
   ["agent", ["base", "generated", "contract", "client"]],
-  ["console", ["generated", "contract"]],
+  ["console", ["base", "generated", "contract"]],
 ]);
 
 /** Packages that exactly one folder may touch. */

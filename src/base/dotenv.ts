@@ -2,7 +2,7 @@
 // file is read as all five read it unless a dialect is named. Nothing comes from this process's
 // environment, and an error names keys and lines, never a value.
 // The files that Holdfast writes for a shell to source are env-file.ts's.
-import { decodeText, TextError } from "./text-file.ts";
+import { decodeText, TextError } from "./text.ts";
 
 export const dialects = ["dotenv", "python", "docker", "compose", "systemd"] as const;
 export type Dialect = (typeof dialects)[number];

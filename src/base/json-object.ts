@@ -112,3 +112,15 @@ export function indentedJson(object: string): string {
   );
   return `{${lines.join(",")}\n}`;
 }
+
+/** From keys and the JSON text of their values. */
+export function jsonObject(fields: Iterable<readonly [string, string]>): string {
+  return `{${Array.from(fields, ([key, json]) => `${JSON.stringify(key)}:${json}`).join(",")}}`;
+}
+
+/** Equal for JSON texts that differ only in spacing, or in how a string is escaped. */
+export function canonicalJson(json: string | undefined): string | undefined {
+  return json?.startsWith('"') === true
+    ? JSON.stringify(plainValue(json))
+    : json && compactJson(json);
+}

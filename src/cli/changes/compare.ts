@@ -1,6 +1,6 @@
 // `holdfast diff` and `holdfast copy`: both pair the secrets of two locations by name.
 import type { Command } from "commander";
-import { compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
+import { canonicalJson, compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment } from "../../client/environment.ts";
 import { secretIdsIn } from "../../client/references.ts";
@@ -205,7 +205,7 @@ function differences(left: Value, right: Value): Difference[] {
   if (lefts === undefined || rights === undefined) return [wholeValues("changed", left, right)];
   const rows = [...new Set([...lefts.keys(), ...rights.keys()])].sort().flatMap((Key) => {
     const [one, other] = [lefts.get(Key), rights.get(Key)];
-    if (canonical(one) === canonical(other)) return [];
+    if (canonicalJson(one) === canonicalJson(other)) return [];
     // 5432 and "5432" must not look alike.
     const show =
       one?.startsWith('"') === false || other?.startsWith('"') === false ? compactJson : plainValue;
@@ -214,12 +214,6 @@ function differences(left: Value, right: Value): Difference[] {
     ];
   });
   return rows.length === 0 ? [wholeValues("formatting", left, right)] : rows;
-}
-
-function canonical(json: string | undefined): string | undefined {
-  return json?.startsWith('"') === true
-    ? JSON.stringify(plainValue(json))
-    : json && compactJson(json);
 }
 
 function wholeValues(Difference: string, left: Value, right: Value): Difference {

@@ -2,7 +2,14 @@
 // `0123` and `1.10` are not turned into other numbers. Everything here throws `TextError`.
 import { basename } from "node:path";
 import { parseDotenv, renderDotenv, type Dialect } from "../../base/dotenv.ts";
-import { compactJson, jsonFields, plainValue, repeatedKey } from "../../base/json-object.ts";
+import { envFields } from "../../base/import-plan.ts";
+import {
+  compactJson,
+  jsonFields,
+  jsonObject,
+  plainValue,
+  repeatedKey,
+} from "../../base/json-object.ts";
 import { parseJson, yamlDocumentsAsJson } from "../../base/structured-text.ts";
 import { printable } from "../../base/terminal.ts";
 import { decodeText, TextError } from "../../base/text-file.ts";
@@ -11,7 +18,6 @@ import {
   Contents,
   currentOf,
   hasSameFields,
-  jsonObject,
   secretOf,
   valueAsJson,
   valueInJson,
@@ -39,14 +45,13 @@ export function formatOfFile(file: string): FileFormat | undefined {
   return /(^|\.)env(\.|$)/.test(name) ? "env" : undefined;
 }
 
-/** An unquoted value with a # that follows no space: more likely a password than a comment. */
-const cutAtHash = /^[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*=[ \t]*[^\s'"`#]*#/gm;
-
 export function parseFile(text: string, options: FileOptions): Contents {
   const { format, dialect, into, prefix = "" } = options;
   const contents = new Contents();
   if (format === "env") {
-    addFields(envFields(text, dialect, contents), options, contents);
+    const { fields, entries } = envFields(text, dialect);
+    for (const entry of entries) contents.entries.push(entry);
+    addFields(fields, options, contents);
     return contents;
   }
   const documents = documentsIn(text, format);
@@ -58,17 +63,6 @@ export function parseFile(text: string, options: FileOptions): Contents {
   }
   addFields(onlyMapping(documents), options, contents);
   return contents;
-}
-
-function envFields(text: string, dialect: Dialect | undefined, contents: Contents): Fields {
-  const { variables, ignoredLines } = parseDotenv(text, dialect);
-  for (const line of ignoredLines) {
-    contents.report("skip", `line ${line}`, "the dialect ignores it");
-  }
-  for (const [, key = ""] of dialect === "dotenv" ? text.matchAll(cutAtHash) : []) {
-    if (variables.has(key)) contents.report("note", key, "the dialect drops its text from # on");
-  }
-  return new Map(Array.from(variables, ([key, value]) => [key, JSON.stringify(value)]));
 }
 
 function documentsIn(text: string, format: FileFormat): readonly string[] {

@@ -1,13 +1,12 @@
 // Manifests of Kubernetes Secrets. Each becomes one JSON secret named NAMESPACE/NAME.
 // Annotations never become tags: `last-applied-configuration` repeats the values.
 import { isUtf8 } from "node:buffer";
-import { isJson, jsonFields, plainValue } from "../../base/json-object.ts";
+import { isJson, jsonFields, jsonObject, plainValue } from "../../base/json-object.ts";
 import { yamlText } from "../../base/structured-text.ts";
 import { TextError } from "../../base/text-file.ts";
 import {
   currentOf,
   fromBase64,
-  jsonObject,
   parseLosslessly,
   secretOf,
   valueAsJson,

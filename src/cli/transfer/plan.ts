@@ -1,5 +1,6 @@
 // A transfer: compare, show the plan, write, and compare again. The plan comes from what the
 // destination holds now, so running an interrupted transfer again finishes it.
+import type { Entry } from "../../base/import-plan.ts";
 import { showProgress } from "../../base/progress.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
@@ -10,7 +11,6 @@ import {
   type Comparison,
   type Contents,
   type Destination,
-  type Entry,
   type Write,
 } from "./secrets.ts";
 

@@ -1,6 +1,7 @@
 // Holdfast's end of a transfer: the destination of an import, and the source of an export.
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
+import { limitProblem, type Entry } from "../../base/import-plan.ts";
 import { showProgress } from "../../base/progress.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { byName, secretsUnder, userTags } from "../changes/read-secrets.ts";
@@ -17,7 +18,6 @@ import {
   valueFrom,
   type Comparison,
   type Destination,
-  type Entry,
   type Secret,
   type Version,
   type Write,
@@ -26,7 +26,6 @@ import {
 type Stored = ReplyFrom<"GetSecretValue">;
 type Metadata = Pick<ReplyFrom<"DescribeSecret">, "name" | "description" | "tags">;
 
-const maxValueBytes = 65_536;
 const suffixLength = 6;
 /** Each rejection costs another dry run of its batch. */
 const maxRejections = 200;
@@ -41,7 +40,7 @@ export class RegionDestination implements Destination {
   }
 
   async compare(secret: Secret): Promise<Comparison> {
-    const reason = problemOf(secret);
+    const reason = limitProblem(secret);
     if (reason !== undefined) return { state: "invalid", reason };
     try {
       return await this.#compare(secret);
@@ -177,21 +176,6 @@ function newVersion(version: Version): NonNullable<Change["versions"]>[number] {
     createdDate: createdAt,
     ...(typeof value === "string" ? { secretString: value } : { secretBinary: value }),
   };
-}
-
-/** The limits that a request checks as a whole, without naming the secret. */
-function problemOf({ name, versions, tags = {} }: Secret): string | undefined {
-  if (!/^[\w/+=.@!-]{1,512}$/.test(name)) {
-    return "a name has 1 to 512 letters, digits and characters of /_+=.@!-";
-  }
-  for (const { value, labels } of versions) {
-    const which = labels.includes(currentLabel) ? "its value" : "an earlier version";
-    const bytes = Buffer.byteLength(value);
-    if (bytes > maxValueBytes) return `${which} has ${bytes} bytes; the limit is ${maxValueBytes}`;
-    if (typeof value === "string" && /\p{Cs}/u.test(value)) return `${which} is not valid Unicode`;
-  }
-  const isLong = Object.entries(tags).some(([key, text]) => key.length > 128 || text.length > 256);
-  return isLong ? "a tag's key has over 128 characters, or its value over 256" : undefined;
 }
 
 /** The message of an error that concerns one secret. Any other error is thrown. */

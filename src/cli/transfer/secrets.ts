@@ -1,5 +1,6 @@
 // Secrets on their way between Holdfast and a file or another store, and what both ends share.
 import { isDeepStrictEqual } from "node:util";
+import type { Entry } from "../../base/import-plan.ts";
 import { isJson, jsonFields, plainValue } from "../../base/json-object.ts";
 import { CommandError } from "../core/errors.ts";
 
@@ -24,13 +25,6 @@ export interface Secret {
   readonly arn?: string | undefined;
   readonly createdAt?: number | undefined;
   readonly changedAt?: number | undefined;
-}
-
-/** A line of the plan. It never holds a value. */
-export interface Entry {
-  readonly action: "create" | "update" | "unchanged" | "skip" | "note" | "conflict" | "invalid";
-  readonly name: string;
-  readonly detail?: string | undefined;
 }
 
 /** What a destination has under a secret's name. */
@@ -129,11 +123,6 @@ export function fromBase64(text: string): Buffer | undefined {
   const bytes = Buffer.from(text, "base64");
   const bare = (encoded: string): string => encoded.replace(/\s/g, "").replace(/={1,2}$/, "");
   return bare(bytes.toString("base64")) === bare(text) ? bytes : undefined;
-}
-
-/** From keys and the JSON text of their values. */
-export function jsonObject(fields: Iterable<readonly [string, string]>): string {
-  return `{${Array.from(fields, ([key, json]) => `${JSON.stringify(key)}:${json}`).join(",")}}`;
 }
 
 /** For a store of fields, which keeps neither the spacing of a JSON object nor its keys' order. */

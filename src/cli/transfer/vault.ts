@@ -1,6 +1,7 @@
 // The KV engine of Vault and OpenBao, versions 1 and 2. Responses are taken apart as text, because
 // JSON.parse would round large numbers.
 import { createHash } from "node:crypto";
+import type { Entry } from "../../base/import-plan.ts";
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { showProgress } from "../../base/progress.ts";
 import { forEach } from "./pacer.ts";
@@ -18,7 +19,6 @@ import {
   TransferError,
   type Comparison,
   type Destination,
-  type Entry,
   type Secret,
   type Value,
   type Version,
