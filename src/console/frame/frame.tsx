@@ -1,7 +1,9 @@
 // What surrounds every screen: the top bar, the navigation, breadcrumbs, messages and shortcuts.
 import AppLayout from "@cloudscape-design/components/app-layout";
+import Box from "@cloudscape-design/components/box";
 import BreadcrumbGroup from "@cloudscape-design/components/breadcrumb-group";
 import Flashbar from "@cloudscape-design/components/flashbar";
+import Icon, { type IconProps } from "@cloudscape-design/components/icon";
 import SideNavigation from "@cloudscape-design/components/side-navigation";
 import TopNavigation from "@cloudscape-design/components/top-navigation";
 import { Suspense, useEffect, useState, type ReactNode, type SetStateAction } from "react";
@@ -106,6 +108,18 @@ function TopBar({ onSearch }: { readonly onSearch: () => void }): ReactNode {
   );
 }
 
+const icons: Readonly<Record<string, IconProps.Name>> = {
+  "/": "grid-view",
+  "/secrets": "lock-private",
+  "/compare": "view-vertical",
+  "/rotation": "refresh",
+  "/regions": "globe",
+  "/access": "group",
+  "/keys": "key",
+  "/audit": "history",
+  "/usage": "list-view",
+};
+
 function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): ReactNode {
   const [, first = ""] = useLocation().pathname.split("/");
   return (
@@ -114,6 +128,7 @@ function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): Re
       items={offered.map((row) => ({
         type: "link",
         text: row.title ?? "",
+        icon: <Icon name={icons[pathOf(row)] ?? "file"} />,
         href: href(pathOf(row)),
       }))}
     />
@@ -123,7 +138,11 @@ function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): Re
 function Breadcrumbs(): ReactNode {
   const trail = [{ text: "Holdfast", path: "/" }, ...breadcrumbs.use()];
   const items = trail.map(({ text, path }) => ({ text, href: href(path) }));
-  return <BreadcrumbGroup ariaLabel="Breadcrumbs" items={items} />;
+  return (
+    <Box padding={{ bottom: "s" }}>
+      <BreadcrumbGroup ariaLabel="Breadcrumbs" items={items} />
+    </Box>
+  );
 }
 
 /** A plain click on a link within the console navigates without loading the page again. */

@@ -2,13 +2,17 @@
 import type { FlashbarProps } from "@cloudscape-design/components/flashbar";
 import { useEffect, useRef } from "react";
 import { queryClient, useCall } from "../ui/calls.ts";
+import { errorTitle } from "../ui/states.tsx";
 
 const pollMs = 5000;
 
 function useTrouble(): { header: string; content: string } | undefined {
   const { data: status, error } = useCall("Status", {}, { refetchMs: pollMs });
   if (error !== null) {
-    return { header: "The region's status is unavailable", content: error.message };
+    return {
+      header: errorTitle(error) ?? "The region's status is unavailable",
+      content: error.message,
+    };
   }
   if (status === undefined) return undefined;
   const { nodeId = "", region = "" } = status;

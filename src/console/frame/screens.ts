@@ -18,6 +18,10 @@ export const screens: readonly ScreenRow[] = [
   { path: "/", title: "Overview", load: () => import("../overview/screen.tsx") },
 
   // Secrets
+  { path: "/secrets/*", title: "Secrets", load: () => import("../secrets/screen.tsx") },
+  { path: "/secret/*", load: () => import("../secret/screen.tsx") },
+  { path: "/compare", title: "Compare", needs: ["ListSecrets"], load: () => import("../compare/screen.tsx") },
+
   // Operations
   { path: "/rotation/*", title: "Rotation", needs: ["ListRotations", "RotateSecret"], load: () => import("../rotation/screen.tsx") },
   { path: "/regions/*", title: "Regions and cluster", load: () => import("../regions/screen.tsx") },

@@ -1,4 +1,9 @@
 // Light or dark: the user's choice, otherwise the system's. It is all that the console stores.
+import {
+  borderRadiusButton,
+  borderRadiusContainer,
+  borderWidthButton,
+} from "@cloudscape-design/design-tokens";
 import { applyMode, Mode } from "@cloudscape-design/global-styles";
 import { createStore } from "../ui/store.ts";
 
@@ -33,6 +38,15 @@ export function toggleTheme(): void {
   } catch {
     // Then the choice lasts until the page is loaded again.
   }
+}
+
+// Cloudscape's own theming adds a <style> element, which the content security policy forbids.
+for (const [reference, value] of [
+  [borderRadiusButton, "8px"],
+  [borderRadiusContainer, "12px"],
+  [borderWidthButton, "1px"],
+] as const) {
+  document.body.style.setProperty(/--[\w-]+/.exec(reference)?.[0] ?? "", value);
 }
 
 applyPreferred();

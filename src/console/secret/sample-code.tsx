@@ -1,0 +1,83 @@
+// Code that reads this secret. A name has no character that needs escaping within quotes.
+import Container from "@cloudscape-design/components/container";
+import CopyToClipboard from "@cloudscape-design/components/copy-to-clipboard";
+import Header from "@cloudscape-design/components/header";
+import SegmentedControl from "@cloudscape-design/components/segmented-control";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useState, type ReactNode } from "react";
+import { Code } from "../values/view.tsx";
+import type { Secret, SecretProps } from "./secret.ts";
+
+function samplesOf({ name, region }: Secret): Readonly<Record<string, string>> {
+  const endpoint = location.origin;
+  return {
+    Shell: `holdfast secret get --value-only -- '${name}'
+
+# Or start a program with it in its environment:
+holdfast run --from='${name}' -- your-program`,
+    "Node.js": `import { HoldfastClient, optionsFromEnvironment } from "holdfast/client";
+
+const client = new HoldfastClient(optionsFromEnvironment(process.env));
+const { secretString } = await client.getSecretValue({ secretId: "${name}" });
+client.close();`,
+    Python: `import boto3
+
+client = boto3.client("secretsmanager", endpoint_url="${endpoint}", region_name="${region}")
+secret = client.get_secret_value(SecretId="${name}")["SecretString"]`,
+    Go: `cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("${region}"))
+if err != nil {
+    return err
+}
+client := secretsmanager.NewFromConfig(cfg, func(o *secretsmanager.Options) {
+    o.BaseEndpoint = aws.String("${endpoint}")
+})
+secret, err := client.GetSecretValue(ctx, &secretsmanager.GetSecretValueInput{
+    SecretId: aws.String("${name}"),
+})`,
+    Java: `SecretsManagerClient client = SecretsManagerClient.builder()
+    .endpointOverride(URI.create("${endpoint}"))
+    .region(Region.of("${region}"))
+    .build();
+String secret = client.getSecretValue(request -> request.secretId("${name}")).secretString();`,
+    "AWS CLI": `aws secretsmanager get-secret-value --secret-id='${name}' \\
+  --endpoint-url ${endpoint} --region ${region} \\
+  --query SecretString --output text`,
+  };
+}
+
+export function CodeTab({ secret }: SecretProps): ReactNode {
+  const [language, setLanguage] = useState("Shell");
+  const samples = samplesOf(secret);
+  const code = samples[language] ?? "";
+  const copy = (
+    <CopyToClipboard
+      textToCopy={code}
+      copyButtonText="Copy"
+      copySuccessText="Copied"
+      copyErrorText="The browser did not allow copying"
+    />
+  );
+  const description =
+    "The Holdfast tools need a token, and the AWS SDKs an access key. Both must trust this region's CA.";
+  return (
+    <Container
+      header={
+        <Header actions={copy} description={description}>
+          Code to read it
+        </Header>
+      }
+    >
+      <SpaceBetween size="m">
+        <SegmentedControl
+          label="Language"
+          selectedId={language}
+          options={Object.keys(samples).map((id) => ({ id, text: id }))}
+          onChange={({ detail }) => {
+            setLanguage(detail.selectedId);
+          }}
+        />
+        <Code>{code}</Code>
+      </SpaceBetween>
+    </Container>
+  );
+}

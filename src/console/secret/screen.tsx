@@ -1,0 +1,197 @@
+// One secret: its summary and its tabs. Nothing here needs the value in order to render.
+import Alert from "@cloudscape-design/components/alert";
+import Button from "@cloudscape-design/components/button";
+import Container from "@cloudscape-design/components/container";
+import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
+import Tabs from "@cloudscape-design/components/tabs";
+import { lazy, Suspense, useState, type ComponentType, type ReactNode } from "react";
+import { useNavigate } from "react-router";
+import type { Operation } from "../api.ts";
+import { DeleteDialog } from "../secrets/bulk.tsx";
+import { RestoreButton } from "../secrets/deleted.tsx";
+import { crumbsAbove, folderOf, folderPath } from "../secrets/folders.ts";
+import { KeyField } from "../secrets/key-field.tsx";
+import { codeOf, usePaged } from "../ui/calls.ts";
+import { useCan, useCanEach } from "../ui/can.ts";
+import { useChange } from "../ui/change.ts";
+import { Dialog } from "../ui/dialog.tsx";
+import { TextField } from "../ui/fields.tsx";
+import { useSecretName } from "../ui/links.ts";
+import { Page } from "../ui/page.tsx";
+import { useParameter } from "../ui/search.ts";
+import { Loaded, Loading } from "../ui/states.tsx";
+import { Time } from "../ui/time.tsx";
+import { markSaved } from "../ui/unsaved.tsx";
+import { Copyable } from "../values/view.tsx";
+import { HistoryTab, ReadsTab } from "./history.tsx";
+import { ReplicasTab } from "./replicas.tsx";
+import { RotationTab } from "./rotation.tsx";
+import { CodeTab } from "./sample-code.tsx";
+import { useSecret, type SecretProps } from "./secret.ts";
+import { TagsTab } from "./tags.tsx";
+import { ValueTab } from "./value.tsx";
+import { VersionsTab } from "./versions.tsx";
+
+const PolicyTab = lazy(async () => ({ default: (await import("./policy.tsx")).PolicyTab }));
+
+const tabs: readonly (readonly [string, ComponentType<SecretProps>, Operation?])[] = [
+  ["Value", ValueTab],
+  ["Versions", VersionsTab, "ListSecretVersionIds"],
+  ["History", HistoryTab, "ListSecretVersionIds"],
+  ["Rotation", RotationTab],
+  ["Replicas", ReplicasTab],
+  ["Policy", PolicyTab, "GetResourcePolicy"],
+  ["Tags", TagsTab],
+  ["Reads", ReadsTab, "SearchAudit"],
+  ["Code", CodeTab],
+];
+
+export function Screen(): ReactNode {
+  const name = useSecretName();
+  // Nothing that was revealed or typed carries over to another secret.
+  return <SecretPage key={name} name={name} />;
+}
+
+function SecretPage({ name }: { readonly name: string }): ReactNode {
+  const { query, secret } = useSecret(name);
+  const isDenied = query.data === undefined && codeOf(query.error) === "access_denied";
+  const mayOnlyRead = useCan("GetSecretValue", name) === true && isDenied;
+  return (
+    <Page
+      title={name}
+      description={secret.description}
+      parents={crumbsAbove(name)}
+      crumb={name.slice(folderOf(name).length) || name}
+      actions={query.isSuccess && <SecretActions secret={secret} />}
+    >
+      {secret.deletedDate !== undefined && <DeletionNotice secret={secret} />}
+      <Loaded query={query}>{() => <Summary secret={secret} />}</Loaded>
+      {query.data && <SecretTabs secret={secret} />}
+      {mayOnlyRead && <ValueTab secret={secret} />}
+    </Page>
+  );
+}
+
+function SecretTabs({ secret }: SecretProps): ReactNode {
+  const [chosen, choose] = useParameter("tab");
+  const can = useCanEach(
+    tabs.flatMap(([, , needs]) => needs ?? []),
+    secret.name,
+  );
+  const offered = tabs
+    .map(([label, Tab, needs]) => ({ id: label.toLowerCase(), label, Tab, needs }))
+    .filter(({ id, needs }) => needs === undefined || id === chosen || can(needs))
+    .map(({ id, label, Tab }) => ({
+      id,
+      label,
+      content: (
+        <Suspense fallback={<Loading />}>
+          <Tab secret={secret} />
+        </Suspense>
+      ),
+    }));
+  return (
+    <Tabs
+      ariaLabel="Parts of the secret"
+      tabs={offered}
+      activeTabId={offered.some(({ id }) => id === chosen) ? chosen : "value"}
+      onChange={({ detail }) => {
+        choose(detail.activeTabId);
+      }}
+    />
+  );
+}
+
+function Summary({ secret }: SecretProps): ReactNode {
+  const { arn = "", kmsKeyId = "Default key" } = secret;
+  return (
+    <Container>
+      <div className="summary">
+        <KeyValuePairs items={[{ label: "ARN", value: <Copyable text={arn} label="ARN" /> }]} />
+        <KeyValuePairs items={[{ label: "Encryption key", value: kmsKeyId }]} />
+        <KeyValuePairs items={[{ label: "Created", value: <Time at={secret.createdDate} /> }]} />
+        <KeyValuePairs
+          items={[{ label: "Changed", value: <Time at={secret.lastChangedDate} /> }]}
+        />
+        <KeyValuePairs
+          items={[
+            { label: "Last read", value: <Time at={secret.lastAccessedDate} format="day" /> },
+          ]}
+        />
+      </div>
+    </Container>
+  );
+}
+
+function DeletionNotice({ secret: { name } }: SecretProps): ReactNode {
+  const enabled = useCan("ListDeletedSecrets") === true;
+  const { items } = usePaged(
+    "ListDeletedSecrets",
+    { prefix: name },
+    (page) => page.deletedSecrets.filter((each) => each.name === name),
+    { enabled },
+  );
+  const at = items[0]?.deletionDate;
+  return (
+    <Alert type="warning" header="Scheduled for deletion" action={<RestoreButton name={name} />}>
+      It cannot be read or changed until it is restored.{" "}
+      {at !== undefined && (
+        <>
+          It is purged <Time at={at} />.
+        </>
+      )}
+    </Alert>
+  );
+}
+
+function SecretActions({ secret }: SecretProps): ReactNode {
+  const { name, isWritable } = secret;
+  const navigate = useNavigate();
+  const [open, setOpen] = useState<"details" | "delete">();
+  const opener = (dialog: typeof open) => () => {
+    setOpen(dialog);
+  };
+  const [mayUpdate, mayDelete] = [useCan("UpdateSecret", name), useCan("DeleteSecret", name)];
+  const onDeleted = (): void => {
+    markSaved();
+    void navigate(folderPath(folderOf(name)));
+  };
+  return (
+    <>
+      {mayUpdate && isWritable && <Button onClick={opener("details")}>Edit details</Button>}
+      {mayDelete && !secret.isReplica && <Button onClick={opener("delete")}>Delete</Button>}
+      {open === "details" && <DetailsDialog secret={secret} onClose={opener(undefined)} />}
+      {open === "delete" && (
+        <DeleteDialog names={[name]} onDone={onDeleted} onDismiss={opener(undefined)} />
+      )}
+    </>
+  );
+}
+
+function DetailsDialog({
+  secret,
+  onClose,
+}: SecretProps & { readonly onClose: () => void }): ReactNode {
+  // Only what was edited is sent, so that a concurrent change of the other field is kept.
+  const [description, setDescription] = useState<string>();
+  const [kmsKeyId, setKey] = useState<string>();
+  const success = `Updated ${secret.name}.`;
+  const change = useChange("UpdateSecret", { success, onSuccess: onClose, errors: "inline" });
+  return (
+    <Dialog
+      title="Edit details"
+      action="Save"
+      disabled={(description ?? kmsKeyId) === undefined}
+      change={change}
+      onConfirm={() => void change.run({ secretId: secret.name, description, kmsKeyId })}
+      onDismiss={onClose}
+    >
+      <TextField
+        label="Description"
+        value={description ?? secret.description ?? ""}
+        onChange={setDescription}
+      />
+      <KeyField value={kmsKeyId ?? secret.kmsKeyId ?? ""} onChange={setKey} />
+    </Dialog>
+  );
+}

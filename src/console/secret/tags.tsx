@@ -1,0 +1,84 @@
+// A secret's tags.
+import Button from "@cloudscape-design/components/button";
+import Container from "@cloudscape-design/components/container";
+import Form from "@cloudscape-design/components/form";
+import Header from "@cloudscape-design/components/header";
+import Table from "@cloudscape-design/components/table";
+import { useState, type ReactNode } from "react";
+import { useCan } from "../ui/can.ts";
+import { useChange } from "../ui/change.ts";
+import { Actions } from "../ui/page.tsx";
+import { Empty } from "../ui/states.tsx";
+import { useUnsaved } from "../ui/unsaved.tsx";
+import { keyProblem, type Row } from "../values/draft.ts";
+import { RowsEditor } from "../values/editor.tsx";
+import type { SecretProps } from "./secret.ts";
+
+export function TagsTab({ secret: { name, tags = [], isWritable } }: SecretProps): ReactNode {
+  const [isEditing, setEditing] = useState(false);
+  const toggle = (): void => {
+    setEditing(!isEditing);
+  };
+  const mayEdit = [useCan("TagResource", name), useCan("UntagResource", name)].some(Boolean);
+  const rows = tags.map(({ key = "", value = "" }) => ({ key, value }));
+  if (isEditing) return <TagEditor name={name} initial={rows} onClose={toggle} />;
+  const edit = mayEdit && isWritable && <Button onClick={toggle}>Edit tags</Button>;
+  return (
+    <Table
+      wrapLines
+      ariaLabels={{ tableLabel: "Tags" }}
+      header={<Header actions={edit}>Tags</Header>}
+      items={rows}
+      empty={<Empty title="No tags">Searches and access policies can use tags.</Empty>}
+      columnDefinitions={[
+        { header: "Key", width: "30%", isRowHeader: true, cell: ({ key }) => key },
+        { header: "Value", cell: ({ value }) => value },
+      ]}
+    />
+  );
+}
+
+interface TagEditorProps {
+  readonly name: string;
+  readonly initial: readonly Row[];
+  readonly onClose: () => void;
+}
+
+/** Sends only the edits, so that concurrent changes to other tags are kept. */
+function TagEditor({ name, initial, onClose }: TagEditorProps): ReactNode {
+  const [before] = useState(initial);
+  const [rows, setRows] = useState(initial);
+  const tags = rows.filter(
+    ({ key, value }) => key !== "" && !before.some((was) => was.key === key && was.value === value),
+  );
+  const removeTagKeys = before
+    .map(({ key }) => key)
+    .filter((key) => !rows.some((row) => row.key === key));
+  const isEdited = tags.length + removeTagKeys.length > 0;
+  useUnsaved(isEdited ? "unsaved" : "none");
+  const save = useChange("ChangeSecrets", { success: "Saved the tags.", onSuccess: onClose });
+  const actions = (
+    <Actions>
+      <Button variant="link" onClick={onClose}>
+        Cancel
+      </Button>
+      <Button
+        variant="primary"
+        disabled={!isEdited || rows.some((_, at) => keyProblem(rows, at))}
+        loading={save.isPending}
+        onClick={() =>
+          void save.run({ changes: [{ name, action: "update", tags, removeTagKeys }] })
+        }
+      >
+        Save
+      </Button>
+    </Actions>
+  );
+  return (
+    <Container header={<Header description="Tags can decide who has access.">Edit tags</Header>}>
+      <Form actions={actions}>
+        <RowsEditor noun="tag" rows={rows} onChange={setRows} />
+      </Form>
+    </Container>
+  );
+}

@@ -1,0 +1,174 @@
+// The form for a new secret.
+import Button from "@cloudscape-design/components/button";
+import ColumnLayout from "@cloudscape-design/components/column-layout";
+import Container from "@cloudscape-design/components/container";
+import Form from "@cloudscape-design/components/form";
+import Header from "@cloudscape-design/components/header";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import Tiles from "@cloudscape-design/components/tiles";
+import { useState, type ReactNode } from "react";
+import { useNavigate } from "react-router";
+import { nameProblem } from "../../base/import-plan.ts";
+import { useChange } from "../ui/change.ts";
+import { TextField } from "../ui/fields.tsx";
+import { href, secretPath } from "../ui/links.ts";
+import { Actions, Page } from "../ui/page.tsx";
+import { useParameter } from "../ui/search.ts";
+import { ErrorAlert } from "../ui/states.tsx";
+import { markSaved, useUnsaved } from "../ui/unsaved.tsx";
+import {
+  draftProblem,
+  emptyFields,
+  keyProblem,
+  valueOf,
+  type Draft,
+  type Row,
+} from "../values/draft.ts";
+import { DraftEditor, RowsEditor } from "../values/editor.tsx";
+import type { Value } from "../values/reveal.ts";
+import { DatabaseForm, databaseJson, databaseProblem, emptyDatabase } from "./database-form.tsx";
+import { crumbsAbove, folderPath } from "./folders.ts";
+import { KeyField } from "./key-field.tsx";
+
+const kinds = [
+  { value: "fields", label: "Key/value", description: "A JSON object" },
+  { value: "database", label: "Database credentials", description: "Ready for rotation" },
+  { value: "text", label: "Text", description: "A token, key or certificate" },
+  { value: "file", label: "File", description: "Binary data" },
+];
+
+const emptyDrafts: Readonly<Record<Draft["kind"], Draft>> = {
+  fields: emptyFields,
+  text: { kind: "text", text: "" },
+  file: { kind: "file" },
+};
+
+interface Part<Result> {
+  readonly result: Result;
+  readonly problem: string | undefined;
+  readonly isEdited: boolean;
+  readonly form: ReactNode;
+}
+
+/** Each kind keeps what was typed into it while another is chosen. */
+function useValuePart(): Part<Value> {
+  const [kind, setKind] = useState<Draft["kind"] | "database">("fields");
+  const [drafts, setDrafts] = useState(emptyDrafts);
+  const [database, setDatabase] = useState(emptyDatabase);
+  const draft = kind === "database" ? undefined : drafts[kind];
+  const form = (
+    <Container header={<Header>Value</Header>}>
+      <SpaceBetween size="l">
+        <Tiles
+          ariaLabel="Kind of value"
+          columns={4}
+          items={kinds}
+          value={kind}
+          onChange={({ detail }) => {
+            setKind(detail.value as typeof kind);
+          }}
+        />
+        {draft === undefined ? (
+          <DatabaseForm value={database} onChange={setDatabase} />
+        ) : (
+          <DraftEditor
+            draft={draft}
+            onChange={(next) => {
+              setDrafts((all) => ({ ...all, [next.kind]: next }));
+            }}
+          />
+        )}
+      </SpaceBetween>
+    </Container>
+  );
+  const result = draft ? valueOf(draft) : { secretString: databaseJson(database) };
+  const noKeys = kind === "fields" && result.secretString === "{}" ? "Enter a key." : undefined;
+  const problem = draft ? (draftProblem(draft) ?? noKeys) : databaseProblem(database);
+  return { result, problem, isEdited: drafts !== emptyDrafts || database !== emptyDatabase, form };
+}
+
+function useSettingsPart(): Part<{ kmsKeyId: string | undefined; tags: readonly Row[] }> {
+  const [key, setKey] = useState("");
+  const [rows, setRows] = useState<readonly Row[]>([]);
+  return {
+    result: { kmsKeyId: key.trim() || undefined, tags: rows.filter((row) => row.key !== "") },
+    problem: rows.some((_, at) => keyProblem(rows, at)) ? "Correct the tags." : undefined,
+    isEdited: key !== "" || rows.length > 0,
+    form: (
+      <Container header={<Header>Key and tags</Header>}>
+        <SpaceBetween size="l">
+          <KeyField value={key} onChange={setKey} />
+          <RowsEditor noun="tag" rows={rows} onChange={setRows} />
+        </SpaceBetween>
+      </Container>
+    ),
+  };
+}
+
+export function CreateSecret(): ReactNode {
+  const navigate = useNavigate();
+  const [folder] = useParameter("folder");
+  const [name, setName] = useState(folder);
+  const [description, setDescription] = useState("");
+  const [isSubmitted, setSubmitted] = useState(false);
+  const [value, settings] = [useValuePart(), useSettingsPart()];
+  useUnsaved(value.isEdited || settings.isEdited || description !== "" ? "unsaved" : "none");
+  const create = useChange("CreateSecret", {
+    success: `Created ${name}.`,
+    errors: "inline",
+    onSuccess: () => {
+      markSaved();
+      void navigate(secretPath(name), { replace: true });
+    },
+  });
+  const badName = name === folder ? "Enter a name." : nameProblem(name)?.replace(/^a(.*)/, "A$1.");
+  const problem = [badName, value.problem, settings.problem].find(Boolean);
+  const actions = (
+    <Actions>
+      <Button variant="link" href={href(folderPath(folder))}>
+        Cancel
+      </Button>
+      <Button variant="primary" loading={create.isPending}>
+        Create secret
+      </Button>
+    </Actions>
+  );
+  return (
+    <Page title="Create secret" parents={crumbsAbove(folder)}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          setSubmitted(true);
+          if (problem !== undefined) return;
+          const texts = { name, description: description || undefined };
+          void create.run({ ...texts, ...value.result, ...settings.result });
+        }}
+      >
+        <Form actions={actions} errorText={isSubmitted && problem}>
+          <SpaceBetween size="l">
+            <Container>
+              <ColumnLayout columns={2}>
+                <TextField
+                  autoFocus
+                  label="Name"
+                  constraintText="Slashes make folders, as in shop/prod/db."
+                  errorText={isSubmitted && badName}
+                  value={name}
+                  onChange={setName}
+                />
+                <TextField
+                  label="Description (optional)"
+                  value={description}
+                  onChange={setDescription}
+                />
+              </ColumnLayout>
+            </Container>
+            {value.form}
+            {settings.form}
+            {create.error && <ErrorAlert error={create.error} />}
+          </SpaceBetween>
+        </Form>
+      </form>
+    </Page>
+  );
+}

@@ -1,0 +1,115 @@
+// A value while it is edited, as keys and values, as text or as a file. Whatever the user does not
+// touch keeps its exact JSON text.
+import { maxValueBytes } from "../../base/import-plan.ts";
+import {
+  canonicalJson,
+  isJson,
+  jsonFields,
+  plainValue,
+  repeatedKey,
+  withField,
+} from "../../base/json-object.ts";
+import type { Value } from "./reveal.ts";
+
+export interface Row {
+  readonly key: string;
+  readonly value: string;
+  /** The JSON text that the value had. Absent for a new row. */
+  readonly json?: string | undefined;
+}
+
+export type Draft =
+  | { readonly kind: "fields"; readonly base: string; readonly rows: readonly Row[] }
+  | { readonly kind: "text"; readonly text: string }
+  | { readonly kind: "file"; readonly file?: File; readonly bytes?: Uint8Array | undefined };
+
+export const emptyFields: Draft = { kind: "fields", base: "{}", rows: [{ key: "", value: "" }] };
+
+/** Undefined unless the text is a JSON object with distinct keys. */
+export function fieldsOf(text: string | undefined): ReadonlyMap<string, string> | undefined {
+  const fields = jsonFields(text ?? "");
+  return fields && repeatedKey(text ?? "") === undefined ? fields : undefined;
+}
+
+export function draftOf({ secretString: text = "", secretBinary }: Value): Draft {
+  if (secretBinary !== undefined) return { kind: "file", bytes: secretBinary };
+  const fields = fieldsOf(text);
+  if (fields === undefined) return { kind: "text", text };
+  const rows = Array.from(fields, ([key, json]) => ({ key, value: plainValue(json), json }));
+  return { kind: "fields", base: text, rows };
+}
+
+/** A number, a boolean or a nested object stays one as long as what was typed is valid JSON. */
+export function jsonOf({ value, json }: Omit<Row, "key">): string {
+  if (json !== undefined && plainValue(json) === value) return json;
+  const isLiteral = json?.startsWith('"') === false && isJson(value);
+  return isLiteral ? value.trim() : JSON.stringify(value);
+}
+
+function isBlank({ key, value, json }: Row): boolean {
+  return key === "" && value === "" && json === undefined;
+}
+
+export function valueOf(draft: Draft): Value {
+  if (draft.kind === "file") return { secretBinary: draft.bytes };
+  if (draft.kind === "text") return { secretString: draft.text };
+  const wanted = new Map(
+    draft.rows.filter((row) => !isBlank(row)).map((row) => [row.key, jsonOf(row)]),
+  );
+  return { secretString: withChanges(draft.base, jsonFields(draft.base) ?? new Map(), wanted) };
+}
+
+type Fields = ReadonlyMap<string, string>;
+
+export function changedKeys(before: Fields, after: Fields): string[] {
+  return [...new Set([...before.keys(), ...after.keys()])].filter(
+    (key) => canonicalJson(before.get(key)) !== canonicalJson(after.get(key)),
+  );
+}
+
+/** Applies what differs between `before` and `after` to a JSON object. */
+function withChanges(object: string, before: Fields, after: Fields): string {
+  const keys = changedKeys(before, after);
+  return keys.reduce((text, key) => withField(text, key, after.get(key)), object);
+}
+
+/** The edits from `base` to `edited`, on top of `latest`. Only keys of JSON objects are merged. */
+export function rebased(base: Value, edited: Value, latest: Value): Value {
+  const [before, after, theirs] = [base, edited, latest].map((each) => fieldsOf(each.secretString));
+  if (before === undefined || after === undefined || theirs === undefined) return edited;
+  return { secretString: withChanges(latest.secretString ?? "", before, after) };
+}
+
+export function keyProblem(rows: readonly Row[], at: number): string | undefined {
+  const row = rows[at];
+  if (row === undefined || isBlank(row)) return undefined;
+  if (row.key === "" && row.json === undefined) return "Enter a key.";
+  return rows.findIndex(({ key }) => key === row.key) < at ? "This key is used twice." : undefined;
+}
+
+/** Why it cannot be saved. */
+export function draftProblem(draft: Draft): string | undefined {
+  if (draft.kind === "fields" && draft.rows.some((_, at) => keyProblem(draft.rows, at))) {
+    return "Correct the keys.";
+  }
+  const { secretString, secretBinary } = valueOf(draft);
+  const bytes = (secretBinary ?? new TextEncoder().encode(secretString)).length;
+  if (bytes === 0) return "A value cannot be empty.";
+  if (bytes <= maxValueBytes) return undefined;
+  return `The value is larger than the limit of ${maxValueBytes.toLocaleString("en")} bytes.`;
+}
+
+/** Equal for values that differ at most in the spacing, order or escapes of a JSON object. */
+export function fingerprint({ secretString, secretBinary }: Value): string {
+  const fields = fieldsOf(secretString);
+  if (fields === undefined) return JSON.stringify([secretString, secretBinary?.join()]);
+  const keys = [...fields.keys()].sort();
+  return JSON.stringify(keys.map((key) => [key, canonicalJson(fields.get(key))]));
+}
+
+export function isSameValue(one: Value, other: Value): boolean {
+  return (
+    one.secretString === other.secretString &&
+    one.secretBinary?.join() === other.secretBinary?.join()
+  );
+}
