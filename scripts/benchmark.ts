@@ -15,6 +15,7 @@
 //   --first-reads N N secrets instead, each read once on nodes that have just started
 //   --rush N        N clients instead, which connect at once to nodes that have just started
 //   --listing N     one node with N secrets instead: its pages of ListSecrets
+//   --console N     one node with N secrets instead: the console's first list, and its search
 //   --failover N    the leader killed N times instead: how long nobody can write
 import { writeFileSync } from "node:fs";
 import { measureFirstReads, measureRush } from "./benchmark/after-outage.ts";
@@ -95,6 +96,8 @@ async function measureInstead(
     case "listing":
       console.log(`\n${describeListing(await measureListing(count))}`);
       return 0;
+    case "console":
+      return await (await import("./benchmark/console.ts")).measureConsole(count);
     case "failover":
       await measureKills(count, means);
       return 0;

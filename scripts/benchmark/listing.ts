@@ -44,7 +44,7 @@ type FilterKey = "name" | "tag-key" | "tag-value" | "description" | "all";
 const words = ["database", "password", "payments", "orders", "billing", "cache", "queue", "batch"];
 
 /** Fifty applications in three environments, a hundred teams, a rare tag on each thousandth. */
-function appearance(place: number): Appearance {
+export function appearance(place: number): Appearance {
   const number = String((place * 7_919) % 1_000_003).padStart(7, "0");
   const environment = ["prod", "test", "dev"][place % 3] ?? "";
   const rare = place % 1_000 === 0 ? [{ key: "rotated-by", value: "hand" }] : [];

@@ -258,16 +258,20 @@ export class Harness {
   }
 }
 
-function findChromium(test: Context): string {
+export function chromiumPlaces(): readonly string[] {
   const chosen = process.env["HOLDFAST_CHROMIUM"];
   const onPath = (process.env["PATH"] ?? "")
     .split(delimiter)
     .flatMap((folder) => ["chromium", "chromium-browser"].map((name) => join(folder, name)));
-  const install = "apt-get install chromium, or set HOLDFAST_CHROMIUM to its path";
-  return requireProgram(test, { places: chosen === undefined ? onPath : [chosen], install });
+  return chosen === undefined ? onPath : [chosen];
 }
 
-async function launchBrowser(executablePath: string): Promise<Browser> {
+function findChromium(test: Context): string {
+  const install = "apt-get install chromium, or set HOLDFAST_CHROMIUM to its path";
+  return requireProgram(test, { places: chromiumPlaces(), install });
+}
+
+export async function launchBrowser(executablePath: string): Promise<Browser> {
   const { chromium } = await import("playwright-core");
   // No other name resolves, so nothing can leave the machine.
   const loopbackOnly =
