@@ -19,6 +19,28 @@ interface Shot {
 const shots: Readonly<Record<string, Shot>> = {
   // The frame
   "not-found": { path: "/nowhere", text: "no page at this address" },
+  palette: { path: "/secrets", text: "status-page-token", prepare: openPalette },
+
+  // Secrets
+  secrets: { path: "/secrets?folder=shop/prod/", text: "Orders database" },
+  "secrets-search": { path: "/secrets?q=payment", text: "shop/dev/payments", prepare: (page) => page.getByRole("checkbox", { name: "Select all secrets" }).check() },
+  "secrets-deleted": { path: "/secrets/deleted", text: "legacy/ftp" },
+  "secrets-create": { path: "/secrets/create?folder=shop/", text: "Ready for rotation", prepare: (page) => page.getByText("Database credentials").click() },
+  "secrets-import": { path: "/secrets/import?folder=shop/dev/", text: "Dialect", prepare: planImport },
+  secret: { path: "/secret/shop/prod/database", text: "Reveal and edit" },
+  "secret-revealed": { path: "/secret/shop/prod/database", text: "Reveal and edit", prepare: (page) => press(page, "Reveal", "dbname") },
+  "secret-edit": { path: "/secret/shop/prod/database", text: "Reveal and edit", prepare: editPassword },
+  "secret-review": { path: "/secret/shop/prod/database", text: "Reveal and edit", prepare: (page) => editPassword(page).then(() => press(page, "Review changes", "+ password")) },
+  "secret-versions": { path: "/secret/shop/prod/payments?tab=versions", text: "AWSPREVIOUS" },
+  "secret-history": { path: "/secret/shop/prod/payments?tab=history", text: "New value" },
+  "secret-rotation": { path: "/secret/shop/prod/payments?tab=rotation", text: "not rotated" },
+  "secret-replicas": { path: "/secret/shop/prod/payments?tab=replicas", text: "In sync" },
+  "secret-policy": { path: "/secret/shop/prod/payments?tab=policy", text: "No resource policy" },
+  "secret-tags": { path: "/secret/shop/prod/payments?tab=tags", text: "billing" },
+  "secret-reads": { path: "/secret/shop/prod/payments?tab=reads", text: "user/checkout" },
+  "secret-code": { path: "/secret/shop/prod/payments?tab=code", text: "holdfast run" },
+  compare: { path: "/compare?prefix=shop/dev&prefix=shop/staging&prefix=shop/prod", text: "session-key", prepare: stageEdit },
+  "compare-regions": { path: "/compare?by=regions&prefix=shop/prod", text: "In sync" },
 
   // Operations
   overview: { path: "/", text: "not ready to take over" },
@@ -35,6 +57,35 @@ const shots: Readonly<Record<string, Shot>> = {
 
   // Records
 };
+
+async function press(page: Page, name: string, result: string): Promise<void> {
+  await page.getByRole("button", { name, exact: true }).click();
+  await page.getByText(result).first().waitFor();
+}
+
+async function openPalette(page: Page): Promise<void> {
+  await page.keyboard.press("Control+k");
+  await page.getByRole("combobox").fill("se");
+  await page.getByRole("option", { name: "shop/dev/session-key" }).waitFor();
+}
+
+async function planImport(page: Page): Promise<void> {
+  await page.getByLabel("Variables").fill("SENTRY_DSN=example\nLOG_TOKEN=example\nsmtp=x\nEMPTY=");
+  await press(page, "Show plan", "it exists");
+}
+
+async function editPassword(page: Page): Promise<void> {
+  await press(page, "Reveal and edit", "Add key");
+  await page.locator("textarea").last().fill("prod-Wm4sJ8cRt1Zx");
+}
+
+async function stageEdit(page: Page): Promise<void> {
+  await press(page, "Read and compare values", "webhook_secret");
+  await page.getByText("Only missing and differing").click();
+  await press(page, "Edit shop/staging/feature-flags", "Stage change");
+  await page.getByRole("textbox").fill("example");
+  await press(page, "Stage change", "Review 1 change");
+}
 
 process.env["HOLDFAST_SCREENSHOTS"] ??= "dist/screenshots";
 

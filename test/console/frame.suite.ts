@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { it } from "mocha";
+import { button, link } from "./actions.ts";
+import { checkAccessibility, describeConsole, trafficOf } from "./browser.ts";
+
+describeConsole("the console's frame", (harness) => {
+  it("loads at most 600 KB before the first list", async () => {
+    await harness.client.createSecret({ name: "size/a" });
+    const page = await harness.open("/secrets?folder=size/");
+    await link(page, "a").waitFor();
+
+    const sizes = await page.evaluate<number[]>(
+      `performance.getEntries().flatMap(({ encodedBodySize }) => encodedBodySize ?? [])`,
+    );
+    const bytes = sizes.reduce((sum, size) => sum + size);
+    assert.ok(bytes > 100_000 && bytes <= 600_000, `${bytes} bytes`);
+  });
+
+  it("reaches secrets, screens and actions from the keyboard, and goes back", async () => {
+    await harness.client.createSecret({ name: "palette/zebra-key" });
+    const page = await harness.open("/secrets/deleted");
+    const choose = async (typed: string): Promise<void> => {
+      await page.keyboard.press("Control+k");
+      await page.getByRole("combobox").fill(typed);
+      await page.keyboard.press("Enter");
+      await page.getByRole("dialog").waitFor({ state: "detached" });
+    };
+    await page.getByRole("heading", { name: "Deleted secrets" }).waitFor();
+
+    await choose("zebr");
+    await page.getByRole("heading", { name: "palette/zebra-key" }).waitFor();
+    await choose("light and dark");
+    await page.locator("body.awsui-dark-mode").waitFor();
+    await page.keyboard.press("Control+k");
+    await page.getByRole("combobox").fill("e");
+    await page.keyboard.press("ArrowDown");
+    await page.locator("#command-1[aria-selected=true]").waitFor();
+    await checkAccessibility(page);
+    await page.keyboard.press("Escape");
+
+    await page.goBack();
+    await page.getByRole("heading", { name: "Deleted secrets" }).waitFor();
+    const loads = (await trafficOf(page)).filter(({ url }) => url.endsWith("/api/session"));
+    assert.equal(loads.length, 1, "the page was loaded once");
+  });
+
+  it("shows a restricted user only what they may do, and links a denial to its reasons", async () => {
+    await harness.client.createSecret({ name: "narrow/open", secretString: "for-the-reader" });
+    await harness.client.createSecret({ name: "narrow/closed", secretString: "x" });
+    const Action = ["secretsmanager:GetSecretValue", "secretsmanager:DescribeSecret"];
+    const Resource = "arn:aws:secretsmanager:*:*:secret:narrow/open-*";
+    const token = await harness.createUser("narrow", [{ Effect: "Allow", Action, Resource }]);
+    const page = await harness.open("/secrets", { token });
+
+    await page.getByLabel("Name of a secret").fill("narrow/open");
+    assert.equal(await link(page, "Create secret").count(), 0);
+    assert.equal(await link(page, "Compare").count(), 0);
+    await page.keyboard.press("Enter");
+    await button(page, "Reveal").click();
+    await page.getByText("for-the-reader").waitFor();
+    const offered = await page.locator("main").getByRole("button").allInnerTexts();
+    assert.deepEqual(
+      offered.filter((text) => /edit|delete|set/i.test(text)),
+      [],
+    );
+    const tabs = await page.getByRole("tab").allInnerTexts();
+    assert.deepEqual(tabs, ["Value", "Rotation", "Replicas", "Tags", "Code"]);
+
+    await page.goto(await harness.url("/secret/narrow/closed"));
+    const target = (await link(page, "Why was this denied?").getAttribute("href")) ?? "";
+    const decisionId = decodeURIComponent(target.replace("/console/access/decisions/", ""));
+    const { reasons } = await harness.client.explainDecision({ decisionId });
+    assert.match(reasons.join(), /narrow\/closed/);
+  });
+});
