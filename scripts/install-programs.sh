@@ -30,6 +30,7 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 # The browser that drives the console, and the builder of the container image.
 [ -x /usr/bin/chromium ] || missing+=(chromium fonts-liberation)
 [ -x /usr/bin/buildah ] || missing+=(buildah)
+[ -x /usr/bin/tini ] || missing+=(tini)
 if [ "${#missing[@]}" -gt 0 ]; then
   echo "Installing ${missing[*]}"
   apt-get update -qq

@@ -12,7 +12,6 @@ import { platformProgram } from "../support/kube-apiserver.ts";
 import { requireProgram } from "../support/private-server.ts";
 import { eventually, Server } from "../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { requireLongRun } from "./long-run.ts";
 
 interface Service {
   readonly image: string;
@@ -113,7 +112,6 @@ describe("the container image", function () {
   const cleanUp: AsyncDisposable[] = [];
 
   before(async function () {
-    requireLongRun(this);
     for (const name of ["buildah", "tini"]) {
       requireProgram(this, { places: [`/usr/bin/${name}`], install: `apt-get install ${name}` });
     }

@@ -21,7 +21,6 @@ import {
 } from "../support/kube-apiserver.ts";
 import { eventually } from "../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { requireLongRun } from "./long-run.ts";
 import { passes, PodProcesses, type Pod, type Workload } from "./pod-processes.ts";
 
 const run = promisify(execFile);
@@ -317,8 +316,7 @@ describe("the Helm chart", function () {
     await assertRegion(["n1-3", "n2", "n3-2"]);
   });
 
-  it("founds nothing after two lost volumes, and recovers from the third on request", async function () {
-    requireLongRun(this);
+  it("founds nothing after two lost volumes, and recovers from the third on request", async () => {
     await kill(2);
     await loseVolume(0, 1);
     await start(0, 1);
@@ -340,8 +338,7 @@ describe("the Helm chart", function () {
     await assertRegion(["n1", "n2", "n3-2"]);
   });
 
-  it("founds nothing after all volumes are lost, and restores a backup on request", async function () {
-    requireLongRun(this);
+  it("founds nothing after all volumes are lost, and restores a backup on request", async () => {
     await loseVolume(...all);
     await start(...all);
     await pod(0).server.printed(/every member is empty, but --bootstrap-until passed/);
