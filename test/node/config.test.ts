@@ -90,6 +90,7 @@ describe("loadConfiguration", () => {
       logLevel: "info",
       grpcServer: "lean",
       rotation: { plainOnLoopback: false },
+      memoryMiB: 512,
       reflection: false,
     });
   });
