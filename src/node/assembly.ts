@@ -112,13 +112,14 @@ export async function startNode(
   const context: NodeContext = { configuration, log, clock, certificates, metrics, onFatal };
   const components = await startComponents({ ...context, answerDiscovery });
   loadPendingUsage(context, components.services.callCounts);
-  addNodeFigures(metrics, { ...components, certificates, clock, nodeId: configuration.nodeId });
+  const { nodeId } = configuration;
+  const stopSampling = addNodeFigures(metrics, { ...components, certificates, clock, nodeId });
   for (const figure of backupFigures({ ...context, ...components })) metrics.add(figure);
   const listeners = await openListeners({ ...context, ...components }, administrator);
   const webhooks = new WebhookDelivery({
     ...context,
     ...components,
-    nodeId: configuration.nodeId,
+    nodeId,
     clusterId: configuration.clusterId,
     expiringCertificates: () => certificates.expiring(),
   });
@@ -134,6 +135,7 @@ export async function startNode(
       certificates.look();
     },
     close: async (graceMs) => {
+      stopSampling();
       certificates.close();
       await managedCertificates.close();
       await webhooks.close();

@@ -20,19 +20,22 @@ export interface FiguredNode {
   readonly clock: Pick<Clock, "now">;
 }
 
+/** Returns how to stop the sampling. */
 export function addNodeFigures(
   metrics: Pick<NodeMetrics, "add" | "observeLoopLag">,
   parts: FiguredNode,
-): void {
+): () => void {
+  const loopDelay = eventLoopDelay(metrics.observeLoopLag);
   const figures = [
     ...raftFigures(parts),
     ...standingFigures(parts),
     ...certificateFigures(parts),
     ...rotationFigures(parts),
     ...regionFigures(parts),
-    eventLoopDelay(metrics.observeLoopLag),
+    loopDelay,
   ];
   for (const figure of figures) metrics.add(figure);
+  return loopDelay.stop;
 }
 
 const roles = ["leader", "follower", "candidate"] as const;
@@ -230,13 +233,16 @@ function counter(name: string, help: string, read: Figure["read"]): Figure {
 const resolutionMs = 10;
 const quantiles = [0.5, 0.99, 0.999, 1] as const;
 
-/** Samples from now until the process ends. `onSample` is given each delay in milliseconds. */
-export function eventLoopDelay(onSample: (ms: number) => void, windowMs = 60_000): Figure {
+/** Samples from now until `stop`. `onSample` is given each delay in milliseconds. */
+export function eventLoopDelay(
+  onSample: (ms: number) => void,
+  windowMs = 60_000,
+): Figure & { readonly stop: () => void } {
   // Both get every sample, and they are emptied in turn: the older covers one to two windows.
   let [older, newer] = [createHistogram(), createHistogram()];
   let sampledAt = performance.now();
   let swappedAt = sampledAt;
-  setInterval(() => {
+  const timer = setInterval(() => {
     const now = performance.now();
     const lateMs = Math.max(now - sampledAt - resolutionMs, 0);
     sampledAt = now;
@@ -252,6 +258,9 @@ export function eventLoopDelay(onSample: (ms: number) => void, windowMs = 60_000
     onSample(lateMs);
   }, resolutionMs).unref();
   return {
+    stop: () => {
+      clearInterval(timer);
+    },
     name: "holdfast_event_loop_delay_seconds",
     help: "Event loop lag by quantile, over the last one to two minutes.",
     kind: "gauge",
