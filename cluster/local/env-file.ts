@@ -16,6 +16,8 @@ export interface RegionEnvironment {
   readonly HOLDFAST_OTHER_REGIONS: string;
   readonly AWS_ENDPOINT_URL_SECRETS_MANAGER: string;
   readonly AWS_ENDPOINT_URL_STS: string;
+  readonly AWS_ENDPOINT_URL_IAM: string;
+  readonly AWS_ENDPOINT_URL_KMS: string;
   readonly AWS_ACCESS_KEY_ID: string;
   readonly AWS_SECRET_ACCESS_KEY: string;
   readonly AWS_REGION: string;
@@ -43,6 +45,8 @@ export function environmentOf(
     HOLDFAST_OTHER_REGIONS: otherFiles.join(":"),
     AWS_ENDPOINT_URL_SECRETS_MANAGER: endpoints.AWS_ENDPOINT_URL_SECRETS_MANAGER,
     AWS_ENDPOINT_URL_STS: endpoints.AWS_ENDPOINT_URL_STS,
+    AWS_ENDPOINT_URL_IAM: endpoints.AWS_ENDPOINT_URL_IAM,
+    AWS_ENDPOINT_URL_KMS: endpoints.AWS_ENDPOINT_URL_KMS,
     AWS_ACCESS_KEY_ID: credentials.accessKeyId,
     AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
     AWS_REGION: region.name,
@@ -75,7 +79,7 @@ export function pointEnvFiles(
 
 type Endpoints = Pick<
   RegionEnvironment,
-  "HOLDFAST_ENDPOINT" | "AWS_ENDPOINT_URL_SECRETS_MANAGER" | "AWS_ENDPOINT_URL_STS"
+  "HOLDFAST_ENDPOINT" | `AWS_ENDPOINT_URL_${"SECRETS_MANAGER" | "STS" | "IAM" | "KMS"}`
 >;
 
 /** One node each, whatever reads them: not every gRPC client takes a list. Any node answers. */
@@ -86,6 +90,8 @@ function endpointsOf(nodes: readonly ClusterNode[]): Endpoints {
     HOLDFAST_ENDPOINT: first.grpc,
     AWS_ENDPOINT_URL_SECRETS_MANAGER: first.https,
     AWS_ENDPOINT_URL_STS: first.https,
+    AWS_ENDPOINT_URL_IAM: first.https,
+    AWS_ENDPOINT_URL_KMS: first.https,
   };
 }
 

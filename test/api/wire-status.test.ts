@@ -92,6 +92,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   entity_in_use: "DeleteConflictException",
   beyond_boundary: "AccessDeniedException",
   limited_session: "AccessDeniedException",
+  list_without_pages: "InvalidRequestException",
   entity_not_empty: "DeleteConflictException",
   policy_version_in_use: "DeleteConflictException",
   policy_version_not_found: "NoSuchEntityException",

@@ -176,6 +176,8 @@ describe("foundFleet", () => {
       "HOLDFAST_OTHER_REGIONS",
       "AWS_ENDPOINT_URL_SECRETS_MANAGER",
       "AWS_ENDPOINT_URL_STS",
+      "AWS_ENDPOINT_URL_IAM",
+      "AWS_ENDPOINT_URL_KMS",
       "AWS_ACCESS_KEY_ID",
       "AWS_SECRET_ACCESS_KEY",
       "AWS_REGION",

@@ -39,6 +39,7 @@ export interface WholeNode extends AsyncDisposable {
 export async function startWholeNode(
   tickMs = 10,
   limits?: ConfigurationFile["limits"],
+  rotation?: ConfigurationFile["rotation"],
 ): Promise<WholeNode> {
   const folder = await folderInMemory();
   const [grpc, https, peer] = await findFreePorts(3);
@@ -55,6 +56,7 @@ export async function startWholeNode(
     administrator: administratorOf(credentials),
     tickMs,
     limits,
+    rotation,
   });
   const start = (): Promise<RunningNode> =>
     startNode(loadConfiguration(file), createLog("silent", {}), (error) => {
@@ -116,11 +118,20 @@ interface ConfigurationParts {
   /** Where the node gets its unseal key; from a file unless said otherwise. */
   readonly unseal?: ConfigurationFile["unseal"];
   readonly limits?: ConfigurationFile["limits"];
+  readonly rotation?: ConfigurationFile["rotation"];
 }
 
 export async function writeConfiguration(
   folder: string,
-  { listen, tls, administrator, unseal, tickMs = 10, limits = ampleLimits }: ConfigurationParts,
+  {
+    listen,
+    tls,
+    administrator,
+    unseal,
+    rotation,
+    tickMs = 10,
+    limits = ampleLimits,
+  }: ConfigurationParts,
 ): Promise<string> {
   const self = { clusterId: clusterId("c0ffee"), region: home.region, nodeId: nodeId("n1") };
   const authority = await peerAuthority();
@@ -151,6 +162,7 @@ export async function writeConfiguration(
       firstStartFile: write("first-start.json", JSON.stringify(firstStartOf())),
       hostNames: ["localhost", "127.0.0.1"],
       limits,
+      rotation,
       raft: { tickMs, electionTicks: 5 },
       logLevel: "silent",
     }),

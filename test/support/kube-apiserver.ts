@@ -146,7 +146,11 @@ function apiserverFlags(
   folder: string,
   { url, etcdUrl, apiGroups }: KubeOptions & { readonly url: string; readonly etcdUrl: string },
 ): string[] {
-  const served = ["v1", "apiregistration.k8s.io/v1", ...(apiGroups ?? [])];
+  // Its start-up hooks need these. Without networking, the server exits after a minute.
+  const needed = ["apiregistration", "apiextensions", "networking"].map(
+    (each) => `${each}.k8s.io/v1`,
+  );
+  const served = ["v1", ...needed, ...(apiGroups ?? [])];
   const groups = ["api/all=false", ...served.map((each) => `${each}=true`)];
   return [
     `--etcd-servers=${etcdUrl}`,

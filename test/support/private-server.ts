@@ -65,7 +65,7 @@ interface ServerHabits {
   /** Ends it at once: nothing that it could still write is needed. */
   readonly end?: NodeJS.Signals;
   /** Beside what this process has. */
-  readonly environment?: Readonly<Record<string, string>>;
+  readonly environment?: NodeJS.ProcessEnv;
 }
 
 /** Starts a program and waits until it says that it is ready. */

@@ -154,6 +154,7 @@ function isUnguarded({ headers, scope }: SignatureClaim, body: Uint8Array): bool
     return !/^(?:Get|List)/.test(new URLSearchParams(textOf(body)).get("Action") ?? "");
   }
   const target = headers.get("x-amz-target") ?? "";
+  if (scope.service === "kms") return !/^TrentService\.(?:Describe|Get|List)/.test(target);
   if (target !== "secretsmanager.UpdateSecret") return unguarded.has(target);
   // With a value its token is the name of a version; without, the token means nothing.
   const { secretString, secretBinary } = decodeRequest("UpdateSecret", body);

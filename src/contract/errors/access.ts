@@ -1,5 +1,5 @@
 // Errors of authentication, authorization, policies and principals.
-import { accessDenied, error, limitExceeded, type ErrorStatus } from "./error-row.ts";
+import { accessDenied, error, invalidState, limitExceeded, type ErrorStatus } from "./error-row.ts";
 
 /** The quotas of a principal, a role, an identity provider or a session. */
 export const accessLimitWords = {
@@ -199,6 +199,11 @@ export const accessErrors = {
   credential_not_found: error<{ id: string; holder: string }>(
     noSuchEntity,
     ({ id, holder }) => `${holder} has no access key or token ${id}.`,
+  ),
+  list_without_pages: error<{ limit: number }>(
+    invalidState,
+    ({ limit }) =>
+      `This call has no pages, and there are ${limit} or more identity providers. Use "holdfast access provider list".`,
   ),
   access_limit: error<{ what: keyof typeof accessLimitWords; limit: number }>(
     limitExceeded,

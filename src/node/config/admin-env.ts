@@ -24,6 +24,8 @@ export function connectionVariables(
     HOLDFAST_REGION: region,
     AWS_ENDPOINT_URL_SECRETS_MANAGER: `https://${https}`,
     AWS_ENDPOINT_URL_STS: `https://${https}`,
+    AWS_ENDPOINT_URL_IAM: `https://${https}`,
+    AWS_ENDPOINT_URL_KMS: `https://${https}`,
     AWS_REGION: region,
     AWS_DEFAULT_REGION: region,
     ...(caFile !== undefined && Object.fromEntries(trustVariables.map((name) => [name, caFile]))),

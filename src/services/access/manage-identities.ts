@@ -13,7 +13,7 @@ import { changeAccess, requireAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity, type EntityName } from "./names.ts";
 import { audiencesOf, issuerId, nodeNames } from "../authorization/outside-identity.ts";
-import { needPrincipal } from "./plan-entities.ts";
+import { changedTags, needPrincipal } from "./plan-entities.ts";
 import {
   describedProvider,
   invalid,
@@ -23,7 +23,6 @@ import {
 
 /** Of one provider: all are read with each of its tokens. */
 const identitiesMost = 200;
-const maxTags = 50;
 
 /** Whoever may change whose word counts could become anybody who is bound: it gives rights. */
 export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, request) => {
@@ -108,18 +107,6 @@ function changedTrust(
     thumbprints: isReplaced ? [...thumbprints] : before.thumbprints,
     authorities,
   };
-}
-
-function changedTags(
-  before: IdentityProvider["tags"],
-  { tags = [], removeTags = [] }: Pick<Update, "tags" | "removeTags">,
-): IdentityProvider["tags"] {
-  const added = completeTags(tags);
-  requireDistinctKeys(added);
-  const replaced = new Set([...removeTags, ...added.map(({ key }) => key)]);
-  const merged = [...before.filter(({ key }) => !replaced.has(key)), ...added];
-  if (merged.length <= maxTags) return merged;
-  throw refuseCall("access_limit", { what: "principal_tags", limit: maxTags });
 }
 
 /** A 0.1.0 node cannot discover keys. */

@@ -6,10 +6,13 @@ import { isQuery, Query, QueryResponses, type QueryError } from "./aws-query.ts"
 import { unsupportedCall } from "./aws-unsupported.ts";
 import { policyCalls } from "./iam-policies.ts";
 import { principalCalls } from "./iam-principals.ts";
+import { providerCalls } from "./iam-providers.ts";
 
 const responses = new QueryResponses("https://iam.amazonaws.com/doc/2010-05-08/");
 
-const translations = new Map(Object.entries({ ...principalCalls, ...policyCalls }));
+const translations = new Map(
+  Object.entries({ ...principalCalls, ...policyCalls, ...providerCalls }),
+);
 
 /** By the exception of the JSON APIs. */
 const errors: ReadonlyMap<string, QueryError> = new Map([

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Context } from "mocha";
 import { HoldfastClient } from "../../../src/client/client.ts";
+import type { ConfigurationFile } from "../../../src/node/config/config.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { home, startWholeNode, untilServing } from "../../conformance/one-node-region.ts";
 import { requireProgram } from "../../support/private-server.ts";
@@ -21,8 +22,11 @@ async function currentAwsCli(test: Context): Promise<string> {
   return found?.program ?? requireProgram(test, { places: ["/nonexistent/aws"], install });
 }
 
-export async function startAwsNode() {
-  const whole = await startWholeNode();
+export async function startAwsNode({
+  limits,
+  rotation,
+}: Pick<ConfigurationFile, "limits" | "rotation"> = {}) {
+  const whole = await startWholeNode(undefined, limits, rotation);
   const access = { ca: whole.tls.cert, token: whole.credentials.token };
   await using face = grpcFace(whole.grpc, access);
   await untilServing(face);

@@ -1,11 +1,11 @@
 // The IAM API, called by the AWS SDK against a whole node.
 import assert from "node:assert/strict";
 import { IAM, IAMServiceException, paginateListRoles } from "@aws-sdk/client-iam";
+import { SecretsManager } from "@aws-sdk/client-secrets-manager";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient } from "../../../src/client/client.ts";
 import { policyText } from "../../access/example-policy.ts";
-import { grpcFace } from "../../conformance/grpc-face.ts";
-import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";
+import { startAwsNode, type AwsNode } from "./aws-clients.ts";
 
 const arn = (resource: string): string => `arn:aws:iam::000000000000:${resource}`;
 const allowing = (Action: string, Resource = "*"): string =>
@@ -17,21 +17,13 @@ const AssumeRolePolicyDocument = policyText({
   Principal: { AWS: arn("root") },
 });
 
-let whole: WholeNode;
+let node: AwsNode;
+let whole: AwsNode["whole"];
 let iam: IAM;
 let client: HoldfastClient;
-const clients: { destroy(): void }[] = [];
 
 function iamAs(credentials: { accessKeyId: string; secretAccessKey: string }): IAM {
-  const made = new IAM({
-    endpoint: `https://localhost:${whole.httpsPort}`,
-    region: "us-east-1",
-    credentials,
-    maxAttempts: 1,
-    requestHandler: { httpsAgent: { ca: whole.tls.cert } },
-  });
-  clients.push(made);
-  return made;
+  return new IAM({ ...node.sdk, credentials: { ...credentials } });
 }
 
 /** A new user with one inline policy, and a client with its access key. */
@@ -58,26 +50,15 @@ async function assertFails(call: Promise<unknown>, expected: RegExp): Promise<vo
   });
 }
 
-function sharedNode(): void {
-  before(async function () {
-    this.timeout(60_000);
-    whole = await startWholeNode();
-    const access = { ca: whole.tls.cert, token: whole.credentials.token };
-    await using face = grpcFace(whole.grpc, access);
-    await untilServing(face);
-    client = new HoldfastClient({ endpoints: [whole.grpc], ...access });
-    iam = iamAs({ ...whole.credentials });
-  });
-  after(async () => {
-    for (const each of clients) each.destroy();
-    client[Symbol.dispose]();
-    await whole[Symbol.asyncDispose]();
-  });
-}
-
 describe("the IAM API", function () {
-  this.timeout(30_000);
-  sharedNode();
+  this.timeout(60_000);
+
+  before(async () => {
+    node = await startAwsNode();
+    ({ whole, admin: client } = node);
+    iam = iamAs(whole.credentials);
+  });
+  after(() => node[Symbol.asyncDispose]());
 
   it("returns a role as it was written, its trust policy URL-encoded", async () => {
     const boundary = await managedPolicy("role-boundary", { Path: "/bounds/" });
@@ -182,6 +163,41 @@ describe("the IAM API", function () {
     ] as const) {
       await assertFails(call(), expected);
     }
+  });
+
+  it("comes with the messages that Terraform matches for a deleted secret", async () => {
+    const secrets = new SecretsManager({ ...node.sdk, credentials: { ...whole.credentials } });
+    const [SecretId, name] = ["gone", "InvalidRequestException"];
+    await secrets.createSecret({ Name: SecretId, SecretString: "a" });
+    await secrets.deleteSecret({ SecretId });
+
+    const message =
+      /You can't perform this operation on the secret because it was marked for deletion/;
+    await assert.rejects(secrets.getSecretValue({ SecretId }), { name, message });
+    await assert.rejects(secrets.getResourcePolicy({ SecretId }), { name, message });
+    await assert.rejects(secrets.deleteResourcePolicy({ SecretId }), { name, message });
+    await assert.rejects(secrets.createSecret({ Name: SecretId }), {
+      name,
+      message: /scheduled for deletion/,
+    });
+  });
+
+  it("manages an OIDC provider by its ARN", async () => {
+    const request = { Url: "https://ci.invalid:6443/tenant", ClientIDList: ["a"] };
+    const { OpenIDConnectProviderArn } = await iam.createOpenIDConnectProvider(request);
+    const named = { OpenIDConnectProviderArn };
+    const added = ["b", "c", "d", "e"];
+    await Promise.all(
+      added.map((ClientID) => iam.addClientIDToOpenIDConnectProvider({ ...named, ClientID })),
+    );
+
+    const { Url, ClientIDList = [] } = await iam.getOpenIDConnectProvider(named);
+
+    assert.equal(OpenIDConnectProviderArn, arn("oidc-provider/ci.invalid:6443/tenant"));
+    assert.deepEqual([Url, ...ClientIDList.sort()], [request.Url, "a", ...added]);
+    await assertFails(iam.createOpenIDConnectProvider(request), /^409 EntityAlreadyExists/);
+    await iam.deleteOpenIDConnectProvider(named);
+    await assertFails(iam.getOpenIDConnectProvider(named), /^404 NoSuchEntity/);
   });
 
   it("pages and filters its lists", async () => {

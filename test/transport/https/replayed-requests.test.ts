@@ -114,6 +114,20 @@ describe("the same signature, twice on one node", () => {
     assert.deepEqual(await verifyIam("GetRole", now + 5_001), administrator);
   });
 
+  it("is refused for a late copy of a KMS write, and taken for a read", async () => {
+    const verifyKms = async (action: string, at: number) => {
+      const headers = { "x-amz-target": `TrentService.${action}` };
+      const request = await signedRequest({ service: "kms", headers });
+      const claim = readSignatureClaim(readHeaders(rawHeaders(request)), region, "kms");
+      return verifySignature(claim, request.body, { credentials, now: epochMs(at) });
+    };
+    await verifyKms("EnableKey", now);
+    await verifyKms("DescribeKey", now);
+
+    await assert.rejects(verifyKms("EnableKey", now + 5_001), /received before/);
+    assert.deepEqual(await verifyKms("DescribeKey", now + 5_001), administrator);
+  });
+
   it("is known to be one or the other for every operation", () => {
     const told = new Set([...takenOnce, ...takenAgain].map(([operation]) => operation));
 
