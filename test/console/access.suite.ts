@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "mocha";
-import { button, dialogOf, shown, submitDialog } from "./steps.ts";
+import { button } from "./actions.ts";
+import { dialogOf, shown, submitDialog } from "./steps.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 
 const policyOf = (Action: string) =>

@@ -4,7 +4,8 @@ import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "mocha";
-import { button, choose, dialogOf, shown, submitDialog } from "./steps.ts";
+import { button } from "./actions.ts";
+import { choose, dialogOf, shown, submitDialog } from "./steps.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 
 const [primary, standby] = ["us-west-2", "eu-central-1"];

@@ -3,7 +3,8 @@ import { after, before, it } from "mocha";
 import { Client } from "pg";
 import type { Page } from "playwright-core";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
-import { button, choose, dialogOf, shown, submitDialog } from "./steps.ts";
+import { button } from "./actions.ts";
+import { choose, dialogOf, shown, submitDialog } from "./steps.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 
 describeConsole("the rotation screens", (harness) => {

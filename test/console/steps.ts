@@ -1,9 +1,6 @@
 // What a user does with the console's dialogs, selections and wizards.
 import type { Locator, Page } from "playwright-core";
-
-export function button(within: Page | Locator, name: string): Locator {
-  return within.getByRole("button", { name, exact: true });
-}
+import { button } from "./actions.ts";
 
 /** The one that is open. */
 export function dialogOf(page: Page): Locator {

@@ -59,7 +59,7 @@ function Keys(): ReactNode {
               ),
               ID: ({ keyId }) => <span className="mono">{keyId}</span>,
               State: stateOf,
-              Rotation: rotationOf,
+              Rotation: (key) => <span className="unbroken">{rotationOf(key)}</span>,
               Created: ({ creationDate }) => <Time at={creationDate} />,
             }}
           />

@@ -14,7 +14,7 @@ import { useForm } from "../ui/form.tsx";
 import { GuardedWizard } from "../ui/guarded-wizard.tsx";
 import { SecretInput } from "../ui/name-inputs.tsx";
 import { Page } from "../ui/page.tsx";
-import { Facts, PageLink, Panel } from "../ui/panels.tsx";
+import { Facts, Panel } from "../ui/panels.tsx";
 import { Loaded, Loading } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
@@ -202,8 +202,7 @@ function LostRegion({
     <SpaceBetween size="l">
       {link !== undefined && linkState(link).type === "success" && (
         <Alert type="warning" header={`${from} still responds`}>
-          A switchover, started in the console of {from}, loses nothing. See{" "}
-          <PageLink to="/regions">the link</PageLink>.
+          A switchover, started in the console of {from}, loses nothing.
         </Alert>
       )}
       <Missing {...report} />

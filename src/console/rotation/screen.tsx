@@ -96,7 +96,7 @@ const columns = columnsOf<RotationSummary>({
   "Last rotated": ({ lastRotatedDate }) => <Time at={lastRotatedDate} />,
   "Next attempt": ({ dueDate }) => <Time at={dueDate} />,
   Deadline: (each) => <Deadline of={each} />,
-}).map((column, at) => ({ ...column, minWidth: 150, ...(at === 1 && { width: "36%" }) }));
+}).map((column, at) => ({ ...column, minWidth: 140, ...(at < 2 && { width: "28%" }) }));
 
 function Rotations(): ReactNode {
   const [shown, show] = useParameter("show");

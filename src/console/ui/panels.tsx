@@ -91,6 +91,8 @@ export function columnsOf<Item>(columns: Columns<Item>): TableProps.ColumnDefini
       ),
     isRowHeader: at === 0,
     ...(header === "Actions" && { width: "1%" }),
+    // A status indicator breaks within a word when its column is narrow.
+    ...(["State", "Status"].includes(header) && { minWidth: 140 }),
   }));
 }
 
