@@ -246,6 +246,8 @@ describeConsole(
     });
 
     it("says that the region has no leader, and that the node is sealed", async () => {
+      const inside = await harness.open("/secrets/create");
+      await inside.getByText("Ready for rotation").waitFor();
       for (const nodeId of [second, third]) {
         await harness.fleet.stop({ kind: "node", nodeId }, "at_once");
       }
@@ -253,11 +255,13 @@ describeConsole(
       await until("the node notices", async () => (await survivor.status()).leader === undefined);
       const page = await harness.open("/", { token: null });
       await page.getByText("The region has no leader").waitFor();
+      await inside.getByRole("alert").getByText("has no leader").first().waitFor();
 
       const { config } = nodePlaces(harness.fleet.home, harness.region, first);
       const sealed = await runHoldfast(["seal", "--config", config], {});
       assert.equal(sealed.exitCode, 0, sealed.stderr);
       await page.getByText("This node is sealed").waitFor();
+      await inside.getByRole("alert").getByText("is sealed").first().waitFor();
       await screenshot(page, "sign-in-sealed");
     });
   },
