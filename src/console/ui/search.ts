@@ -3,7 +3,7 @@ import { useEffect, useEffectEvent, useRef, useState } from "react";
 import { NavigationType, useNavigationType, useSearchParams } from "react-router";
 
 /** `value` once it has not changed for a moment. */
-export function useDebounced<Value>(value: Value, delayMs = 100): Value {
+export function useDebounced<Value>(value: Value, delayMs = 50): Value {
   const [settled, setSettled] = useState(value);
   useEffect(() => {
     const timer = setTimeout(setSettled, delayMs, value);

@@ -19,7 +19,7 @@ export function formatTime(at: number): string {
 }
 
 /** For the dates that the server keeps as midnight UTC, such as the day of the last read. */
-export function formatDay(at: number): string {
+function formatDay(at: number): string {
   return dayFormat.format(at);
 }
 
