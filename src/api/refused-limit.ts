@@ -35,6 +35,7 @@ export const limitOf: LimitOf = {
   too_many_of_keys: ({ of }) => limitOfKeys[of],
   access_limit: ({ what }) => what,
   too_many_join_tokens: "join_tokens",
+  too_many_webhooks: "webhooks",
 };
 
 export const limitOfRate: Readonly<Record<RateGroup, LimitName>> = {

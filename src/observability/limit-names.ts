@@ -100,6 +100,7 @@ export const limitNames = [
   "bound_identities",
   "policy_versions",
   "join_tokens",
+  "webhooks",
 ] as const;
 
 export type LimitName = (typeof limitNames)[number];

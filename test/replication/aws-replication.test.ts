@@ -65,6 +65,7 @@ describe("a secret with replicas", () => {
       lastChangedDate,
       lastAccessedDate: undefined,
       deletedDate: undefined,
+      owningService: undefined,
       tags,
       createdDate,
       versionIdsToStages,

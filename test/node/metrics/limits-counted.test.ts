@@ -374,6 +374,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
   bound_identities: refused("access_limit", { what: "bound_identities", limit: 2 }),
   policy_versions: refused("access_limit", { what: "policy_versions", limit: 2 }),
   join_tokens: refused("too_many_join_tokens", { limit: 1 }),
+  webhooks: refused("too_many_webhooks", { limit: 20 }),
 };
 
 describeOverServers("the counters of limits", function () {

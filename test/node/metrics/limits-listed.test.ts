@@ -102,6 +102,7 @@ const single: readonly LimitName[] = [
   "key_aliases",
   "key_versions",
   "join_tokens",
+  "webhooks",
 ];
 
 const sets = [
