@@ -21,6 +21,7 @@ const policyKinds = {
   boundary: "permissions boundary",
   session: "session policy",
   resource: "resource-based policy",
+  trust: "trust policy",
 };
 
 const denialReasons = {

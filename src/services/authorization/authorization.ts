@@ -143,7 +143,9 @@ function byPolicies(
 ): Denial {
   const reasons = () => describeExplanation(explainDecision(request, policies));
   if (decision.reason === "too_costly") return { told: { denial: "too_costly" }, reasons };
-  const source = decision.reason === "explicit_deny" ? decision.by.source : decision.source;
+  const decider = decision.reason === "explicit_deny" ? decision.by.source : decision.source;
+  // A web identity has no policies of its own.
+  const source = request.action === "sts:AssumeRoleWithWebIdentity" ? "trust" : decider;
   return { told: { denial: decision.reason, source }, reasons };
 }
 

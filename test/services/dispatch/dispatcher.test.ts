@@ -50,6 +50,7 @@ describe("Dispatcher.call", () => {
     const elsewhere = [
       ...operationsOf("Regions"),
       ...operationsOf("Webhooks"),
+      ...["CreateConsoleLink", "RedeemConsoleLink", "EndConsoleSession"],
       "CheckRotation",
       "ListAuditHeads",
     ];

@@ -151,7 +151,10 @@ function withKubernetes(): void {
     assert.equal((await client.getSecretValue({ SecretId: "shop" })).SecretString, "shop");
     const other = client.getSecretValue({ SecretId: "bank" });
     await assert.rejects(other, { name: "AccessDeniedException" });
-    await assert.rejects(exchange(roleArn, tokenOf("intern")), denied);
+    await assert.rejects(exchange(roleArn, tokenOf("intern")), {
+      ...denied,
+      message: /because no trust policy allows/,
+    });
   });
 
   it("serves an AWS CLI profile", async function () {
