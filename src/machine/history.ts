@@ -8,6 +8,7 @@ import { textOf, utf8 } from "../base/bytes.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
 import { isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
+import { addedVersions } from "../secrets/versions.ts";
 import type { Command } from "./command.ts";
 import { batchFeatureLevel, dataFeatureLevel } from "./feature-level.ts";
 import { enqueue, journalRow, jsonAt, jsonRow, type QueuedRecord } from "./journal.ts";
@@ -166,7 +167,7 @@ function entryOf(
   { at, by }: Pick<HistoryEntry, "at" | "by">,
 ): HistoryEntry {
   const { before, after, hasNewPolicy } = transition;
-  const versions = [...after.versions.keys()].filter((id) => before?.versions.has(id) !== true);
+  const versions = addedVersions(before?.versions, after.versions);
   const labels = differences(before?.labels ?? new Map<string, string>(), after.labels).map(
     (label): LabelChange => [label, before?.labels.get(label) ?? "", after.labels.get(label) ?? ""],
   );

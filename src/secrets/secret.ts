@@ -84,6 +84,8 @@ export interface SecretRecord {
 export interface Versions extends ReadonlyMap<VersionId, VersionRecord> {
   with?(id: VersionId, version: VersionRecord): Versions;
   keyRefs?(): readonly string[];
+  /** Undefined unless these are `former` with more at the end. */
+  appendedTo?(former: Versions): readonly VersionId[] | undefined;
 }
 
 export interface VersionRecord {

@@ -14,6 +14,16 @@ export function withoutVersions(versions: Versions, ids: readonly VersionId[]): 
   return rest;
 }
 
+/** The IDs that `former` does not have, oldest first. */
+export function addedVersions(
+  former: Versions | undefined,
+  versions: Versions,
+): readonly VersionId[] {
+  if (former === versions) return [];
+  const appended = former && versions.appendedTo?.(former);
+  return appended ?? [...versions.keys()].filter((id) => former?.has(id) !== true);
+}
+
 /** The key versions that their data keys are sealed under, each once: mostly there is one. */
 export function keyRefsOf(versions: Versions): readonly string[] {
   if (versions.keyRefs !== undefined) return versions.keyRefs();

@@ -76,6 +76,13 @@ export class PackedVersions implements Versions {
     return this.#keyRefs;
   }
 
+  appendedTo(former: Versions): readonly VersionId[] | undefined {
+    if (!(former instanceof PackedVersions)) return undefined;
+    const { length } = former.bytes;
+    if (!this.bytes.subarray(0, length).equals(former.bytes)) return undefined;
+    return rowsIn(this.bytes.subarray(length)).map(({ versionId }) => textOr(versionId));
+  }
+
   keys(): MapIterator<VersionId> {
     return rowsIn(this.bytes)
       .map(({ versionId }) => textOr(versionId))

@@ -4,7 +4,7 @@ import { describe, it } from "mocha";
 import { storedSecretArn } from "../../../src/base/arn.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import type { SecretRecord, VersionRecord, Versions } from "../../../src/secrets/secret.ts";
-import { keyRefsOf, withVersion } from "../../../src/secrets/versions.ts";
+import { addedVersions, keyRefsOf, withVersion } from "../../../src/secrets/versions.ts";
 import { packed, PackedVersions } from "../../../src/storage/codecs/packed-versions.ts";
 import { decodeStoredSecret, encodeSecret } from "../../../src/storage/codecs/row-codec.ts";
 
@@ -80,6 +80,20 @@ describe("packed versions", () => {
         const found = decodeStoredSecret(encodeSecret(secretWith(versions)));
         assertAlike(found.versions, versions);
         assert.deepEqual({ ...found, versions }, secretWith(versions));
+      }),
+    );
+  });
+});
+
+describe("addedVersions", () => {
+  it("finds the same IDs among packed versions as in a map", () => {
+    fc.assert(
+      fc.property(enough, fc.array(anyVersion, { maxLength: 3 }), (versions, changes) => {
+        const former = packed(new Map(versions));
+        const changed = changes.reduce((all, [id, each]) => withVersion(all, id, each), former);
+        const expected = [...new Set(changes.map(([id]) => id))].filter((id) => !former.has(id));
+
+        assert.deepEqual(addedVersions(former, changed), expected);
       }),
     );
   });
