@@ -1,6 +1,6 @@
 // Writes a trail's records to its files: a new one when the last is full, and after a failure again
 // where the disk had come, so that half a record is never followed by another.
-import { constants, type Stats } from "node:fs";
+import { constants, statSync } from "node:fs";
 import { mkdir, open, readdir, readFile, rm, stat, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { filesOfNode, parseTrailFileName, trailFileName, type TrailEnd } from "./trail-files.ts";
@@ -9,6 +9,7 @@ import { filesOfNode, parseTrailFileName, trailFileName, type TrailEnd } from ".
 // stand in for a disk that is full, slow or broken.
 
 const { O_APPEND, O_CREAT, O_DSYNC, O_WRONLY } = constants;
+const ifAny = { throwIfNoEntry: false } as const;
 
 export interface TrailFolder {
   names(): Promise<readonly string[]>;
@@ -60,7 +61,7 @@ export async function openTrailFolder(path: string): Promise<TrailFolder> {
 
 async function openFile(folder: string, name: string, bytes: number): Promise<TrailFile> {
   const path = join(folder, name);
-  if (bytes > 0 && ((await statIfAny(path))?.size ?? 0) < bytes) throw new TrailFileChanged(name);
+  if (bytes > 0 && (statSync(path, ifAny)?.size ?? 0) < bytes) throw new TrailFileChanged(name);
   // Each write is synced by itself: one trip to the disk and back for a group, not two.
   const file = await open(path, O_WRONLY | O_CREAT | O_APPEND | O_DSYNC, 0o600);
   try {
@@ -73,7 +74,8 @@ async function openFile(folder: string, name: string, bytes: number): Promise<Tr
     return {
       append: async (added) => {
         // Checked before the write, so that no record is both in a renamed file and in the next.
-        const found = await statIfAny(path);
+        // Synchronous: the kernel has it cached, and a trip to a thread would delay every read.
+        const found = statSync(path, ifAny);
         const isSame = found?.dev === dev && found.ino === ino && found.size === size;
         if (!isSame) throw new TrailFileChanged(name);
         await writeAll(file, added);
@@ -83,15 +85,6 @@ async function openFile(folder: string, name: string, bytes: number): Promise<Tr
     };
   } catch (error) {
     await file.close();
-    throw error;
-  }
-}
-
-async function statIfAny(path: string): Promise<Stats | undefined> {
-  try {
-    return await stat(path);
-  } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
     throw error;
   }
 }

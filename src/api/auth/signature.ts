@@ -1,9 +1,10 @@
 // The arithmetic of Signature Version 4 (AWS: "Create a signed AWS API request"): what is signed,
 // and with which key. The path is always `/` and the query always empty: the server has no others.
-import { createHmac, hash } from "node:crypto";
+import { hash } from "node:crypto";
 import { concat, utf8 } from "../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { remembering } from "../../base/lru-cache.ts";
+import { hmacSha256 } from "../../crypto/keyed-hash.ts";
 
 export interface SignedContent {
   /** By lower-case name; it holds every name of `signedHeaders`. */
@@ -58,7 +59,7 @@ export function scopeText({ time, region, service }: Scope): string {
 }
 
 function hmac(key: Uint8Array, content: string): Uint8Array {
-  return createHmac("sha256", key).update(content).digest();
+  return hmacSha256(key, [Buffer.from(content)]);
 }
 
 // When a request says it was signed, and whether that is now. SDKs match on these sentences and
