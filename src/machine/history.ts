@@ -3,15 +3,16 @@
 // 13. It is local to a region: replication does not carry it.
 //
 // A secret's newest entries are in one record, so most writes cost one more row. Full chunks move
-// to a ring. All of this is part of apply: changing a format or a figure needs a feature level.
-import { textOf, utf8 } from "../base/bytes.ts";
+// to a ring. Records are lines of JSON, so that a write appends an entry without parsing the others.
+// All of this is part of apply: changing a format or a figure needs a feature level.
+import { concat, textOf, utf8 } from "../base/bytes.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
 import { isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import { addedVersions } from "../secrets/versions.ts";
 import type { Command } from "./command.ts";
 import { batchFeatureLevel, dataFeatureLevel } from "./feature-level.ts";
-import { enqueue, journalRow, jsonAt, jsonRow, type QueuedRecord } from "./journal.ts";
+import { enqueue, journalRow, type QueuedRecord } from "./journal.ts";
 import type { FoundRecord, RecordPlace } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
 
@@ -36,7 +37,9 @@ interface HistoryHead {
   readonly changedAt: number;
   /** How many chunks were ever moved to the ring. */
   readonly chunks: number;
-  readonly entries: readonly HistoryEntry[];
+  readonly count: number;
+  /** The newest `count` entries, a line each. */
+  readonly lines: Uint8Array;
 }
 
 /** What is remembered of a secret that was deleted permanently. */
@@ -105,9 +108,42 @@ function existing(secret: SecretRecord | undefined): SecretRecord | undefined {
   return secret === undefined || isEmptied(secret) ? undefined : secret;
 }
 
+const noLines = new Uint8Array();
+const newline = 0x0a;
+
+function lineOf(content: unknown): Uint8Array {
+  return Buffer.from(`${JSON.stringify(content)}\n`);
+}
+
+function parseLines(lines: Uint8Array | undefined): unknown[] {
+  const texts = (textOf(lines ?? noLines) ?? "").split("\n").slice(0, -1);
+  return texts.map((text): unknown => JSON.parse(text));
+}
+
+/** The first line has the head's numbers. */
+function headRow(name: string, head: HistoryHead, added: Uint8Array = noLines): RowChange {
+  const { since, changedAt, chunks, count, lines } = head;
+  return journalRow(
+    headPlace(name),
+    concat([lineOf([since, changedAt, chunks, count]), lines, added]),
+  );
+}
+
+function decodeHead(content: Uint8Array): HistoryHead {
+  const end = content.indexOf(newline) + 1;
+  const [numbers] = parseLines(content.subarray(0, end)) as [[number, number, number, number]];
+  const [since, changedAt, chunks, count] = numbers;
+  return { since, changedAt, chunks, count, lines: content.subarray(end) };
+}
+
+function emptyHead(since: number): HistoryHead {
+  return { since, changedAt: since, chunks: 0, count: 0, lines: noLines };
+}
+
 function headOf(view: Pick<StateView, "record">, { name, changedAt }: SecretRecord): HistoryHead {
-  const head = jsonAt(view, headPlace(name)) as HistoryHead | undefined;
-  if (head === undefined) return { since: changedAt, changedAt, chunks: 0, entries: [] };
+  const stored = view.record(headPlace(name));
+  if (stored === undefined) return emptyHead(changedAt);
+  const head = decodeHead(stored.content);
   return head.changedAt === changedAt ? head : { ...head, since: changedAt };
 }
 
@@ -116,12 +152,14 @@ export function historyOf(
   view: Pick<StateView, "record">,
   secret: SecretRecord,
 ): { readonly since: number; readonly entries: readonly HistoryEntry[] } {
-  const { since, chunks, entries: newest } = headOf(view, secret);
+  const { since, chunks, lines } = headOf(view, secret);
   const entries: HistoryEntry[] = [];
   for (let chunk = Math.max(0, chunks - ringChunks); chunk < chunks; chunk += 1) {
-    entries.push(...(jsonAt(view, chunkPlace(secret.name, chunk)) as HistoryEntry[]));
+    entries.push(
+      ...(parseLines(view.record(chunkPlace(secret.name, chunk))?.content) as HistoryEntry[]),
+    );
   }
-  entries.push(...newest);
+  entries.push(...(parseLines(lines) as HistoryEntry[]));
   // What the ring dropped may be as recent as the oldest entry that it kept.
   const kept = chunks > ringChunks ? (entries[0]?.at ?? 0) : 0;
   return { since: Math.max(since, kept), entries };
@@ -129,8 +167,9 @@ export function historyOf(
 
 /** The secret and its creator's ARN, if this record of `historyTable` has the creation. */
 export function creatorIn({ id, content }: FoundRecord): [name: string, by: string] | undefined {
-  const stored = JSON.parse(textOf(content) ?? "") as HistoryHead | HistoryEntry[];
-  const [first] = Array.isArray(stored) ? stored : stored.entries;
+  // No name has a space, so only a chunk's ID does.
+  const lines = id.includes(" ") ? content : decodeHead(content).lines;
+  const [first] = parseLines(lines) as HistoryEntry[];
   if (first?.changes[0] !== "created" || first.by === "") return undefined;
   return [id.replace(/ \d+$/, ""), first.by];
 }
@@ -150,15 +189,17 @@ function entryRows(
   const { name, changedAt } = after;
   const entry = entryOf(transition, stamp);
   if (entry.changes.length === 0 && before?.changedAt === changedAt) return [];
-  const { since, chunks, entries } =
-    before === undefined ? { since: 0, chunks: 0, entries: [] } : headOf(view, before);
-  const head = (more: Pick<HistoryHead, "chunks" | "entries">): RowChange =>
-    jsonRow(headPlace(name), { since, changedAt, chunks: more.chunks, entries: more.entries });
-  if (entry.changes.length === 0) return [head({ chunks, entries })];
-  if (entries.length < chunkEntries) return [head({ chunks, entries: [...entries, entry] })];
+  const { since, chunks, count, lines } =
+    before === undefined ? emptyHead(0) : headOf(view, before);
+  if (entry.changes.length === 0)
+    return [headRow(name, { since, changedAt, chunks, count, lines })];
+  const added = lineOf(entry);
+  if (count < chunkEntries) {
+    return [headRow(name, { since, changedAt, chunks, count: count + 1, lines }, added)];
+  }
   return [
-    jsonRow(chunkPlace(name, chunks), entries),
-    head({ chunks: chunks + 1, entries: [entry] }),
+    journalRow(chunkPlace(name, chunks), lines),
+    headRow(name, { since, changedAt, chunks: chunks + 1, count: 1, lines: added }),
   ];
 }
 
@@ -171,7 +212,8 @@ function entryOf(
   const labels = differences(before?.labels ?? new Map<string, string>(), after.labels).map(
     (label): LabelChange => [label, before?.labels.get(label) ?? "", after.labels.get(label) ?? ""],
   );
-  const tagKeys = differences(tagMap(before?.tags), tagMap(after.tags));
+  const tagKeys =
+    before?.tags === after.tags ? [] : differences(tagMap(before?.tags), tagMap(after.tags));
   const has = {
     value: versions.length > 0,
     labels: versions.length === 0 && labels.length > 0,
@@ -179,7 +221,9 @@ function entryOf(
     policy: hasNewPolicy,
   };
   const changes =
-    before === undefined ? ["created"] : wordsOf({ ...has, ...settingsChanged(before, after) });
+    before === undefined
+      ? ["created"]
+      : [...wordsOf(has), ...wordsOf(settingsChanged(before, after))];
   return {
     at,
     by,
@@ -199,7 +243,7 @@ function settingsChanged(before: SecretRecord, after: SecretRecord): Record<stri
     description: before.description !== after.description,
     type: before.type !== after.type,
     key: before.kmsKeyId !== after.kmsKeyId,
-    rotation: rotationOf(before) !== rotationOf(after),
+    rotation: before.rotation !== after.rotation && rotationOf(before) !== rotationOf(after),
     rotated: before.rotation?.rotatedAt !== after.rotation?.rotatedAt,
     deleted: before.deletion === undefined && after.deletion !== undefined,
     undeleted: before.deletion !== undefined && after.deletion === undefined,
@@ -233,10 +277,11 @@ function differences(
 }
 
 function removalRows(view: StateView, name: string): readonly RowChange[] {
-  const head = jsonAt(view, headPlace(name)) as HistoryHead | undefined;
-  if (head === undefined) return [];
-  const ring = Array.from({ length: Math.min(head.chunks, ringChunks) }, (_, at) =>
-    chunkPlace(name, at),
+  const stored = view.record(headPlace(name));
+  if (stored === undefined) return [];
+  const ring = Array.from(
+    { length: Math.min(decodeHead(stored.content).chunks, ringChunks) },
+    (_, at) => chunkPlace(name, at),
   );
   return [headPlace(name), ...ring].map((place) => journalRow(place, undefined));
 }

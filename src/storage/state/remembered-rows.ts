@@ -60,6 +60,7 @@ export class RememberedRow {
 function weightOf(key: KeyText, payload: Uint8Array): number {
   const kind = rowKindOf(key);
   if (kind === "value") return payload.length;
+  if (kind === "record") return 2 * payload.length;
   const span = kind === "secret" ? packedSpan(payload) : undefined;
   const packedBytes = span === undefined ? 0 : span.end - span.start;
   return packedBytes + decodedGrowth * (payload.length - packedBytes);
@@ -129,7 +130,9 @@ export class RememberedRows {
     }
     const rows = change.row === "secret" ? this.#secrets : this.#others;
     const place = change.row === "secret" ? change.name : key;
-    if (written === undefined) rows.delete(place);
+    // A record that was written without being read first will not be read soon either.
+    const isCold = change.row === "record" && rows.get(place) === undefined;
+    if (written === undefined || isCold) rows.delete(place);
     else rows.set(place, written);
   }
 

@@ -1,6 +1,7 @@
 // A change of a state row as what is stored: the key within its generation, and the bytes.
 import { utf8 } from "../../base/bytes.ts";
 import { withMembers } from "../../base/objects.ts";
+import { isJournal } from "../../machine/journal.ts";
 import type { RowChange } from "../../machine/state-view.ts";
 import {
   countersRowKey,
@@ -75,7 +76,10 @@ const encoders: { readonly [Kind in RowKind]: Encoder<ChangeOf<Kind>> } = {
   policy: ({ policy }) => ({ payload: policy === undefined ? undefined : encodePolicy(policy) }),
   order: ({ name }) => ({ payload: name === undefined ? undefined : utf8(name) }),
   keyring: ({ record }) => ({ payload: encodeKeyring(record) }),
-  record: ({ record }) => ({ payload: record && encodeRecord(record) }),
+  record: ({ place, record }) => {
+    const payload = record && encodeRecord(record);
+    return record !== undefined && isJournal(place.table) ? { payload, record } : { payload };
+  },
   counters: ({ counters }) => ({ payload: encodeCounters(counters), record: counters }),
   member: ({ record }) => ({ payload: record && encodeMember(record) }),
   removed_node: ({ record }) => ({ payload: encodeRemovedNode(record) }),
