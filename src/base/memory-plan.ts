@@ -21,8 +21,8 @@ export function memoryPlan(memoryMiB: number = memorySetting.default): MemoryPla
     Math.min(Math.round(memoryMiB / divisor), most);
   const bytes = (divisor: number, mostMiB?: number): number => share(divisor, mostMiB) * 2 ** 20;
   return {
-    semiSpaceMiB: share(64, 32),
-    heapGrowthPercent: share(10, 200),
+    semiSpaceMiB: share(32, 32),
+    heapGrowthPercent: share(12, 200),
     writeBufferBytes: bytes(32, 32),
     blockCacheBytes: bytes(32, 256),
     rowCacheBytes: { secrets: bytes(6), values: bytes(12), others: bytes(16) },

@@ -3,7 +3,7 @@
 // 13. It is local to a region: replication does not carry it.
 //
 // A secret's newest entries are in one record, so most writes cost one more row. Full chunks move
-// to a ring. Records are lines of JSON, so that a write appends an entry without parsing the others.
+// to a ring. Records are lines of JSON, so a write appends an entry without parsing the others.
 // All of this is part of apply: changing a format or a figure needs a feature level.
 import { concat, textOf, utf8 } from "../base/bytes.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
@@ -191,8 +191,9 @@ function entryRows(
   if (entry.changes.length === 0 && before?.changedAt === changedAt) return [];
   const { since, chunks, count, lines } =
     before === undefined ? emptyHead(0) : headOf(view, before);
-  if (entry.changes.length === 0)
+  if (entry.changes.length === 0) {
     return [headRow(name, { since, changedAt, chunks, count, lines })];
+  }
   const added = lineOf(entry);
   if (count < chunkEntries) {
     return [headRow(name, { since, changedAt, chunks, count: count + 1, lines }, added)];
