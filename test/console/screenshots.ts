@@ -52,10 +52,17 @@ const shots: Readonly<Record<string, Shot>> = {
   principals: { path: "/access", text: "user/storefront" },
   principal: { path: "/access/principal?name=user/storefront", text: "Preview deployments" },
   policy: { path: "/access/policy?name=read-shop-prod", text: "no mistakes" },
+  groups: { path: "/access?tab=groups", text: "developers" },
+  group: { path: "/access/group?name=group/developers", text: "user/storefront" },
+  providers: { path: "/access?tab=providers", text: "No identity providers" },
+  simulator: { path: "/access?tab=simulator&principal=user/storefront", text: "No request yet", prepare: (page) => press(page, "Simulate", "Denied") },
+  denial: { path: "/", text: "Overview", prepare: explainDenial },
   keys: { path: "/keys", text: "alias/payments" },
   key: { path: "/keys/alias/payments", text: "no mistakes" },
 
   // Records
+  audit: { path: "/audit?secret=shop/prod", text: "GetSecretValue" },
+  usage: { path: "/usage", text: "Calls by month" },
 };
 
 async function press(page: Page, name: string, result: string): Promise<void> {
@@ -67,6 +74,14 @@ async function openPalette(page: Page): Promise<void> {
   await page.keyboard.press("Control+k");
   await page.getByRole("combobox").fill("se");
   await page.getByRole("option", { name: "shop/dev/session-key" }).waitFor();
+}
+
+async function explainDenial(page: Page, harness: Harness): Promise<void> {
+  const stranger = harness.clientFor({ token: await harness.createUser("contractor") });
+  const denied = await stranger.getSecretValue({ secretId: "shop/prod/database" }).catch(String);
+  const decision = /decision (\S+)\)/.exec(typeof denied === "string" ? denied : "")?.[1] ?? "";
+  await page.goto(await harness.url(`/access/decisions/${decision}`));
+  await page.getByText("may not call").waitFor();
 }
 
 async function planImport(page: Page): Promise<void> {

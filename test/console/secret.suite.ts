@@ -177,4 +177,17 @@ describeConsole("a secret's page", (harness) => {
     assert.deepEqual([secret.description, secret.tags], ["Described", [{ key: "new", value: "" }]]);
     assert.equal((await harness.client.getResourcePolicy({ secretId })).resourcePolicy, policy);
   });
+
+  it("offers no changes to a secret that a service manages", async () => {
+    const allow = { Effect: "Allow", Action: "secretsmanager:*", Resource: "*" };
+    const token = await harness.createUser("provisioner", [allow]);
+    await harness.client.registerManagingService({ name: "dbs", principal: "user/provisioner" });
+    await harness.clientFor({ token }).createSecret({ name: "dbs!orders", secretString: "x" });
+
+    const page = await harness.open("/secret/dbs!orders");
+    await page.getByText("Managed by dbs").waitFor();
+    await button(page, "Reveal").waitFor();
+
+    assert.equal(await page.getByRole("button", { name: /^Delete$|edit/i }).count(), 0);
+  });
 });

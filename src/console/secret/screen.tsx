@@ -65,6 +65,11 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
       actions={query.isSuccess && <SecretActions secret={secret} />}
     >
       {secret.deletedDate !== undefined && <DeletionNotice secret={secret} />}
+      {secret.owningService !== undefined && (
+        <Alert header={`Managed by ${secret.owningService}`}>
+          Only that service can change or delete this secret.
+        </Alert>
+      )}
       <Loaded query={query}>{() => <Summary secret={secret} />}</Loaded>
       {query.data && <SecretTabs secret={secret} />}
       {mayOnlyRead && <ValueTab secret={secret} />}
@@ -152,6 +157,7 @@ function SecretActions({ secret }: SecretProps): ReactNode {
     setOpen(dialog);
   };
   const [mayUpdate, mayDelete] = [useCan("UpdateSecret", name), useCan("DeleteSecret", name)];
+  const isOurs = !secret.isReplica && secret.owningService === undefined;
   const onDeleted = (): void => {
     markSaved();
     void navigate(folderPath(folderOf(name)));
@@ -159,7 +165,7 @@ function SecretActions({ secret }: SecretProps): ReactNode {
   return (
     <>
       {mayUpdate && isWritable && <Button onClick={opener("details")}>Edit details</Button>}
-      {mayDelete && !secret.isReplica && <Button onClick={opener("delete")}>Delete</Button>}
+      {mayDelete && isOurs && <Button onClick={opener("delete")}>Delete</Button>}
       {open === "details" && <DetailsDialog secret={secret} onClose={opener(undefined)} />}
       {open === "delete" && (
         <DeleteDialog names={[name]} onDone={onDeleted} onDismiss={opener(undefined)} />

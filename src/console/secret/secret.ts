@@ -13,7 +13,7 @@ export interface Secret extends Partial<Described> {
   readonly region: string;
   readonly currentVersionId: string | undefined;
   readonly isReplica: boolean;
-  /** It is described, not deleted and not a replica. */
+  /** It is described, not deleted, not a replica, and not managed by a service. */
   readonly isWritable: boolean;
 }
 
@@ -28,11 +28,13 @@ export function useSecret(name: string): { query: UseQueryResult<Described>; sec
     arn = "",
     primaryRegion,
     deletedDate,
+    owningService,
     versionIdsToStages = {},
   }: Partial<Described> = described ?? {};
   const [, , , region = ""] = arn.split(":");
   const isReplica = (primaryRegion ?? region) !== region;
-  const isWritable = described !== undefined && deletedDate === undefined && !isReplica;
+  const isWritable =
+    described !== undefined && (deletedDate ?? owningService) === undefined && !isReplica;
   const currentVersionId = currentVersionIn(versionIdsToStages);
   return { query, secret: { ...described, name, region, currentVersionId, isReplica, isWritable } };
 }
