@@ -14,12 +14,12 @@ export function journalRow(place: RecordPlace, content: Uint8Array | undefined):
   return { row: "record", place, record: content && { revision: 0, content } };
 }
 
-export function jsonRow(place: RecordPlace, content: unknown): RowChange {
+function jsonRow(place: RecordPlace, content: unknown): RowChange {
   return journalRow(place, utf8(JSON.stringify(content)));
 }
 
 /** Only for what `jsonRow` wrote. */
-export function jsonAt(view: Pick<StateView, "record">, place: RecordPlace): unknown {
+function jsonAt(view: Pick<StateView, "record">, place: RecordPlace): unknown {
   const stored = view.record(place);
   return stored && (JSON.parse(textOf(stored.content) ?? "") as unknown);
 }

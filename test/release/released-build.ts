@@ -66,13 +66,16 @@ export async function releasedBuild(): Promise<ReleasedBuild> {
   };
 }
 
-/** The release locked a linter and a formatter that this checkout lacks and no build needs. */
+type Lock = Readonly<{ packages: Record<string, { version?: string; dev?: boolean }> }>;
+
+/** The release locked development tools that this checkout lacks or has updated since. */
 function forgetUninstalledTools(lockFile: string): void {
-  const lock = JSON.parse(readFileSync(lockFile, "utf8")) as {
-    packages: Record<string, { dev?: boolean }>;
-  };
+  const read = (file: string): Lock => JSON.parse(readFileSync(file, "utf8")) as Lock;
+  const [lock, ours] = [read(lockFile), read(join(packageFolder(), "package-lock.json"))];
   const kept = Object.entries(lock.packages).filter(
-    ([path, { dev }]) => dev !== true || existsSync(join(packageFolder(), path)),
+    ([path, { dev, version }]) =>
+      dev !== true ||
+      (existsSync(join(packageFolder(), path)) && ours.packages[path]?.version === version),
   );
   writeFileSync(lockFile, JSON.stringify({ ...lock, packages: Object.fromEntries(kept) }));
 }

@@ -44,7 +44,7 @@ describe("encodingDirectly", () => {
         const reply = toWire(messageShapes, type, replyOf(operations[name].output, values));
         const [ours, theirs] = [direct[name], loaded[name]].map((method) => {
           assert.ok(method !== undefined);
-          const read = method.responseDeserialize(method.responseSerialize(reply)) as object;
+          const read = method.responseDeserialize(method.responseSerialize(reply));
           return fromWire(messageShapes, type, read);
         });
 
