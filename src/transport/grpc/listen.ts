@@ -10,7 +10,7 @@ import {
 } from "../tls-connections.ts";
 import { openFrontEnd, type FrontEnd, type GrpcServer } from "./server.ts";
 import { HealthService, healthService, type Health } from "./health.ts";
-import { reflectionService } from "./reflection.ts";
+import { addReflection } from "./reflection.ts";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import { GrpcCalls, type GrpcCallsDeps } from "./calls.ts";
 import { apiMethods } from "./methods.ts";
@@ -47,7 +47,7 @@ export async function listenGrpc(options: GrpcListenOptions): Promise<GrpcListen
   }
   const health = new HealthService(methods.map(({ service }) => `holdfast.v1.${service}`));
   server.addService(healthService, health.handlers());
-  if (options.reflection === "on") reflectionService().addToServer(server);
+  if (options.reflection === "on") addReflection(server);
 
   const onHandshake = certificates.note.bind(certificates);
   const listener = await listenTls({ address, tls, limits: connections, onHandshake }, server);

@@ -1,8 +1,10 @@
 // gRPC server reflection over the public services and the health service.
+import type { Server, UntypedHandleCall, MethodDefinition } from "@grpc/grpc-js";
 import { loadSync, type PackageDefinition } from "@grpc/proto-loader";
 import { ReflectionService } from "@grpc/reflection";
 import { protoPath as healthProtoPath } from "grpc-health-check";
 import descriptor from "protobufjs/ext/descriptor.js";
+import { assert } from "../../base/assert.ts";
 import { publicPackage } from "../../contract/public-services.ts";
 
 interface FileDescriptor {
@@ -21,7 +23,48 @@ interface MessageDescriptor {
 
 const { FileDescriptorProto } = descriptor;
 
-export function reflectionService(): ReflectionService {
+type Codecs = MethodDefinition<unknown, unknown>;
+type Methods = ReadonlyMap<string, readonly [Codecs, UntypedHandleCall | undefined]>;
+
+/** The descriptors are built at the first call: they would add a quarter to the start-up time. */
+export function addReflection(server: Pick<Server, "addService">): void {
+  let methods: Methods | undefined;
+  for (const version of ["v1", "v1alpha"]) {
+    const path = `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
+    const built = (): readonly [Codecs, UntypedHandleCall | undefined] => {
+      const found = (methods ??= buildMethods()).get(path);
+      assert(found !== undefined, "the library serves both versions");
+      return found;
+    };
+    const method: Codecs = {
+      path,
+      requestStream: true,
+      responseStream: true,
+      requestSerialize: (message) => built()[0].requestSerialize(message),
+      requestDeserialize: (bytes) => built()[0].requestDeserialize(bytes),
+      responseSerialize: (message) => built()[0].responseSerialize(message),
+      responseDeserialize: (bytes) => built()[0].responseDeserialize(bytes),
+    };
+    const handle = (call: unknown): void => {
+      (built()[1] as (call: unknown) => void)(call);
+    };
+    server.addService({ method }, { method: handle });
+  }
+}
+
+function buildMethods(): Methods {
+  const methods = new Map<string, readonly [Codecs, UntypedHandleCall | undefined]>();
+  reflectionService().addToServer({
+    addService(service, handlers) {
+      for (const [name, method] of Object.entries(service)) {
+        methods.set(method.path, [method, handlers[name]]);
+      }
+    },
+  });
+  return methods;
+}
+
+function reflectionService(): ReflectionService {
   const files = [publicPackage(), loadSync(healthProtoPath)].flatMap(filesOf);
   const wellKnown = files.filter((file) => file.package.startsWith("google."));
   for (const file of files.filter((each) => !wellKnown.includes(each))) {
