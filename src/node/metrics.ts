@@ -230,7 +230,8 @@ function counter(name: string, help: string, read: Figure["read"]): Figure {
 // How late the node's event loop is: every request waits for as long. Reading it resets nothing,
 // so any number of scrapers see the same.
 
-const resolutionMs = 10;
+/** Sampling more often would be most of an idle node's wake-ups. */
+const resolutionMs = 50;
 const quantiles = [0.5, 0.99, 0.999, 1] as const;
 
 /** Samples from now until `stop`. `onSample` is given each delay in milliseconds. */
