@@ -35,9 +35,10 @@ describe("a client of a real region", function () {
     const { leader } = await busy.listMembers();
     await busy.createSecret({ name: "routed", secretString: "one" });
 
-    await until("a write goes to the leader", async () => {
+    // One write may reach the leader by chance, before the client knows which node that is.
+    await until("writes go to the leader", async () => {
       await busy.putSecretValue({ secretId: "routed", secretString: "two" });
-      return answers.at(-1)?.endpoint === region.node(leader ?? "").grpc;
+      return answers.slice(-4).every(({ endpoint }) => endpoint === region.node(leader ?? "").grpc);
     });
     answers.length = 0;
     for (let count = 0; count < 6; count += 1) {

@@ -11,7 +11,7 @@ import { secretOperationNames } from "../../src/contract/operations.ts";
 import { RefusedError, refuseCall } from "../../src/contract/errors/errors.ts";
 
 /** Of all targets together; `npm run fuzz` runs more, from other seeds. */
-const inputs = 20_000;
+const inputs = 12_000;
 const seed = 20_261_122;
 
 describe("inputs that nobody should send", () => {

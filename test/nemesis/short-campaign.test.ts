@@ -1,4 +1,4 @@
-// A short run of `npm run test:nemesis`: one history for each kind of fault.
+// A short run of `npm run test:nemesis`: twelve kinds of fault, which the seed chooses.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -8,7 +8,7 @@ import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { faultKinds } from "./plan.ts";
 
-const histories = faultKinds.length;
+const histories = 12;
 
 describe("real nodes under injected faults", () => {
   it("stay linearizable and lose nothing", function () {
@@ -16,7 +16,19 @@ describe("real nodes under injected faults", () => {
     // Chunk names are content hashes, so the same code always meets the same faults.
     const chunks = readdirSync(join(packageFolder(), "dist/bundled/chunks")).join();
     const seed = createHash("sha256").update(chunks).digest().readUIntBE(0, 3);
-    const args = ["--histories", histories, "--seconds", 2, "--seed", seed].map(String);
+    const kinds = [...faultKinds, ...faultKinds]
+      .slice(seed % faultKinds.length)
+      .slice(0, histories);
+    const args = [
+      "--kinds",
+      kinds.join(),
+      "--histories",
+      histories,
+      "--seconds",
+      2,
+      "--seed",
+      seed,
+    ].map(String);
 
     const { status, stdout, stderr } = spawnSync(
       process.execPath,

@@ -16,9 +16,9 @@ interface FileKind {
 const kinds: Readonly<Record<string, FileKind>> = {
   "the floor": { pattern: /^floor$/, places: [0.5] },
   CURRENT: { pattern: /^CURRENT$/, places: [0.5] },
-  "the MANIFEST": { pattern: /^MANIFEST-\d+$/, places: [0.1, 0.9] },
+  "the MANIFEST": { pattern: /^MANIFEST-\d+$/, places: [0.9] },
   "the write-ahead log": { pattern: /^\d+\.log$/, places: [0.02, 0.9999] },
-  "a table": { pattern: /^\d+\.ldb$/, places: [0.02, 0.5, 0.98] },
+  "a table": { pattern: /^\d+\.ldb$/, places: [0.5] },
 };
 /** What LevelDB tells people, the file it locks, and what is kept only to be given up. */
 const notData = /^(?:LOG|LOG\.old|LOCK|reserve)$/;

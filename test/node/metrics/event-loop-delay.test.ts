@@ -17,5 +17,6 @@ describe("the delay of the event loop", () => {
     assert.ok(first >= 1.9, `${first} s`);
     assert.equal(second, first);
     await until("the delay has left the window", async () => (await worst()) < 1.9);
+    figure.stop();
   }).timeout(30_000);
 });

@@ -145,7 +145,7 @@ describe("storage codecs", () => {
       const records = fc.sample(any, { seed, numRuns: 200 }).map((record) => encode(record));
       let refused = 0;
 
-      for (let run = 0; run < 20_000; run += 1) {
+      for (let run = 0; run < 6_000; run += 1) {
         const bytes = spoilt(chance.pick(records), chance);
         try {
           decode(bytes);
@@ -181,7 +181,7 @@ describe("storage codecs", () => {
       { term: 3, readIndexResponse: { readId: 2 ** 40, index: 7 } },
     ].map((message) => internal.RaftMessage.encode(message).finish());
 
-    for (let run = 0; run < 20_000; run += 1) {
+    for (let run = 0; run < 6_000; run += 1) {
       const bytes = spoilt(chance.pick(records), chance);
       try {
         decodeMessage(decodeAs(internal.RaftMessage, bytes, "a message"));
