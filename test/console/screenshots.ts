@@ -54,7 +54,7 @@ const shots: Readonly<Record<string, Shot>> = {
   policy: { path: "/access/policy?name=read-shop-prod", text: "no mistakes" },
   groups: { path: "/access?tab=groups", text: "developers" },
   group: { path: "/access/group?name=group/developers", text: "user/storefront" },
-  providers: { path: "/access?tab=providers", text: "No identity providers" },
+  providers: { path: "/access?tab=providers", text: "There are none yet" },
   simulator: { path: "/access?tab=simulator&principal=user/storefront", text: "No request yet", prepare: (page) => press(page, "Simulate", "Denied") },
   denial: { path: "/", text: "Overview", prepare: explainDenial },
   keys: { path: "/keys", text: "alias/payments" },

@@ -42,7 +42,7 @@ export function Frame(): ReactNode {
         headerSelector="#top-bar"
         toolsHide
         stickyNotifications
-        navigationWidth={200}
+        navigationWidth={216}
         maxContentWidth={1500}
         ariaLabels={{ navigation: "Screens" }}
         navigation={<Navigation offered={offered} />}
