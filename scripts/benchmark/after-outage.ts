@@ -1,6 +1,6 @@
 // The first seconds after an outage, on nodes that have just started: reads of secrets that were
 // not read yet today, and every client connecting at once.
-import { BenchRegion } from "./bench-region.ts";
+import { BenchRegion, regionName } from "./bench-region.ts";
 import { Contest } from "./contest.ts";
 import { EtcdRegion } from "./etcd-region.ts";
 import { fillStores } from "./fill-stores.ts";
@@ -9,7 +9,7 @@ import type { Measured } from "./load.ts";
 import type { Means } from "./measure-all.ts";
 import { valueBytes, type LoadOrder } from "./orders.ts";
 import { ownMemory } from "./processor-time.ts";
-import type { Subject } from "./subject.ts";
+import { until, type Subject } from "./subject.ts";
 import { VaultRegion } from "./vault-region.ts";
 
 const longMs = 600_000;
@@ -58,7 +58,12 @@ export async function measureRush(clients: number, means: Means): Promise<Reache
 
 async function filledRegion(secrets: number, { frontEnd }: Means): Promise<BenchRegion> {
   const region = await BenchRegion.open({ frontEnd });
-  await region.pauseFleet();
+  // Stopped one by one, they would elect leaders meanwhile and end with different logs.
+  await until("every node has applied the same entries", async () => {
+    const applied = (await region.fleet.nodes()).map(({ health }) => health?.applied);
+    return new Set(applied).size === 1;
+  });
+  await region.fleet.stop({ kind: "region", region: regionName }, "at_once");
   await fillStores(region.configFiles(), { count: secrets, valueBytes });
   await region.resumeFleet(longMs);
   return region;
