@@ -32,7 +32,8 @@ export function chartOf({ runs, conditions }: BenchmarkResult): string {
     }
     y += gap;
   }
-  const title = `Calls a second: ${Object.keys(colours).join(", ")} (commit ${conditions.commit})`;
+  const names = new Set(bars.flatMap(({ rates }) => rates.map(([name]) => name.split(",")[0])));
+  const title = `Calls a second: ${[...names].join(", ")} (commit ${conditions.commit})`;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${y}" font-family="sans-serif" font-size="12">`,
     `<rect width="100%" height="100%" fill="#ffffff"/>`,
