@@ -24,7 +24,7 @@ import { principalOfService, requireOwnerOrNone } from "../secrets/ownership.ts"
 
 const { managingService: table } = recordTables;
 
-/** Whoever changes a registration takes over or frees the service's secrets. */
+/** A caller that changes a registration takes over or frees the service's secrets. */
 function changeServices(
   call: OperationCall,
   plan: (records: PlannedRecords) => void,

@@ -85,7 +85,7 @@ export interface Rotator {
   readonly functionName?: string | undefined;
 }
 
-/** A managed secret rotates as its service, whoever requests it. Throws `secret_managed`. */
+/** A managed secret rotates as its service, for every caller. Throws `secret_managed`. */
 export function rotatorOf(call: OperationCall, secret: SecretRecord): Rotator {
   const name = owningServiceOf(secret);
   if (name === undefined) return { call };
