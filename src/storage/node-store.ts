@@ -24,7 +24,7 @@ import {
 } from "./codecs/keys.ts";
 import { LogStore } from "./log-store.ts";
 import { encodeAddressBook, type AddressBook } from "./codecs/member-fields.ts";
-import { type Pace, scrubRows, type Scrubbed } from "./scrub.ts";
+import { type Pace, scrubRows, scrubState, type Scrubbed } from "./scrub.ts";
 import { forgetRemains, noteRemains, remainsUpTo, type Remains } from "./state/remains.ts";
 import { recoverData, type OpenOptions, type RecoveredData } from "./recovery.ts";
 import type { SnapshotMeta } from "./snapshots/snapshot-rows.ts";
@@ -46,7 +46,7 @@ export class NodeStore implements AsyncDisposable {
   readonly recoveredHardState: HardState;
   /** Changes of the membership that the log holds and the state does not, ascending. */
   readonly recoveredMemberships: readonly LogIndex[];
-  /** Whether the state rows were read when the data was opened. If not, `scrub` has to, soon. */
+  /** Whether the state rows were read when the data was opened. If not, `walk` has to, soon. */
   readonly isWalked: boolean;
 
   readonly #database: Database;
@@ -212,6 +212,14 @@ export class NodeStore implements AsyncDisposable {
     this.#log = new LogStore(this.#database, { ...end, entrySizes: [] });
     this.#startOnDisk = position.index;
     this.#state.replace({ generation: stage.generation, applied });
+  }
+
+  /**
+   * Checks the state rows against their digest. Opening has checked the log, and derived rows have
+   * only checksums, which every read checks. Throws `CorruptionError`.
+   */
+  walk(pace: Pace): Promise<number> {
+    return scrubState(this.#database, pace);
   }
 
   /** Reads all entries and state rows again, against chain and digest. Throws `CorruptionError`. */

@@ -38,9 +38,9 @@ import {
 import { CorruptionError, damagedFile } from "./codecs/corruption.ts";
 import { openDatabase, type Database } from "./leveldb/database.ts";
 import {
-  checkedDerivedRows,
+  checkDerivedRows,
   checkedEntries,
-  checkedStateRows,
+  checkStateRows,
   needRow,
   readGeneration,
   readRow,
@@ -197,7 +197,7 @@ async function readAll(
     throw new CorruptionError("the applied index", "it is outside the range of the log");
   }
   const isWalked = applied.rowCount <= (options.walkedAtStart ?? Infinity);
-  if (isWalked) await walk(database, generation, applied);
+  if (isWalked) await walk(database);
   const unappliedMemberships = memberships.filter((index) => index > applied.position.index);
   await checkRemains(database);
   const addressBook = readAddressBook(database);
@@ -206,11 +206,11 @@ async function readAll(
 }
 
 /** Every row, and that none is missing or too many. */
-async function walk(database: Database, generation: number, applied: Applied): Promise<void> {
-  const rows = checkedStateRows(database, generation, applied);
-  while ((await rows.next()).done !== true);
-  const derived = checkedDerivedRows(database, generation, applied);
-  while ((await derived.next()).done !== true);
+async function walk(database: Database): Promise<void> {
+  for (const check of [checkStateRows, checkDerivedRows]) {
+    const view = database.view();
+    await check(view).finally(() => view.close());
+  }
 }
 
 /** A hint, but damage to it is damage to the data directory like any other. */

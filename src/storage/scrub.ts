@@ -2,19 +2,19 @@
 // to requests. Otherwise, damage to rarely read data would be found only when it is needed,
 // possibly on two nodes.
 import { join } from "node:path";
-import { decodeApplied, type Applied, decodeHead } from "./codecs/meta-rows.ts";
+import { decodeHead } from "./codecs/meta-rows.ts";
 import {
-  checkedDerivedRows,
+  checkDerivedRows,
   checkedEntries,
-  checkedStateRows,
+  checkStateRows,
   needRow,
-  readGeneration,
+  type OnRow,
 } from "./state/checked-rows.ts";
 import { CorruptionError } from "./codecs/corruption.ts";
-import type { Database, DatabaseView, Row } from "./leveldb/database.ts";
+import type { Database, DatabaseView } from "./leveldb/database.ts";
 import { MalformedBytesError } from "./codecs/internal-codec.ts";
 import { OutrunError } from "./leveldb/kept-view.ts";
-import { allDerived, allStateRows, appliedKey, entriesFrom, headKey } from "./codecs/keys.ts";
+import { entriesFrom, headKey } from "./codecs/keys.ts";
 import { readManifest, type LiveTable } from "./leveldb/manifest.ts";
 import { recordFileSteps } from "./leveldb/record-file.ts";
 import { bytesOf, tableSteps } from "./leveldb/table-files.ts";
@@ -34,67 +34,47 @@ const restBytes = 64 * 1024 * 1024;
  * Throws `CorruptionError`, and whatever the pace ends it with.
  */
 export async function scrubRows(database: Database, pace: Pace): Promise<Scrubbed> {
-  const count = async (rowsOf: (view: DatabaseView) => AsyncGenerator<number>): Promise<number> => {
-    for (;;) {
-      const found = await countIn(database, pace, rowsOf);
-      if (found !== "outrun") return found;
-      await pace.step(restBytes);
-    }
-  };
-  const entries = await count(entrySizes);
-  const rows = await count(stateRowSizes);
-  return { entries, rows: rows + (await count(derivedRowSizes)) };
+  const entries = await checkInView(database, pace, checkLog);
+  const rows = await scrubState(database, pace);
+  return { entries, rows: rows + (await checkInView(database, pace, checkDerivedRows)) };
 }
 
-/** Each part has a view of its own: what is written meanwhile is kept for as short as may be. */
-async function countIn(
+/** Only the state rows and their digest. Returns their number. */
+export function scrubState(database: Database, pace: Pace): Promise<number> {
+  return checkInView(database, pace, checkStateRows);
+}
+
+/** Each part has its own view, so that concurrent writes are buffered only briefly. */
+async function checkInView(
   database: Database,
   pace: Pace,
-  sizesIn: (view: DatabaseView) => AsyncGenerator<number>,
-): Promise<number | "outrun"> {
-  const view = database.view();
-  try {
-    let count = 0;
-    for await (const bytes of sizesIn(view)) {
-      count += 1;
-      await pace.step(bytes);
+  check: (view: DatabaseView, onRow: OnRow) => Promise<number>,
+): Promise<number> {
+  for (;;) {
+    const view = database.view();
+    try {
+      return await check(view, (bytes) => pace.step(bytes));
+    } catch (cause) {
+      if (cause instanceof MalformedBytesError) {
+        throw new CorruptionError("a row", cause.message, { cause });
+      }
+      if (!(cause instanceof OutrunError)) throw cause;
+    } finally {
+      await view.close();
     }
-    return count;
-  } catch (cause) {
-    if (cause instanceof OutrunError) return "outrun";
-    if (!(cause instanceof MalformedBytesError)) throw cause;
-    throw new CorruptionError("a row", cause.message, { cause });
-  } finally {
-    await view.close();
+    await pace.step(restBytes);
   }
 }
 
-async function* entrySizes(view: DatabaseView): AsyncGenerator<number> {
+async function checkLog(view: DatabaseView, onRow: OnRow): Promise<number> {
   const head = decodeHead(needRow(view, headKey, "the head"));
   view.narrow(entriesFrom(head.start.index));
-  for await (const { bytes } of checkedEntries(view, head)) yield bytes.length;
-}
-
-async function* stateRowSizes(view: DatabaseView): AsyncGenerator<number> {
-  const { generation, applied } = appliedIn(view);
-  view.narrow(allStateRows(generation));
-  for await (const row of checkedStateRows(view, generation, applied)) yield sizeOf(row);
-}
-
-async function* derivedRowSizes(view: DatabaseView): AsyncGenerator<number> {
-  const { generation, applied } = appliedIn(view);
-  view.narrow(allDerived);
-  for await (const row of checkedDerivedRows(view, generation, applied)) yield sizeOf(row);
-}
-
-function appliedIn(view: DatabaseView): { readonly generation: number; readonly applied: Applied } {
-  const generation = readGeneration(view);
-  const row = needRow(view, appliedKey(generation), "the applied index");
-  return { generation, applied: decodeApplied(row) };
-}
-
-function sizeOf([key, framed]: Row): number {
-  return key.length + framed.length;
+  let count = 0;
+  for await (const { bytes } of checkedEntries(view, head)) {
+    count += 1;
+    await onRow(bytes.length);
+  }
+  return count;
 }
 
 /**
@@ -164,15 +144,19 @@ export class Pace {
     this.#begunMs = deps.monotonicMs();
   }
 
-  /** Call after each small step, with the bytes it has read. Pauses when the slice is over. */
-  async step(bytes: number): Promise<void> {
+  /** Call after each small step, with the bytes it read. Returns a pause when a slice is over. */
+  step(bytes: number): Promise<void> | undefined {
     this.#bytes += bytes;
     const workedMs = this.#deps.monotonicMs() - this.#begunMs;
     const forBytesMs = (this.#bytes / this.#deps.bytesPerSecond) * 1000;
     // As few pauses as possible for the bytes' sake, and one for each slice of work.
-    if (workedMs < sliceMs && forBytesMs < 10) return;
+    if (workedMs < sliceMs && forBytesMs < 10) return undefined;
     const { share = usualShare } = this.#deps;
-    await this.#deps.pause(Math.ceil(Math.max(forBytesMs, workedMs / share) - workedMs));
+    return this.#rest(Math.ceil(Math.max(forBytesMs, workedMs / share) - workedMs));
+  }
+
+  async #rest(ms: number): Promise<void> {
+    await this.#deps.pause(ms);
     this.#begunMs = this.#deps.monotonicMs();
     this.#bytes = 0;
   }

@@ -300,6 +300,7 @@ describe("opening a large node's data, whose state rows are read afterwards", ()
       }
       await using store = await openUnwalked(folder.path);
 
+      await assert.rejects(store.walk(unhurried()), isCorrupt);
       await assert.rejects(store.scrub(unhurried()), isCorrupt);
     });
   }

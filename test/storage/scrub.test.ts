@@ -341,6 +341,6 @@ describe("Pace", () => {
       pause: () => Promise.reject(new Error("the node stops")),
     });
 
-    await assert.rejects(pace.step(1), /the node stops/);
+    await assert.rejects(async () => pace.step(1), /the node stops/);
   });
 });

@@ -38,7 +38,7 @@ export interface ScrubSettings {
 export const usualWatch: WatchSettings = {
   everyMs: 1_000,
   graceMs: 10_000,
-  // A start has just read all that a scrub does.
+  // A start has just checked the files, the log and the state.
   scrub: { bytesPerSecond: 8 * 1024 * 1024, firstMs: 3_600_000, everyMs: 3_600_000 },
 };
 
@@ -262,10 +262,10 @@ export class SelfWatch {
   }
 
   /** What it finds need not be found again by the next start: the files may be well made. */
-  async #scrubRows(pace: Pace): Promise<void> {
-    const { store, directory } = this.#deps;
+  async #distrustOnDamage(check: Promise<unknown>): Promise<void> {
+    const { directory } = this.#deps;
     try {
-      await store.scrub(pace);
+      await check;
     } catch (error) {
       if (error instanceof CorruptionError) distrust(directory, `${error.found} (${error.where})`);
       throw error;
@@ -280,13 +280,13 @@ export class SelfWatch {
     const paced = (pace: Pick<PaceDeps, "bytesPerSecond" | "share">): Pace =>
       new Pace({ ...pace, monotonicMs, pause: wait });
     try {
-      if (!store.isWalked) await this.#scrubRows(paced(walkPace));
+      if (!store.isWalked) await this.#distrustOnDamage(store.walk(paced(walkPace)));
       await wait(firstMs);
       while (!signal.aborted) {
         const pace = paced({ bytesPerSecond });
         // Files first: LevelDB may end the process over a damaged table, and says nothing.
         await scrubFiles(join(directory, "db"), pace);
-        await this.#scrubRows(pace);
+        await this.#distrustOnDamage(store.scrub(pace));
         await wait(everyMs);
       }
     } catch (error) {

@@ -113,12 +113,6 @@ const tags = {
 } as const;
 export type RowKind = keyof typeof tags;
 
-/** What is derived, of every generation, and how far each has come with it. */
-export const allDerived: KeyRange = {
-  gte: Uint8Array.of(derivedTag),
-  lt: Uint8Array.of(progressTag + 1),
-};
-
 /** The first key that comes after this one. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);

@@ -2,19 +2,21 @@
 // checksums, chain and digest. Used at startup and by the scrub.
 import { hasSameBytes } from "../../base/bytes.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
-import { type Applied, type Head, decodeGeneration } from "../codecs/meta-rows.ts";
+import { type Applied, type Head, decodeApplied, decodeGeneration } from "../codecs/meta-rows.ts";
 import { CorruptionError } from "../codecs/corruption.ts";
-import type { Database, Row } from "../leveldb/database.ts";
+import type { Database, DatabaseView } from "../leveldb/database.ts";
 import { decodeEntry, isChained, type StoredEntry } from "../codecs/entry-codec.ts";
 import { unframe } from "../codecs/frame.ts";
 import {
   allStateRows,
+  appliedKey,
   entriesFrom,
   entryKey,
   firstGeneration,
   generationKey,
   rowOfStateKey,
   derivedRowsOf,
+  type KeyRange,
 } from "../codecs/keys.ts";
 import { emptyDigest, withRow } from "../codecs/state-digest.ts";
 import { readProgress, derivedFormat } from "./derived-rows.ts";
@@ -47,25 +49,61 @@ export async function* checkedEntries(
   );
 }
 
-/** Every state row as it was written; after the last one, that none is missing or too many. */
-export async function* checkedStateRows(
-  reader: RowReader,
-  generation: number,
-  applied: Applied,
-): AsyncGenerator<Row> {
+/** Called with each row's size. A walk waits for the promise, if there is one. */
+export type OnRow = (bytes: number) => Promise<void> | undefined;
+
+/** Checks every state row, and that none is missing or extra. Returns their number. */
+export async function checkStateRows(view: DatabaseView, onRow?: OnRow): Promise<number> {
+  const { generation, applied } = appliedIn(view);
   let digest = emptyDigest;
-  let rowCount = 0;
-  for await (const row of reader.scan(allStateRows(generation))) {
-    const [key, framed] = row;
+  const rowCount = await checkRows(view, allStateRows(generation), onRow, (key, framed) => {
     digest = withRow(digest, rowOfStateKey(key), unframe(key, framed, "a state row"));
-    rowCount += 1;
-    yield row;
-  }
-  if (rowCount === applied.rowCount && digest === applied.digest) return;
+  });
+  if (rowCount === applied.rowCount && digest === applied.digest) return rowCount;
   throw new CorruptionError(
     "the state",
     `the state rows do not match their digest: found ${rowCount} rows, expected ${applied.rowCount}`,
   );
+}
+
+/**
+ * Checks the derived rows of the live state, and returns their number. They have no digest: a
+ * missing one is restored when they are rebuilt.
+ */
+export async function checkDerivedRows(view: DatabaseView, onRow?: OnRow): Promise<number> {
+  const { generation, applied } = appliedIn(view);
+  const progress = readProgress(view, generation);
+  const isLive =
+    progress?.format === derivedFormat && progress.appliedIndex === applied.position.index;
+  if (!isLive) return 0;
+  const range = derivedRowsOf({ generation, make: progress.make });
+  return checkRows(view, range, onRow, (key, framed) => unframe(key, framed, "a derived row"));
+}
+
+/** By pages, because awaiting each row would cost more than checking it. */
+async function checkRows(
+  view: DatabaseView,
+  range: KeyRange,
+  onRow: OnRow | undefined,
+  check: (key: Uint8Array, framed: Uint8Array) => unknown,
+): Promise<number> {
+  view.narrow(range);
+  let count = 0;
+  for await (const page of view.pages(range)) {
+    count += page.length;
+    for (const [key, framed] of page) {
+      check(key, framed);
+      const pause = onRow?.(key.length + framed.length);
+      if (pause !== undefined) await pause;
+    }
+  }
+  return count;
+}
+
+function appliedIn(view: DatabaseView): { readonly generation: number; readonly applied: Applied } {
+  const generation = readGeneration(view);
+  const row = needRow(view, appliedKey(generation), "the applied index");
+  return { generation, applied: decodeApplied(row) };
 }
 
 /** Before a snapshot was ever received there is no row that says which generation is live. */
@@ -83,22 +121,4 @@ export function needRow(reader: RowReader, key: Uint8Array, what: string): Uint8
 export function readRow(reader: RowReader, key: Uint8Array, what: string): Uint8Array | undefined {
   const framed = reader.get(key);
   return framed === undefined ? undefined : unframe(key, framed, what);
-}
-
-/**
- * Nothing adds up to anything here: what is missing is found when the rows are made anew. Rows that
- * are not those of this very state are nobody's, and are not looked at. Throws `CorruptionError`.
- */
-export async function* checkedDerivedRows(
-  reader: RowReader,
-  generation: number,
-  { position }: Applied,
-): AsyncGenerator<Row> {
-  const progress = readProgress(reader, generation);
-  if (progress?.format !== derivedFormat || progress.appliedIndex !== position.index) return;
-  for await (const row of reader.scan(derivedRowsOf({ generation, make: progress.make }))) {
-    const [key, framed] = row;
-    unframe(key, framed, "a derived row");
-    yield row;
-  }
 }

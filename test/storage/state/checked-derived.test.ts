@@ -50,7 +50,7 @@ async function scrub(folder: TemporaryFolder): Promise<unknown> {
   }
 }
 
-describe("checkedDerivedRows", () => {
+describe("checkDerivedRows", () => {
   for (const [what, changesOf, says] of [
     [
       "a derived row that is not as it was written",
