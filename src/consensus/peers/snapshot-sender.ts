@@ -30,7 +30,7 @@ export type SnapshotOutcome =
   | { readonly kind: "failed" };
 
 /** Chunks that may be on their way without an answer. */
-const windowChunks = 16;
+const windowChunks = 4;
 /** Without progress for this long the stream is taken for dead. There is no limit on the whole. */
 const stalledMs = 10_000;
 const retryMs = 500;

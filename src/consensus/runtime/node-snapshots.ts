@@ -20,6 +20,9 @@ export interface NodeSnapshotsDeps {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** A busy leader sends one chunk for each turn of its event loop, and a follower syncs each. */
+const chunkBytes = 1_000_000;
+
 export class NodeSnapshots {
   readonly sender: SnapshotSender;
   readonly #deps: NodeSnapshotsDeps;
@@ -30,7 +33,7 @@ export class NodeSnapshots {
     const { store, linkTo, clock, entropy, onPeerRefused } = deps;
     this.#deps = deps;
     this.sender = new SnapshotSender({
-      openSource: () => store.openSnapshot(entropy.uuid()),
+      openSource: () => store.openSnapshot(entropy.uuid(), chunkBytes),
       offer: (to, term, source) => {
         const link = linkTo(to);
         if (link === undefined) throw new Error("the follower is no longer a member");

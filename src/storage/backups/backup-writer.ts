@@ -9,7 +9,7 @@ import {
   encodeRecord,
 } from "./backup-format.ts";
 import type { NodeIdentity } from "../recovery.ts";
-import { type SnapshotMeta, unpackRows, RowCounts } from "../snapshots/snapshot-rows.ts";
+import { type SnapshotMeta, RowCounts } from "../snapshots/snapshot-rows.ts";
 
 /** A state in packed rows: a `SnapshotSource`. */
 export interface RowSource {
@@ -49,7 +49,7 @@ export class BackupWriter {
     yield this.#count(encodeRecord({ kind: "header", number: 0, payload }));
     let chunkCount = 0;
     for await (const chunk of this.#source.chunks()) {
-      for (const row of unpackRows(chunk)) this.#tally.add(row);
+      this.#tally.addPacked(chunk);
       chunkCount += 1;
       yield this.#count(encodeRecord({ kind: "chunk", number: chunkCount, payload: chunk }));
     }

@@ -64,7 +64,7 @@ export type Change =
   | { readonly type: "del"; readonly key: Uint8Array };
 
 /** How much of LevelDB's is read in one trip to another thread. */
-const atOnceRows = 1_000;
+const atOnceRows = 2_500;
 const atOnceBytes = 1024 * 1024;
 const nothing = new Uint8Array();
 

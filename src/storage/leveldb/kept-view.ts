@@ -70,15 +70,27 @@ export class KeptView implements DatabaseView {
     for await (const page of this.pages(range)) yield* page;
   }
 
+  /** LevelDB's thread reads the next page while the caller works on this one. */
   async *pages({ gte, lt }: KeyRange): AsyncGenerator<readonly Row[]> {
-    for (let from = gte; ;) {
-      const rows = await this.#live.next({ gte: from, lt });
-      this.#requireWhole();
-      const last = rows.at(-1);
-      const upTo = last === undefined ? lt : keyAfter(last[0]);
-      yield this.#asItWas(rows, { gte: from, lt: upTo });
-      if (last === undefined) return;
-      from = upTo;
+    let reading = this.#live.next({ gte, lt });
+    let settled: Promise<unknown> | undefined;
+    try {
+      for (let from = gte; ;) {
+        const rows = await reading;
+        this.#requireWhole();
+        const last = rows.at(-1);
+        const upTo = last === undefined ? lt : keyAfter(last[0]);
+        if (last !== undefined) {
+          reading = this.#live.next({ gte: upTo, lt });
+          settled = Promise.allSettled([reading]);
+        }
+        // Rows that changed since they were read are among the saved ones too.
+        yield this.#asItWas(rows, { gte: from, lt: upTo });
+        if (last === undefined) return;
+        from = upTo;
+      }
+    } finally {
+      await settled;
     }
   }
 

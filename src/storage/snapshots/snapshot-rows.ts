@@ -4,9 +4,9 @@ import { crc32 } from "node:zlib";
 import type { Configuration } from "../../raft/configuration.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
 import { type StateDigest, emptyDigest, withRow } from "../codecs/state-digest.ts";
-import { setU32 } from "../../base/bytes.ts";
+import { setU32, u32At } from "../../base/bytes.ts";
 import { MalformedBytesError } from "../codecs/internal-codec.ts";
-import { rowKindOf } from "../codecs/keys.ts";
+import { rowKindOf, type KeyText } from "../codecs/keys.ts";
 
 export interface SnapshotMeta {
   /** Names this snapshot of this sender: a broken transfer goes on only with the same one. */
@@ -75,7 +75,18 @@ export class RowCounts {
   secretCount = 0;
   valueCount = 0;
 
-  add({ key }: SnapshotRow): void {
+  /** Counts the rows of a chunk that this process packed, without unpacking or checking them. */
+  addPacked(chunk: Uint8Array): void {
+    for (let at = checksumBytes; at < chunk.length;) {
+      const keyAt = at + lengthBytes;
+      const keyEnd = keyAt + u32At(chunk, at);
+      this.count(String.fromCharCode(chunk[keyAt] ?? 0));
+      at = keyEnd + lengthBytes + u32At(chunk, keyEnd);
+    }
+  }
+
+  /** The first byte of the key is enough. */
+  protected count(key: KeyText | Uint8Array): void {
     this.rowCount += 1;
     const kind = rowKindOf(key);
     if (kind === "secret") this.secretCount += 1;
@@ -86,8 +97,8 @@ export class RowCounts {
 export class StateTally extends RowCounts {
   digest: StateDigest = emptyDigest;
 
-  override add(row: SnapshotRow): void {
-    super.add(row);
+  add(row: SnapshotRow): void {
+    this.count(row.key);
     this.digest = withRow(this.digest, row.key, row.payload);
   }
 }

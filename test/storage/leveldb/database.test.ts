@@ -166,6 +166,23 @@ describe("a view that is kept", () => {
     );
   });
 
+  it("reads the next page ahead, and survives its failure if nobody asks for it", async () => {
+    let reads = 0;
+    const live: LiveRows = {
+      get: () => undefined,
+      next: () =>
+        ++reads === 1
+          ? Promise.resolve([[utf8("a"), utf8("1")]])
+          : Promise.reject(new Error("closed")),
+    };
+    const pages = new KeptView(live, { onClosed: () => undefined }).pages(everything);
+
+    await pages.next();
+
+    assert.equal(reads, 2);
+    assert.equal((await pages.return(undefined)).done, true);
+  });
+
   it("is lost, and says so, once more was written than it may keep", async () => {
     const rows = new Map([["a", "1"]]);
     const view = new KeptView(liveRows(rows), { bytesMost: 1_000, onClosed: () => undefined });
