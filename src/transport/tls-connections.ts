@@ -36,6 +36,12 @@ export const defaultConnectionLimits: ConnectionLimits = {
   ageMs: 30 * 60_000,
 };
 
+/**
+ * Connections that the kernel queues until they are accepted. Beyond it, a client retries after 1,
+ * 3, 7 and 15 seconds. Linux caps it at `net.core.somaxconn`.
+ */
+export const listenBacklog = 4_096;
+
 /** TLS 1.3, and where it is allowed 1.2 with forward secrecy. */
 export function tlsOptions(
   { cert, key, oldest = "TLSv1.3" }: ServerIdentity,

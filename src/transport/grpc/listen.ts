@@ -4,6 +4,7 @@ import type { AddressInfo, Server, Socket } from "node:net";
 import {
   defaultConnectionLimits,
   limitConnections,
+  listenBacklog,
   tlsOptions,
   type ConnectionLimits,
   type ServerIdentity,
@@ -140,7 +141,7 @@ export async function listenTls(
 
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
-    server.listen(hostAndPort(address), () => {
+    server.listen({ ...hostAndPort(address), backlog: listenBacklog }, () => {
       server.off("error", reject);
       resolve();
     });

@@ -7,6 +7,7 @@ import type { LimitName } from "../../observability/limit-names.ts";
 import {
   defaultConnectionLimits,
   limitConnections,
+  listenBacklog,
   tlsOptions,
   type ConnectionLimits,
   type ServerIdentity,
@@ -87,7 +88,7 @@ export async function listenHttps(settings: HttpsSettings): Promise<HttpsListene
 
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
-    server.listen({ host: settings.host, port: settings.port }, resolve);
+    server.listen({ host: settings.host, port: settings.port, backlog: listenBacklog }, resolve);
   });
   const { port } = server.address() as AddressInfo;
   let closed: Promise<void> | undefined;

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
 import { describe, it } from "mocha";
@@ -52,6 +54,23 @@ describe("listenHttps", () => {
       message: "There are too many header fields.",
     };
     assert.deepEqual(answer.json, answer.http === 431 ? undefined : tooMany);
+  });
+
+  it("queues 800 clients that connect while its event loop is busy", async function () {
+    const isLinux = process.platform === "linux";
+    if (!isLinux || Number(readFileSync("/proc/sys/net/core/somaxconn", "utf8")) < 800) this.skip();
+    this.timeout(60_000);
+    await using endpoint = await openEndpoint();
+    const clients = `
+      let left = 800;
+      for (let at = 0; at < 800; at += 1) {
+        net.connect(${endpoint.port}, "127.0.0.1", () => --left === 0 && process.exit());
+      }`;
+
+    // Synchronous, so that this process accepts nothing meanwhile.
+    const { status } = spawnSync(process.execPath, ["-e", clients], { timeout: 20_000 });
+
+    assert.equal(status, 0);
   });
 
   it("answers 404 where nothing is", async () => {
