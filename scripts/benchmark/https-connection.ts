@@ -32,7 +32,8 @@ export class HttpsPool {
 
   constructor(endpoint: string, timeoutMs: number, ca: string) {
     const { host, hostname, port } = new URL(endpoint);
-    const secureContext = createSecureContext({ ca });
+    // OpenSSL's default, fixed because a host's configuration may prefer a much slower curve.
+    const secureContext = createSecureContext({ ca, ecdhCurve: "X25519" });
     this.host = host;
     this.#options = { host: hostname, port: Number(port), secureContext, timeoutMs };
   }
