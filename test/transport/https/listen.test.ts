@@ -73,6 +73,19 @@ describe("listenHttps", () => {
     assert.equal(status, 0);
   });
 
+  it("resumes a client's TLS session", async () => {
+    await using endpoint = await openEndpoint();
+    const first = await connectTls(endpoint);
+    const [session] = (await once(first.resume(), "session")) as [Buffer];
+    first.destroy();
+
+    const second = await connectTls(endpoint, { session });
+    const isResumed = second.isSessionReused();
+    second.destroy();
+
+    assert.equal(isResumed, true);
+  });
+
   it("answers 404 where nothing is", async () => {
     await using endpoint = await openEndpoint();
 
