@@ -328,8 +328,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "digest not checked at the start",
     file: "src/storage/state/checked-rows.ts",
-    find: "if (rowCount === applied.rowCount && digest === applied.digest) return;",
-    replace: "if (rowCount >= 0 || digest === applied.digest) return;",
+    find: "if (rowCount === applied.rowCount && digest === applied.digest) return rowCount;",
+    replace: "if (rowCount >= 0 || digest === applied.digest) return rowCount;",
   },
   {
     name: "lost tail not noticed",
