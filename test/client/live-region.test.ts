@@ -1,5 +1,6 @@
 // The client and its cache against a region of three processes that change, lead and stop.
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
@@ -34,22 +35,27 @@ describe("a client of a real region", function () {
     using busy = clientWith({ reads: "spread", onAnswer: (answer) => void answers.push(answer) });
     const { leader } = await busy.listMembers();
     await busy.createSecret({ name: "routed", secretString: "one" });
-
-    // One write may reach the leader by chance, before the client knows which node that is.
-    await until("writes go to the leader", async () => {
-      await busy.putSecretValue({ secretId: "routed", secretString: "two" });
-      return answers.slice(-4).every(({ endpoint }) => endpoint === region.node(leader ?? "").grpc);
-    });
-    answers.length = 0;
-    for (let count = 0; count < 6; count += 1) {
-      await busy.getSecretValue({ secretId: "routed" });
-      await busy.putSecretValue({ secretId: "routed", secretString: `${count}` });
-    }
-
+    const leaderEndpoint = region.node(leader ?? "").grpc;
     const endpointsOf = (method: string): ReadonlySet<string> =>
       new Set(answers.filter((answer) => answer.method === method).map((one) => one.endpoint));
+    async function readAndWrite(times: number): Promise<void> {
+      answers.length = 0;
+      for (let count = 0; count < times; count += 1) {
+        await busy.getSecretValue({ secretId: "routed" });
+        await busy.putSecretValue({ secretId: "routed", secretString: `${count}` });
+      }
+    }
+
+    // Until the client knows the leader, a write goes where the last read went, which may be the
+    // leader. Two writes in a row cannot both get there by chance.
+    await until("writes go to the leader", async () => {
+      await readAndWrite(2);
+      return isDeepStrictEqual(endpointsOf("PutSecretValue"), new Set([leaderEndpoint]));
+    });
+    await readAndWrite(6);
+
     assert.equal(endpointsOf("GetSecretValue").size, 3);
-    assert.deepEqual(endpointsOf("PutSecretValue"), new Set([region.node(leader ?? "").grpc]));
+    assert.deepEqual(endpointsOf("PutSecretValue"), new Set([leaderEndpoint]));
   });
 
   it("has the new value in the cache at once when somebody changes a secret", async () => {
