@@ -1,7 +1,7 @@
 // cluster.json: which process is which node, where it listens, what it is at the moment. The
 // supervisor writes it; tests, scripts and people with `kill -9` read it.
 import { readFileSync } from "node:fs";
-import { z } from "zod";
+import * as z from "zod";
 import type { FleetShape } from "./shape.ts";
 import { writeWholeFile } from "../../src/base/whole-file.ts";
 

@@ -1,6 +1,6 @@
 // The end of a node's log, for a person who wants to know why it is down.
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { z } from "zod";
+import * as z from "zod";
 
 const tailBytes = 16_384;
 const widest = 200;

@@ -1,6 +1,6 @@
 // Asks a node how it is, on its own https port, trusting only its region's authority.
 import { Agent, request } from "node:https";
-import { z } from "zod";
+import * as z from "zod";
 
 const healthSchema = z.object({
   nodeId: z.string(),

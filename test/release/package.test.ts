@@ -74,6 +74,14 @@ describe("the package, installed from its tarball", function () {
     }
   });
 
+  // `import { z }` defeats tree shaking, and every start of a node would parse all the locales.
+  it("bundles only the parts of zod that it uses", () => {
+    const chunks = join(installed.folder, "dist/bundled/chunks");
+    const code = readdirSync(chunks).map((name) => readFileSync(join(chunks, name), "utf8"));
+    const locales = new Set(code.join("").match(/(?<=zod\/v4\/locales\/)[\w-]+/g));
+    assert.deepEqual([...locales], ["en"]);
+  });
+
   it("has libsodium for this platform", async () => {
     const sodium = JSON.stringify(join(installed.folder, "dist/bundled/sodium-native"));
     assert.equal(await node("-p", `require(${sodium}).crypto_secretbox_KEYBYTES`), "32");

@@ -6,7 +6,7 @@
 // The cluster secret is never sent. A request carries a MAC, and the response to `hello` carries a
 // MAC over the caller's nonce and the state, so it needs no verified connection and cannot be
 // replayed. The state names its member's address, so one member cannot pass for another.
-import { z } from "zod";
+import * as z from "zod";
 import { textOf, utf8 } from "../../base/bytes.ts";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { systemEntropy } from "../../base/entropy.ts";

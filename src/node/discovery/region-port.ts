@@ -1,6 +1,6 @@
 // Calls to a node's region port by a caller that has no certificate yet.
 import { request, type RequestOptions } from "node:https";
-import { z } from "zod";
+import * as z from "zod";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import { peerServerName } from "../../consensus/peers/peer-identity.ts";
 import type { Refusal } from "../../contract/errors/errors.ts";
