@@ -3,8 +3,10 @@
 //   dist/bundled/   the programs; one large file loads much faster than hundreds of small ones
 //   dist/client/    holdfast/client for CommonJS and ESM, with its types
 //
-// A package in `dependencies` is installed by npm and stays external. Any other package that the
-// source imports is bundled, and its licence goes into dist/THIRD-PARTY-NOTICES.txt.
+// It also builds dist/supervisor.js, the local cluster's supervisor, which is not shipped.
+//
+// The client imports the packages in `dependencies`, which npm installs. The programs bundle all
+// but `level` and `tweetnacl`. Licences of bundled packages go into dist/THIRD-PARTY-NOTICES.txt.
 import {
   cpSync,
   existsSync,
@@ -30,33 +32,46 @@ const common = {
   logLevel: "error",
 };
 
+/** @satisfies {import("esbuild").BuildOptions} */
+const forPrograms = {
+  ...common,
+  // Loading the gRPC packages file by file would be a quarter of a node's start.
+  external: ["level", "tweetnacl", "#bundled/*"],
+  format: "esm",
+  sourcemap: true,
+  sourcesContent: false,
+  // Bundled CommonJS packages call `require` for Node's own modules.
+  banner: {
+    js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
+  },
+  plugins: [withNamedExports(), withoutAzure(), withOwnProtoFiles()],
+};
+
 /** sodium-native has 25 MB of binaries for 15 platforms. Others use the portable code. */
 const sodiumPlatforms = /^(linux-(x64|arm64)(-musl)?|darwin-arm64)$/;
 
 rmSync("dist/bundled", { recursive: true, force: true });
 const results = await Promise.all([bundlePrograms(), bundleClient(), bundleSodium()]);
+await bundleSupervisor();
 const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
 const inConsole = JSON.parse(readFileSync("dist/console-packages.json", "utf8"));
 writeFileSync("dist/THIRD-PARTY-NOTICES.txt", thirdPartyNotices([...inputs, ...inConsole]));
 
 function bundlePrograms() {
   return build({
-    ...common,
+    ...forPrograms,
     entryPoints: findPrograms().map((program) => `dist/src/${program}.js`),
     outbase: "dist/src",
     outdir: "dist/bundled",
     chunkNames: "chunks/[name]-[hash]",
-    format: "esm",
     // Programs share code, and what `import()` names, such as a database driver, loads on demand.
     splitting: true,
-    sourcemap: true,
-    sourcesContent: false,
-    // Bundled CommonJS packages call `require` for Node's own modules.
-    banner: {
-      js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
-    },
-    plugins: [withNamedExports(), withoutAzure(), withOwnProtoFiles()],
   });
+}
+
+function bundleSupervisor() {
+  const entryPoints = ["dist/cluster/local/supervisor-main.js"];
+  return build({ ...forPrograms, entryPoints, outfile: "dist/supervisor.js" });
 }
 
 /** Every module that the source names as `#bundled/…` or `compiledProgram("…")`. */
@@ -120,7 +135,7 @@ function withoutAzure() {
 }
 
 /**
- * The gRPC health and reflection services read their .proto files relative to `__dirname`.
+ * grpc-js and its health and reflection services read their .proto files relative to `__dirname`.
  *
  * @returns {import("esbuild").Plugin}
  */
@@ -131,12 +146,16 @@ function withOwnProtoFiles() {
   return {
     name: "own-proto-files",
     setup(bundler) {
-      for (const folder of ["grpc-health-check/proto", "@grpc/reflection/build/proto/grpc"]) {
+      for (const folder of [
+        "@grpc/grpc-js/proto",
+        "grpc-health-check/proto",
+        "@grpc/reflection/build/proto/grpc",
+      ]) {
         const from = join("node_modules", folder);
         cpSync(from, assetOf(from), { recursive: true });
       }
       bundler.onLoad(
-        { filter: /(grpc-health-check|@grpc.reflection).build.+\.js$/ },
+        { filter: /(grpc-health-check|@grpc.(grpc-js|reflection)).build.+\.js$/ },
         ({ path }) => ({
           contents: readFileSync(path, "utf8").replaceAll(
             "__dirname",

@@ -322,7 +322,7 @@ async function launchSupervisor(orders: SupervisorOrders): Promise<ChildProcess>
   const log = openSync(placesOf(orders.home).supervisorLog, "a", 0o600);
   // A session of its own: Ctrl-C is for us, and we ask it to stop in order.
   const supervisor = fork(
-    join(import.meta.dirname, "supervisor-main.js"),
+    join(import.meta.dirname, "../../supervisor.js"),
     [JSON.stringify(orders)],
     { stdio: ["ignore", log, log, "ipc"], detached: true, execArgv: [] },
   );

@@ -68,7 +68,16 @@ describe("the package, installed from its tarball", function () {
 
   it("has the licences of the code that it bundles", () => {
     const notices = readFileSync(join(installed.folder, "dist/THIRD-PARTY-NOTICES.txt"), "utf8");
-    for (const name of ["pg", "mysql2", "mongodb", "redis", "tedious", "oracledb", "zod"]) {
+    for (const name of [
+      "pg",
+      "mysql2",
+      "mongodb",
+      "redis",
+      "tedious",
+      "oracledb",
+      "zod",
+      "@grpc/grpc-js",
+    ]) {
       const notice = notices.split(/^={100}\n/m).find((each) => each.startsWith(`${name} `));
       assert.match(notice ?? `no notice for ${name}`, /Copyright|Apache License/);
     }

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { after, before, describe, it } from "mocha";
+import { platformProgram } from "../support/kube-apiserver.ts";
 import {
   awsCli,
   awsSdk,
@@ -64,6 +66,21 @@ describe("clients with nothing but the env file of the fleet", function () {
       await client.delete(own);
     });
   }
+
+  // Reflection reads .proto files at run time, which a bundle has to find.
+  it("grpcurl calls a bundled node by reflection alone", function () {
+    const grpcurl = platformProgram(this, "grpcurl");
+    const { HOLDFAST_CA_FILE: ca = "", HOLDFAST_TOKEN: token } = region.environment;
+    const call = (method: string, request: object): string =>
+      execFileSync(grpcurl, [
+        ...["-cacert", ca, "-H", `authorization: Bearer ${token}`, "-d", JSON.stringify(request)],
+        ...[region.nodes()[0]?.grpc ?? "", method],
+      ]).toString();
+
+    assert.match(call("grpc.health.v1.Health/Check", {}), /"SERVING"/);
+    const password = call("holdfast.v1.SecretsManager/GetRandomPassword", { password_length: 7 });
+    assert.equal((JSON.parse(password) as { randomPassword: string }).randomPassword.length, 7);
+  });
 
   it("the AWS CLI takes the endpoint from --endpoint-url too", async function () {
     const client = clients.get(byUrl);
