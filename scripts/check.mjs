@@ -1,8 +1,8 @@
 // The test commands. Mocha schedules the test files; this file orders the stages and adds up
 // their counts.
-import { spawn, spawnSync } from "node:child_process";
+import { execFile, spawn, spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, watch } from "node:fs";
-import { availableParallelism } from "node:os";
+import { availableParallelism, constants, setPriority } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
 
 const mocha = "node_modules/mocha/bin/mocha.js";
@@ -23,7 +23,7 @@ const isIn = (prefixes) => (file) => rankIn(prefixes, file) >= 0;
 const inParallel = (jobs) => ["--parallel", "--jobs", String(jobs)];
 
 /** `npm test`: everything. With arguments for mocha, only the tests that they select. */
-export function testAll(args) {
+export async function testAll(args) {
   installPrograms();
   if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   const withCoverage = args.join() === "--coverage";
@@ -31,20 +31,17 @@ export function testAll(args) {
     const files = args.some((arg) => arg.endsWith(".js")) ? [] : allFiles();
     return conclude([runMocha("tests", [...args, ...files])]);
   }
-  const results = Object.entries(staticChecks).map(([name, program]) =>
-    stage(name, () => (runNode(program) === 0 ? { passes: 1 } : { failures: 1 })),
-  );
+  const checks = Object.entries(staticChecks).map(([name, program]) => startCheck(name, program));
   if (withCoverage) {
     rmSync("coverage", { recursive: true, force: true });
     process.env.NODE_V8_COVERAGE = `${process.cwd()}/coverage/tmp`;
   }
+  const exclusive = runMocha("exclusive tests", allFiles().filter(isIn(suites.exclusive)));
+  const results = [...(await Promise.all(checks)), exclusive];
   // One job more than cores, because many tests wait for a process, a disk or a timeout.
   const parallel = inParallel(availableParallelism() + 1);
   const shared = allFiles().filter((file) => !isIn(suites.exclusive)(file));
-  results.push(
-    runMocha("tests", [...parallel, ...shared]),
-    runMocha("exclusive tests", allFiles().filter(isIn(suites.exclusive))),
-  );
+  results.push(runMocha("tests", [...parallel, ...shared]));
   if (withCoverage) runNode(["node_modules/c8/bin/c8.js", "report"]);
   return conclude(results);
 }
@@ -54,7 +51,7 @@ export function testFast(args) {
   if (setUp() !== 0) return 1;
   const files = allFiles().filter((file) => isIn(suites.fast)(file) && !isIn(suites.notFast)(file));
   const options = [...inParallel(availableParallelism()), "--reporter", "dot"];
-  return runNode([mocha, ...options, ...files, ...args]);
+  return runNode([mocha, "--enable-source-maps", ...options, ...files, ...args]);
 }
 
 /** `npm run test:file PATH… [-- --watch] [mocha's flags]`, by source path. No type check. */
@@ -67,7 +64,7 @@ export function testFiles(args) {
     .filter((arg) => arg !== "--watch")
     .map((arg) => arg.replace(/^(?:.*\/)?(test\/.+)\.ts$/, "dist/$1.js"));
   if (args.includes("--watch")) return watchFiles(mochaArgs);
-  return buildFor(mochaArgs) || runNode([mocha, ...mochaArgs]);
+  return buildFor(mochaArgs) || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
 }
 
 /** Each compiled test file once. The longest come first, so that no core idles at the end. */
@@ -117,27 +114,33 @@ function installPrograms() {
   spawnSync("bash", ["scripts/install-programs.sh"], { stdio: "inherit" });
 }
 
+/** At the lowest priority: it uses the time in which the exclusive tests wait. */
+function startCheck(name, program) {
+  return new Promise((resolve) => {
+    const options = { maxBuffer: 1 << 26 };
+    const { pid } = execFile(process.execPath, program, options, (error, stdout, stderr) => {
+      console.log(`${stdout}${stderr}${error === null ? "✓" : "✗"} ${name}`);
+      const failed = [`${stdout}${stderr}`.slice(0, 3000)];
+      resolve(error === null ? { name, passes: 1 } : { name, failures: 1, failed });
+    });
+    setPriority(pid, constants.priority.PRIORITY_LOW);
+  });
+}
+
 function runMocha(name, args) {
   const file = `.setup/counts-${process.pid}.json`;
   const reporter = ["--reporter", "./scripts/counting-reporter.mjs", "-O", `counts=${file}`];
   // CI runs every test that may be skipped on a developer's machine.
   const strict = process.env.CI === "true" ? ["--forbid-pending"] : [];
-  return stage(name, () => {
-    const status = runNode([mocha, ...reporter, ...strict, ...args]);
-    const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
-    rmSync(file, { force: true });
-    // A run that crashed, or ran no test, has failed.
-    const isSound = status === 0 && counts.passes > 0;
-    return { ...counts, failures: isSound ? 0 : counts.failures || 1 };
-  });
-}
-
-function stage(name, run) {
   const begun = performance.now();
-  const result = { name, ...run() };
+  const status = runNode([mocha, ...reporter, ...strict, ...args]);
+  const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
+  rmSync(file, { force: true });
+  // A run that crashed, or ran no test, has failed.
+  const isSound = status === 0 && counts.passes > 0;
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);
-  console.log(`${result.failures > 0 ? "✗" : "✓"} ${name}, ${seconds} s`);
-  return result;
+  console.log(`${isSound ? "✓" : "✗"} ${name}, ${seconds} s`);
+  return { name, ...counts, failures: isSound ? 0 : counts.failures || 1 };
 }
 
 /** Repeats what failed, because often only the end of a long log is kept. Returns the exit code. */

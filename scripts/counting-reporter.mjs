@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout } from "node:timers";
 import Mocha from "mocha";
+import { withSourcePositions } from "./source-positions.mjs";
 
 const patienceMs = 30_000;
 
@@ -16,6 +17,7 @@ export default class CountingReporter extends Mocha.reporters.Spec {
     super(runner, options);
     const failed = [];
     runner.on("fail", (test, error) => {
+      if (typeof error.stack === "string") error.stack = withSourcePositions(error.stack);
       failed.push(
         `${test.fullTitle().trim()}\n${String(error.stack ?? error.message).slice(0, 1500)}`,
       );
