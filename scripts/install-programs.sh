@@ -28,7 +28,7 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/bin/zsh ] || missing+=(zsh)
 [ -x /usr/bin/fish ] || missing+=(fish)
 # The browser that drives the console, and the builder of the container image.
-[ -x /usr/bin/chromium ] || missing+=(chromium fonts-liberation)
+[ -x /usr/bin/chromium-headless-shell ] || missing+=(chromium-headless-shell fonts-liberation)
 [ -x /usr/bin/buildah ] || missing+=(buildah)
 [ -x /usr/bin/tini ] || missing+=(tini)
 if [ "${#missing[@]}" -gt 0 ]; then

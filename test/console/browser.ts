@@ -258,16 +258,18 @@ export class Harness {
   }
 }
 
+/** The headless shell comes first: without the browser's own UI, it needs far less CPU time. */
 export function chromiumPlaces(): readonly string[] {
   const chosen = process.env["HOLDFAST_CHROMIUM"];
-  const onPath = (process.env["PATH"] ?? "")
-    .split(delimiter)
-    .flatMap((folder) => ["chromium", "chromium-browser"].map((name) => join(folder, name)));
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  const onPath = ["chromium-headless-shell", "chromium", "chromium-browser"].flatMap((name) =>
+    folders.map((folder) => join(folder, name)),
+  );
   return chosen === undefined ? onPath : [chosen];
 }
 
 function findChromium(test: Context): string {
-  const install = "apt-get install chromium, or set HOLDFAST_CHROMIUM to its path";
+  const install = "apt-get install chromium-headless-shell, or set HOLDFAST_CHROMIUM to its path";
   return requireProgram(test, { places: chromiumPlaces(), install });
 }
 
