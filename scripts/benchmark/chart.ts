@@ -21,19 +21,19 @@ export function chartOf({ runs, conditions }: BenchmarkResult): string {
   for (const { name, rates } of bars) {
     parts.push(text(left - 10, y + 11, name, `text-anchor="end"`));
     for (const [subject, rate] of rates) {
-      const length = Math.max(1, (rate / longest) * (width - left - 90));
+      const length = Math.max(1, (rate / longest) * (width - left - 160));
       // What stands after a comma tells two of a kind apart.
       const colour = colours[subject.split(",")[0] ?? ""] ?? "#000000";
       parts.push(
         `<rect x="${left}" y="${y}" width="${length.toFixed(1)}" height="${barHeight}" fill="${colour}"/>`,
-        text(left + length + 6, y + 11, Math.round(rate).toLocaleString("en")),
+        text(left + length + 6, y + 11, `${Math.round(rate).toLocaleString("en")} ${subject}`),
       );
       y += barHeight + 2;
     }
     y += gap;
   }
   const names = new Set(bars.flatMap(({ rates }) => rates.map(([name]) => name.split(",")[0])));
-  const title = `Calls a second: ${[...names].join(", ")} (commit ${conditions.commit})`;
+  const title = `Requests a second: ${[...names].join(", ")} (commit ${conditions.commit})`;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${y}" font-family="sans-serif" font-size="12">`,
     `<rect width="100%" height="100%" fill="#ffffff"/>`,
