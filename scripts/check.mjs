@@ -32,12 +32,13 @@ export async function testAll(args) {
     return conclude([runMocha("tests", [...args, ...files])]);
   }
   const checks = Object.entries(staticChecks).map(([name, program]) => startCheck(name, program));
+  const exclusive = runMocha("exclusive tests", allFiles().filter(isIn(suites.exclusive)));
+  const results = [...(await Promise.all(checks)), exclusive];
+  // Not before: the read-path test resets V8's counters, which makes all code look covered.
   if (withCoverage) {
     rmSync("coverage", { recursive: true, force: true });
     process.env.NODE_V8_COVERAGE = `${process.cwd()}/coverage/tmp`;
   }
-  const exclusive = runMocha("exclusive tests", allFiles().filter(isIn(suites.exclusive)));
-  const results = [...(await Promise.all(checks)), exclusive];
   // One job more than cores, because many tests wait for a process, a disk or a timeout.
   const parallel = inParallel(availableParallelism() + 1);
   const shared = allFiles().filter((file) => !isIn(suites.exclusive)(file));
