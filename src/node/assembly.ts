@@ -15,7 +15,7 @@ import { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { MemberQueries, serveDecision } from "../services/reports/member-queries.ts";
 import { startUpkeep, type NodeUpkeep } from "../services/upkeep/node-upkeep.ts";
 import { answerSealProposal, isSealProposal } from "../services/unsealing/seal-change.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import { openNodeAudit, type NodeAudit } from "./node-audit.ts";
 import { backupFigures, ScheduledBackups } from "./backups/scheduled-backups.ts";
 import { loadAdministrator, loadFirstStart, type Configuration } from "./config/config.ts";
@@ -61,7 +61,7 @@ export interface Components {
   readonly node: RaftNode;
   readonly keys: KeyringService;
   readonly closeKeys: () => Promise<void>;
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly dispatcher: Dispatcher;
   readonly consoleCredentials: ConsoleCredentials;
   readonly queries: MemberQueries;
@@ -78,7 +78,7 @@ export interface Components {
 const backgroundGraceMs = 1_500;
 
 export interface RunningNode {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly managedCertificates: Pick<ManagedCertificates, "isCurrent">;
   /** Looks for new certificates at once, and not only every few seconds. */
   lookForCertificates(): void;
@@ -255,7 +255,7 @@ function answerForwarded(
 
 interface RotationSectionDeps {
   readonly configuration: Pick<Configuration, "nodeId">;
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly log: Log;
   readonly onFatal: (error: unknown) => void;
 }

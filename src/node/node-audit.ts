@@ -16,7 +16,7 @@ import { maxFileBytes, readTextFile } from "../base/text-file.ts";
 import { certificatesIn } from "../crypto/certificate-text.ts";
 import type { StateView } from "../machine/state-view.ts";
 import type { Log } from "../observability/log.ts";
-import type { NodeTrail, KeyringHolder } from "../services/parts.ts";
+import type { NodeTrail, KeyringHolder } from "../services/deps.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
 import { AuditGate } from "../api/audit-gate.ts";

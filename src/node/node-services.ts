@@ -7,7 +7,7 @@ import { functionAt } from "../rotation/function-at.ts";
 import { AccessNotes, CallCounts, noteLimits } from "../services/access-notes.ts";
 import { accessOn } from "../services/authorization/authorization.ts";
 import { nodeHandlers } from "../services/upkeep/node-handlers.ts";
-import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
+import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
 import { serviceHandlers } from "../services/dispatch/handlers.ts";
 import type { Handlers } from "../services/operation-call.ts";
 import { webhookHandlers } from "../webhooks/handlers.ts";
@@ -20,10 +20,10 @@ export interface ServedNode {
   readonly clock: Clock;
   readonly node: RaftNode;
   readonly keys: KeyringHolder;
-  readonly trail: ServiceParts["trail"];
+  readonly trail: ServiceDeps["trail"];
 }
 
-export function servicesOn({ configuration, clock, node, keys, trail }: ServedNode): ServiceParts {
+export function servicesOn({ configuration, clock, node, keys, trail }: ServedNode): ServiceDeps {
   const { region, account, nodeId, limits } = configuration;
   return {
     group: node,
@@ -42,9 +42,7 @@ export function servicesOn({ configuration, clock, node, keys, trail }: ServedNo
   };
 }
 
-export function handlersOf({
-  functionRules: rules,
-}: Pick<ServiceParts, "functionRules">): Handlers {
+export function handlersOf({ functionRules: rules }: Pick<ServiceDeps, "functionRules">): Handlers {
   return {
     ...serviceHandlers,
     ...checkHandlers((place) => functionAt(place, rules)),

@@ -8,7 +8,7 @@ import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
 import type { RotationCounts } from "../services/rotation/rotation-counts.ts";
 import { shownMember } from "../services/cluster/change-members.ts";
-import type { KeyringHolder, ServiceParts } from "../services/parts.ts";
+import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
 import { holdOf } from "../services/recovery-hold.ts";
 import { digestBytes } from "../storage/codecs/state-digest.ts";
 import { backupStatusOf, type BackupStatusDeps } from "./backups/scheduled-backups.ts";
@@ -45,7 +45,7 @@ export function healthOf(deps: StandingDeps): NodeHealth {
 
 /** Whether the node is an unsealed voter that has applied all that the region had committed. */
 export async function isReadyVoter(
-  { group, keys, clock }: ServiceParts,
+  { group, keys, clock }: ServiceDeps,
   self: NodeId,
   withinMs = 1_000,
 ): Promise<boolean> {

@@ -4,14 +4,14 @@ import { SingleSignOn } from "../api/auth/single-sign-on.ts";
 import type { Pipeline } from "../api/pipeline.ts";
 import type { Log } from "../observability/log.ts";
 import { ConsoleCredentials } from "../services/access/console-credentials.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import { ConsoleGateway, signOnCallbackPath } from "../transport/console/console-gateway.ts";
 import type { RouteHandler } from "../transport/https/listen.ts";
 import { loadAdministrator, parseAddress, type Configuration } from "./config/config.ts";
 
 export function consoleCredentialsOf(
   configuration: Configuration,
-  services: ServiceParts,
+  services: ServiceDeps,
 ): ConsoleCredentials {
   const { enabled, url, idleMinutes, sessionHours } = configuration.console;
   const { administratorFile: file } = configuration;
@@ -39,7 +39,7 @@ function ownUrl({ listen, advertise = listen, hostNames }: Configuration): strin
 
 interface ConsoleDeps {
   readonly configuration: Configuration;
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly consoleCredentials: ConsoleCredentials;
   readonly log: Log;
 }

@@ -20,7 +20,7 @@ import { regionHandlers } from "../replication/operations/region-handlers.ts";
 import { RegionLinks } from "../replication/sending/region-links.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import { requireNotOnHold } from "../services/recovery-hold.ts";
 import type { Handlers } from "../services/operation-call.ts";
 import { answerEnrollmentCall, isEnrollmentCall } from "./certificates/enrollment.ts";
@@ -30,13 +30,13 @@ import { RegionCaller } from "../transport/regions/region-caller.ts";
 export interface RegionsDeps {
   readonly configuration: Configuration;
   readonly certificates: PeerCertificates;
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly log: Log;
   readonly metrics: Pick<NodeMetrics, "countLimit">;
   readonly onFatal: (error: unknown) => void;
   /** Set by `holdfast server auto`. Returns undefined for a call that is not its own. */
   readonly answerDiscovery?:
-    | ((services: ServiceParts, received: LinkCallReceived) => Promise<Uint8Array> | undefined)
+    | ((services: ServiceDeps, received: LinkCallReceived) => Promise<Uint8Array> | undefined)
     | undefined;
 }
 
@@ -131,7 +131,7 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
 }
 
 async function linkFigures(
-  services: ServiceParts,
+  services: ServiceDeps,
   links: RegionLinks,
   protection: RegionProtection,
 ): Promise<readonly LinkFigures[]> {
@@ -146,7 +146,7 @@ async function linkFigures(
 }
 
 /** Every outgoing call passes here, so none can escape the hold. */
-function unlessOnHold(caller: RegionCaller, { group }: ServiceParts): Pick<RegionCaller, "ask"> {
+function unlessOnHold(caller: RegionCaller, { group }: ServiceDeps): Pick<RegionCaller, "ask"> {
   return {
     ask: async (region, call, request) => {
       requireNotOnHold(group.view);

@@ -7,7 +7,7 @@ import { dayMs } from "../secrets/limits.ts";
 import { copyRegions, homeRegionOf, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import type { OperationCall } from "../services/operation-call.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import { counterOf } from "../storage/codecs/internal-codec.ts";
 import { textOr } from "../storage/codecs/message-fields.ts";
@@ -21,7 +21,7 @@ const answersMost = 4_000;
 
 /** A page of the copies of `home` that were read here. Throws `timed_out` when nobody waits. */
 export async function toldReads(
-  { group, accessNotes }: ServiceParts,
+  { group, accessNotes }: ServiceDeps,
   home: string,
   { from }: LinkRequest<"reads">,
   signal: EndSignal | undefined,
@@ -40,11 +40,11 @@ export async function toldReads(
 
 /** Writes the days down beside the copies. Throws what the wire throws, and `RefusedError`. */
 export async function learnReads(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   wire: RegionWire,
   to: KnownRegion,
 ): Promise<void> {
-  const { clock } = call.parts;
+  const { clock } = call.deps;
   let from = 0;
   for (let answers = 0; answers < answersMost; answers += 1) {
     const { reads, next } = await wire.ask(to, "reads", { from });

@@ -10,7 +10,7 @@ import type { QueryView } from "../machine/state-view.ts";
 import { members } from "../raft/configuration.ts";
 import type { Caller } from "../services/authorization/caller.ts";
 import type { OperationCall } from "../services/operation-call.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import type { Fields } from "../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
@@ -36,8 +36,8 @@ export async function ownAddresses(view: QueryView): Promise<readonly string[]> 
 }
 
 /** Throws `region_unknown`. */
-export function requireKnown({ parts }: Pick<OperationCall, "parts">, region: string): KnownRegion {
-  const known = readRecord(parts.group.view, recordTables.region, region);
+export function requireKnown({ deps }: Pick<OperationCall, "deps">, region: string): KnownRegion {
+  const known = readRecord(deps.group.view, recordTables.region, region);
   if (known === undefined) throw refuseCall("region_unknown", { region });
   return known;
 }
@@ -46,10 +46,10 @@ export function requireKnown({ parts }: Pick<OperationCall, "parts">, region: st
  * A forgotten region may still be the primary of replicas here, and its last announcement stays on
  * record. Throws `region_unknown`.
  */
-export function requireHeardOf({ parts }: Pick<OperationCall, "parts">, region: string): void {
+export function requireHeardOf({ deps }: Pick<OperationCall, "deps">, region: string): void {
   const { region: regions, "region-cursor": cursors } = recordTables;
   const isHeardOf = [regions, cursors].some(
-    ({ name }) => parts.group.view.record({ table: name, id: region }) !== undefined,
+    ({ name }) => deps.group.view.record({ table: name, id: region }) !== undefined,
   );
   if (!isHeardOf) throw refuseCall("region_unknown", { region });
 }
@@ -101,7 +101,7 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
 }
 
 export interface RegionServiceParts {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly clusterId: ClusterId;
   /** The CA of this region's nodes, as PEM. */
   readonly authority: string;

@@ -62,7 +62,7 @@ export async function giveHomes(
   { kind, destination, isMeant, requireAnswer }: Gift,
   options: MoveOptions,
 ): Promise<HomesMoved> {
-  const isReturn = kind === "failback" && featureLevel(call.parts.group.view) >= returnFeatureLevel;
+  const isReturn = kind === "failback" && featureLevel(call.deps.group.view) >= returnFeatureLevel;
   const mark = isReturn ? { returned: true as const } : {};
   const waiting: string[] = [];
   const wait = ({ name }: SecretRecord): false => {
@@ -88,7 +88,7 @@ export async function giveHomes(
       const isReady = isInSyncAt(secret, to) || wait(secret);
       const { placement, arn } = secret;
       if (!isReady || placement === undefined || regionOf(arn) === to) return undefined;
-      const at = call.parts.clock.now();
+      const at = call.deps.clock.now();
       const copies = placement.copies.map((copy) =>
         copy.region === to ? owedCopy(copy, "lead", at) : copy,
       );
@@ -113,17 +113,17 @@ export function takeHomes(
   from: string,
   options: MoveOptions,
 ): Promise<Omit<HomesMoved, "waiting">> {
-  const { region } = call.parts.identity;
+  const { region } = call.deps.identity;
   const isMeant = (secret: SecretRecord): boolean =>
     isReplica(secret) && homeRegionOf(secret) === from;
   return moveEach(call, options, {
     isMeant,
     plan: (secret) => {
       if (secret.placement === undefined || !isMeant(secret)) return undefined;
-      const placement = takenOver(secret.placement, { from, region, at: call.parts.clock.now() });
-      const rotation = pausedRotation(secret, call.parts.group.stateTime());
+      const placement = takenOver(secret.placement, { from, region, at: call.deps.clock.now() });
+      const rotation = pausedRotation(secret, call.deps.group.stateTime());
       if (rotation === undefined) return { kind: "placed", placement };
-      const policy = call.parts.group.view.resourcePolicy(secret.name);
+      const policy = call.deps.group.view.resourcePolicy(secret.name);
       return { kind: "document", secret: { ...secret, placement, rotation }, values: [], policy };
     },
   });
@@ -154,7 +154,7 @@ async function moveEach(
   options: MoveOptions,
   { isMeant, requireReady, plan }: Move,
 ): Promise<Omit<HomesMoved, "waiting">> {
-  const { clock, group } = call.parts;
+  const { clock, group } = call.deps;
   const end = Math.min(clock.monotonicMs() + workMs, call.caller.deadlineMs - 1_000);
   let secrets = 0;
   let batch: string[] = [];

@@ -33,14 +33,14 @@ export function checkHandlers(functionAt: FunctionAt): Handlers {
     requireArn(functionArn);
     // It is called: whoever names one must be allowed to have it called, as with RotateSecret.
     if (request.rotationLambdaArn !== undefined) requireInvocable(call, functionArn);
-    const { group, identity, functionRules } = call.parts;
+    const { group, identity, functionRules } = call.deps;
     const place = findRotationFunction({ view: group.view, identity, functionRules }, functionArn);
     if (place === undefined) throw refuseCall("rotation_function_denied", {});
     const { name, arn, rotation } = secret;
     // RotateSecret has whoever names a function answer for it; without one, nothing changes.
     const answering = request.rotationLambdaArn === undefined ? rotation : undefined;
-    const parts = { ...call.parts, authorize: () => undefined };
-    const ownCall = () => callWith(call, { parts });
+    const deps = { ...call.deps, authorize: () => undefined };
+    const ownCall = () => callWith(call, { deps });
     const secrets = new HostedSecrets({
       target: { name, arn },
       attempt: undefined,

@@ -48,21 +48,21 @@ const absences: ReadonlySet<RefusalCode> = new Set([
 ]);
 
 export class HostedSecrets implements SecretsPort {
-  readonly #parts: HostedSecretsParts;
+  readonly #deps: HostedSecretsParts;
 
-  constructor(parts: HostedSecretsParts) {
-    this.#parts = parts;
+  constructor(deps: HostedSecretsParts) {
+    this.#deps = deps;
   }
 
   async getSecretValue(
     secretId: string,
     selection: VersionSelection = {},
   ): Promise<string | undefined> {
-    const { target, ownCall, callInName } = this.#parts;
+    const { target, ownCall, callInName } = this.#deps;
     const call = secretId === target.arn ? ownCall() : callInName();
     const request = { secretId, ...selection };
     try {
-      const { secretString } = await call.parts.trail.recorded(
+      const { secretString } = await call.deps.trail.recorded(
         "GetSecretValue",
         call.caller,
         request,
@@ -81,18 +81,18 @@ export class HostedSecrets implements SecretsPort {
     secretString: string,
     versionStages: readonly string[],
   ): Promise<void> {
-    const { target, ownCall } = this.#parts;
+    const { target, ownCall } = this.#deps;
     await this.confirm();
     this.#requireKeyAccess();
     const request = { secretId: target.arn, clientRequestToken, secretString, versionStages };
     const call = ownCall();
-    await call.parts.trail.recorded("PutSecretValue", call.caller, request, (caller) =>
+    await call.deps.trail.recorded("PutSecretValue", call.caller, request, (caller) =>
       putSecretValue(callWith(call, { caller }), request),
     );
   }
 
   async describeVersions(): Promise<ReadonlyMap<string, readonly string[]>> {
-    const { target, ownCall } = this.#parts;
+    const { target, ownCall } = this.#deps;
     const secret = await findSecret(ownCall(), "DescribeSecret", target.arn);
     const withValue = [...secret.versions.keys()].map(
       (versionId) => [versionId, labelsOn(secret.labels, versionId)] as const,
@@ -104,7 +104,7 @@ export class HostedSecrets implements SecretsPort {
 
   /** With AWSCURRENT on its version, the rotation has succeeded: one change does it all. */
   async updateVersionStage(change: StageChange): Promise<void> {
-    const { target, ownCall, attempt } = this.#parts;
+    const { target, ownCall, attempt } = this.#deps;
     const { versionStage, moveToVersionId, removeFromVersionId } = change;
     if (versionStage === currentLabel && moveToVersionId === attempt?.versionId) {
       await this.finish();
@@ -116,13 +116,13 @@ export class HostedSecrets implements SecretsPort {
   }
 
   async getRandomPassword(wish: PasswordWish): Promise<string> {
-    const { randomPassword = "" } = await getRandomPassword(this.#parts.ownCall(), wish);
+    const { randomPassword = "" } = await getRandomPassword(this.#deps.ownCall(), wish);
     return randomPassword;
   }
 
   /** Asks a quorum whether this attempt is still the one that counts. Throws `OvertakenError`. */
   async confirm(): Promise<void> {
-    const { target, ownCall, attempt } = this.#parts;
+    const { target, ownCall, attempt } = this.#deps;
     const secret = await findSecret(ownCall(), "DescribeSecret", target.arn);
     if (attempt !== undefined) requireUnderWay(secret, attempt);
   }
@@ -132,8 +132,8 @@ export class HostedSecrets implements SecretsPort {
    * the target may have the value. Throws `RotationError` where it is too late to change it.
    */
   async confirmTelling(change?: "again"): Promise<void> {
-    const { target, ownCall, attempt } = this.#parts;
-    const isLate = this.#parts.isLate === true && change !== "again";
+    const { target, ownCall, attempt } = this.#deps;
+    const isLate = this.#deps.isLate === true && change !== "again";
     if (attempt === undefined) return;
     const call = ownCall();
     await changeRotation(call, target, (secret, now) => {
@@ -144,9 +144,9 @@ export class HostedSecrets implements SecretsPort {
 
   /** The engine decrypts by its own rights; a move between keys needs the principal's. */
   #requireKeyAccess(): void {
-    const { target, ownCall, callInName } = this.#parts;
+    const { target, ownCall, callInName } = this.#deps;
     const own = ownCall();
-    const secret = own.parts.group.view.secret(target.name);
+    const secret = own.deps.group.view.secret(target.name);
     if (secret === undefined || versionsUnderOtherKeys(own, secret).length === 0) return;
     try {
       requireRotatable(callInName(), secret);
@@ -162,7 +162,7 @@ export class HostedSecrets implements SecretsPort {
 
   /** Ends the rotation with its version as the current one. Throws `OvertakenError`. */
   async finish(): Promise<void> {
-    const { target, ownCall, attempt } = this.#parts;
+    const { target, ownCall, attempt } = this.#deps;
     if (attempt === undefined) return;
     await changeRotation(ownCall(), target, (secret, now) => {
       const { rotation, run } = requireUnderWay(secret, attempt);
@@ -178,13 +178,13 @@ const nobodyAnswers =
 
 /** The same call, by them. Throws `RotationError`. */
 export function inNameOf(
-  { parts, caller, keyring }: OperationCall,
+  { deps, caller, keyring }: OperationCall,
   { principal: written }: SecretRotation,
 ): OperationCall {
   const principal = principalIn(written);
   if (principal === undefined) throw misconfigured(nobodyAnswers);
   const { requestId, deadlineMs, signal } = caller;
-  return { parts, caller: { requestId, deadlineMs, signal, principal }, keyring };
+  return { deps, caller: { requestId, deadlineMs, signal, principal }, keyring };
 }
 
 /** Somebody else has taken the rotation on, or ended it. Nothing is to be done about it. */

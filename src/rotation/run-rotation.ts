@@ -18,7 +18,7 @@ import { currentLabel, type SecretRecord, type SecretTarget } from "../secrets/s
 import type { Caller } from "../services/authorization/caller.ts";
 import { changeRotation, type PlannedRotation } from "../services/rotation/change-rotation.ts";
 import type { OperationCall } from "../services/operation-call.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import {
   findRotationFunction,
   type FunctionPlace,
@@ -34,7 +34,7 @@ import { afterFailure, isLate, nextAttempt, stepFailure } from "./run-outcome.ts
 import { waitForCopies } from "./strict-arrival.ts";
 
 export interface RotationHost {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   /** The node itself, for one call. */
   readonly caller: (options: WaitOptions) => Caller;
   readonly functionAt: (place: FunctionPlace) => RotationFunction;
@@ -270,7 +270,7 @@ export function ownCall(host: RotationHost): OperationCall {
 }
 
 /** Throws `node_locked`. */
-function callOf({ services, caller }: RotationHost, parts: ServiceParts): OperationCall {
+function callOf({ services, caller }: RotationHost, deps: ServiceDeps): OperationCall {
   const openKeyring = (): OperationCall["keyring"] => {
     const keyring = services.keys.keyring();
     if (keyring === undefined) throw refuseCall("node_locked", {});
@@ -279,7 +279,7 @@ function callOf({ services, caller }: RotationHost, parts: ServiceParts): Operat
   openKeyring();
   const deadlineMs = services.clock.monotonicMs() + patienceMs;
   return {
-    parts,
+    deps,
     caller: caller({ deadlineMs }),
     // The node may be locked before it is used.
     get keyring() {

@@ -66,7 +66,7 @@ export interface TargetPlace {
 
 /** Nothing where there is no host to speak with: such a rotation is short. */
 export function targetPlace(call: OperationCall, secret: SecretRecord): TargetPlace | undefined {
-  const { group, identity, functionRules } = call.parts;
+  const { group, identity, functionRules } = call.deps;
   const functionArn = secret.rotation?.functionArn ?? "";
   const known = { view: group.view, identity, functionRules };
   const place = findRotationFunction(known, functionArn);
@@ -85,7 +85,7 @@ function functionHost(place: FunctionPlace, rules: FunctionRules): string | unde
 function hostOf(call: OperationCall, secret: SecretRecord): string | undefined {
   const versionId = secret.labels.get(currentLabel);
   if (versionId === undefined) return undefined;
-  const stored = call.parts.group.view.sealedValue(secret.name, versionId);
+  const stored = call.deps.group.view.sealedValue(secret.name, versionId);
   assert(stored !== undefined, "a version has a value");
   try {
     using plaintext = openStored(call, { secret, versionId, stored });

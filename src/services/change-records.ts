@@ -60,10 +60,10 @@ export class PlannedRecords {
  * plan that came through returned. Throws what `plan` throws, and `records_changed`.
  */
 export async function changeRecords<Reply>(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   plan: (records: PlannedRecords) => Reply,
 ): Promise<Reply> {
-  const { group } = call.parts;
+  const { group } = call.deps;
   await group.readBarrier(call.caller);
   return planUntilApplied(async () => {
     const records = new PlannedRecords(group.view);

@@ -2,11 +2,11 @@
 // when the next is due. Another node takes over with the lead, and begins soon. No round runs
 // while the cluster is on hold.
 import { RefusedError } from "../contract/errors/errors.ts";
-import type { ServiceParts } from "./parts.ts";
+import type { ServiceDeps } from "./deps.ts";
 import { isOnHold } from "./recovery-hold.ts";
 
 export interface LeaderRoundsParts {
-  readonly services: Pick<ServiceParts, "group">;
+  readonly services: Pick<ServiceDeps, "group">;
   /** One round. Gives the milliseconds until the next. */
   readonly round: () => Promise<number>;
   /** Calls back after so many milliseconds; returns how to stop it. */

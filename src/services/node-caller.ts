@@ -7,10 +7,10 @@ import type { ReceivedRequest, WaitOptions } from "../consensus/raft-group.ts";
 import type { Caller } from "./authorization/caller.ts";
 import { requireAllowed, type OperationCall } from "./operation-call.ts";
 import { policyAction, type OperationName } from "../contract/operations.ts";
-import type { ServiceParts } from "./parts.ts";
+import type { ServiceDeps } from "./deps.ts";
 
 export function nodeCaller(
-  { entropy, identity: { account } }: Pick<ServiceParts, "entropy" | "identity">,
+  { entropy, identity: { account } }: Pick<ServiceDeps, "entropy" | "identity">,
   nodeId: NodeId,
   { deadlineMs }: WaitOptions,
 ): Caller {
@@ -29,7 +29,7 @@ export function requireOwnName(
 
 /** Refuses `access_denied` to everybody but the node whose own the thing is that is asked for. */
 export function requireOwner(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   action: OperationName,
   { owner, resource }: { readonly owner: string; readonly resource: string },
 ): void {

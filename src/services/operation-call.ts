@@ -10,17 +10,17 @@ import {
 } from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
-import type { Asker, Resource } from "./authorization/authorization.ts";
+import type { Requester, Resource } from "./authorization/authorization.ts";
 import type { Caller } from "./authorization/caller.ts";
-import type { ServiceParts } from "./parts.ts";
+import type { ServiceDeps } from "./deps.ts";
 
 export interface OperationCall {
-  readonly parts: ServiceParts;
+  readonly deps: ServiceDeps;
   readonly caller: Caller;
   /** Open: with an operation on secrets, a locked node does not come this far. */
   readonly keyring: Keyring;
   /** What the request says that policies may ask about. */
-  readonly asked?: RequestFacts | undefined;
+  readonly context?: RequestFacts | undefined;
 }
 
 /** Answers a request that meets the model. Throws `RefusedError`. */
@@ -33,15 +33,15 @@ export type Handler<Name extends OperationName> = (
 export function callWith(
   call: OperationCall,
   {
-    parts = call.parts,
+    deps = call.deps,
     caller = call.caller,
-    asked = call.asked,
+    context = call.context,
   }: Partial<Omit<OperationCall, "keyring">>,
 ): OperationCall {
   return {
-    parts,
+    deps,
     caller,
-    asked,
+    context,
     get keyring() {
       return call.keyring;
     },
@@ -49,20 +49,20 @@ export function callWith(
 }
 
 /** Who asks for what a call needs. `asked`: what the request says of it. */
-export function askerOf(
+export function requesterOf(
   { principal, sourceIp, userAgent, onAllowed, onDenied }: Caller,
-  asked: RequestFacts | undefined,
-): Asker {
-  return { principal, sourceIp, userAgent, onAllowed, onDenied, asked };
+  context: RequestFacts | undefined,
+): Requester {
+  return { principal, sourceIp, userAgent, onAllowed, onDenied, context };
 }
 
 /** Whoever calls has passed a read barrier. Throws `access_denied`. */
 export function requireAllowed(
-  { parts, caller, asked }: Pick<OperationCall, "parts" | "caller" | "asked">,
+  { deps, caller, context }: Pick<OperationCall, "deps" | "caller" | "context">,
   action: OperationName,
   resource: Resource | undefined,
 ): void {
-  const refusal = parts.authorize(askerOf(caller, asked), policyAction(action), resource);
+  const refusal = deps.authorize(requesterOf(caller, context), policyAction(action), resource);
   if (refusal !== undefined) throw new RefusedError(refusal);
 }
 
@@ -71,28 +71,28 @@ export function requireAllowed(
  * denied meanwhile, or signed in with and lost. Throws `no_leader` and `timed_out` too.
  */
 export async function requireAllowedNow(
-  call: Pick<OperationCall, "parts" | "caller" | "asked">,
+  call: Pick<OperationCall, "deps" | "caller" | "context">,
   action: OperationName,
   resource: Resource | undefined,
 ): Promise<void> {
-  await call.parts.group.readBarrier(call.caller);
+  await call.deps.group.readBarrier(call.caller);
   requireAllowed(call, action, resource);
 }
 
 /** Proposes a command, and throws if the state machine rejects it. */
 export async function propose<C extends Command>(
-  { parts, caller }: Pick<OperationCall, "parts" | "caller">,
+  { deps, caller }: Pick<OperationCall, "deps" | "caller">,
   command: C,
 ): Promise<ReplyTo<C>> {
-  requireWaiting({ parts, caller });
-  const outcome = await parts.group.propose(command, caller);
+  requireWaiting({ deps, caller });
+  const outcome = await deps.group.propose(command, caller);
   if (!outcome.ok) throw new RefusedError(outcome.refusal);
   return outcome.reply;
 }
 
 /** Throws `timed_out`: what nobody waits for any more is not begun. */
-function requireWaiting({ parts, caller }: Pick<OperationCall, "parts" | "caller">): void {
-  const isLate = caller.deadlineMs <= parts.clock.monotonicMs();
+function requireWaiting({ deps, caller }: Pick<OperationCall, "deps" | "caller">): void {
+  const isLate = caller.deadlineMs <= deps.clock.monotonicMs();
   if (isLate || caller.signal?.aborted === true) throw refuseCall("timed_out", {});
 }
 

@@ -26,7 +26,7 @@ interface TokenContent {
 export function sealPosition(call: OperationCall, listing: Listing, position: unknown): string {
   const content: TokenContent = {
     listing: digestOfListing(call, listing),
-    expiresAt: call.parts.clock.now() + lifetimeMs,
+    expiresAt: call.deps.clock.now() + lifetimeMs,
     position,
   };
   return call.keyring.sealPageToken(utf8(JSON.stringify(content)));
@@ -48,7 +48,7 @@ export function openPosition(
   if (content.listing !== digestOfListing(call, listing)) {
     throw refuseCall("invalid_next_token", {});
   }
-  if (call.parts.clock.now() >= content.expiresAt) {
+  if (call.deps.clock.now() >= content.expiresAt) {
     throw refuseCall("invalid_next_token", { reason: "expired" });
   }
   return content.position;

@@ -51,12 +51,12 @@ const maxNames = 100;
 /** Idempotent: a cluster that is not on hold responds with no hold and changes nothing. */
 export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) => {
   await requireAllowedNow(call, "ResumeCluster", undefined);
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   const hold = holdOf(view);
   if (hold === undefined) return { resumed: false };
   // The index is rebuilt after a restore. A plan from part of it would understate the effects.
   if (!view.isIndexComplete()) return { hold, resumed: false, indexing: true };
-  const now = call.parts.group.stateTime();
+  const now = call.deps.group.stateTime();
   const regions = await allRecords(view, recordTables.region.name);
   const keys = await allRecords(view, recordTables.key.name);
   const doomedKeys = keys.filter(({ content }) => recordTables.key.decode(content).deletion);

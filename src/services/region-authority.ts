@@ -8,7 +8,7 @@ import type { StateView } from "../machine/state-view.ts";
 import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
 import { changeRecords } from "./change-records.ts";
 import type { OperationCall } from "./operation-call.ts";
-import { requireKeyring, type KeyringHolder } from "./parts.ts";
+import { requireKeyring, type KeyringHolder } from "./deps.ts";
 
 const recordId = "region";
 
@@ -21,9 +21,9 @@ export function readAuthority(view: Pick<StateView, "record">): RegionAuthority 
 
 /** Does nothing if the region has a CA. Needs the leader. */
 export async function createRegionAuthority(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
 ): Promise<void> {
-  const { keys, identity, trail } = call.parts;
+  const { keys, identity, trail } = call.deps;
   const { createAuthority } = await import("../crypto/certificate-authority.ts");
   const { cert: certificate, key } = await createAuthority(`Holdfast ${identity.region}`);
   using plaintext = Plaintext.take(utf8(key));

@@ -12,7 +12,7 @@ import {
   type Placement,
 } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
-import { addressedRegion } from "./authorization/question.ts";
+import { addressedRegion } from "./authorization/evaluation.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { OperationCall } from "./operation-call.ts";
 import type { SecretPage } from "./search/sorted-search.ts";
@@ -22,7 +22,7 @@ import type { SecretPage } from "./search/sorted-search.ts";
  * region, the use of keys included, as a signature would.
  */
 export function addressedCaller(
-  { access }: Pick<OperationCall["parts"], "access">,
+  { access }: Pick<OperationCall["deps"], "access">,
   caller: Caller,
   secretId: unknown,
 ): Caller {
@@ -47,18 +47,18 @@ export function visiblePage(call: OperationCall, page: SecretPage): SecretPage {
 }
 
 /** Whether a listing shows a secret to the caller. */
-export function listableBy({ parts, caller }: OperationCall): (secret: SecretRecord) => boolean {
-  const addressed = addressedRegion(parts.access.known, caller.principal);
+export function listableBy({ deps, caller }: OperationCall): (secret: SecretRecord) => boolean {
+  const addressed = addressedRegion(deps.access.known, caller.principal);
   const asker = { ...caller, onAllowed: undefined, isUntold: true } as const;
   const listedBy = new Map<string, boolean>();
   // A rule's replica is listed only for a caller who may list secrets in its origin.
   const mayList = (secret: SecretRecord): boolean => {
-    const origin = ruleOrigin(secret.placement, addressed ?? parts.identity.region);
+    const origin = ruleOrigin(secret.placement, addressed ?? deps.identity.region);
     if (origin === undefined) return true;
     const resource = { named: "*", arn: "*", placed: secret };
     const isListed =
       listedBy.get(origin) ??
-      parts.authorize(asker, "secretsmanager:ListSecrets", resource) === undefined;
+      deps.authorize(asker, "secretsmanager:ListSecrets", resource) === undefined;
     listedBy.set(origin, isListed);
     return isListed;
   };
@@ -70,17 +70,17 @@ export function listableBy({ parts, caller }: OperationCall): (secret: SecretRec
  * taken over from there, so that a failback brings it along. `before`: a tombstone of its name.
  */
 export function standInPlacement(
-  { parts, caller, keyring }: OperationCall,
+  { deps, caller, keyring }: OperationCall,
   arn: SecretArn,
   before: SecretRecord | undefined,
 ): { readonly placement?: Placement } {
-  const origin = addressedRegion(parts.access.known, caller.principal);
+  const origin = addressedRegion(deps.access.known, caller.principal);
   if (origin === undefined) return {};
-  const { region } = parts.identity;
+  const { region } = deps.identity;
   const first = { ...firstPlacement(arn), family: keyring.familyOf(arn, 1), generation: 0 };
   const known = before?.placement ?? first;
   const others = known.copies.filter((copy) => copy.region !== origin);
-  const back = owedCopy({ region: origin, kmsKeyId: undefined }, "copy", parts.clock.now());
+  const back = owedCopy({ region: origin, kmsKeyId: undefined }, "copy", deps.clock.now());
   const lost = before?.placement === undefined ? { home: origin, grantedBy: origin } : {};
   const taken = { home: region, grantedBy: region, copies: [...others, back] };
   const regions = [region, ...others.map((copy) => copy.region)];

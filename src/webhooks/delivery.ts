@@ -181,7 +181,7 @@ export class WebhookDelivery {
     running: readonly Running[],
     put: (records: PlannedRecords, each: Running) => void,
   ): Promise<void> {
-    return changeRecords({ parts: this.#deps.services, caller: this.#caller() }, (records) => {
+    return changeRecords({ deps: this.#deps.services, caller: this.#caller() }, (records) => {
       for (const each of running) {
         const { name, id } = each.sender.webhook;
         if (records.get(recordTables.webhook, name)?.id === id) put(records, each);

@@ -13,7 +13,7 @@ import {
   type Handlers,
   type OperationCall,
 } from "../services/operation-call.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import { decodePrincipal, encodePrincipal, storedPrincipal } from "../services/principal-codec.ts";
 import { isOnHold, requireNotOnHold } from "../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
@@ -40,16 +40,16 @@ const noProgress: WebhookProgress = {
 };
 
 const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
-  const { parts, caller } = call;
+  const { deps, caller } = call;
   const { name, url } = request;
-  await requireAllowedNow(call, "CreateWebhook", webhookResource(parts.identity, name));
-  const problem = problemOf(request, parts);
+  await requireAllowedNow(call, "CreateWebhook", webhookResource(deps.identity, name));
+  const problem = problemOf(request, deps);
   if (problem !== undefined) throw refuseCall("webhook_invalid", { problem });
   // An older leader would send nothing, and would apply a checkpoint differently.
-  if (featureLevel(parts.group.view) < webhookFeatureLevel) {
+  if (featureLevel(deps.group.view) < webhookFeatureLevel) {
     throw refuseCall("upgrade_under_way", {});
   }
-  const [id, signingKey] = [parts.entropy.uuid(), generateSigningKey(parts.entropy)];
+  const [id, signingKey] = [deps.entropy.uuid(), generateSigningKey(deps.entropy)];
   const webhook: Webhook = {
     name,
     id,
@@ -60,9 +60,9 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
     secretPrefixes: [...(request.secretPrefixes ?? [])],
     caCertificates: request.caCertificates,
     creator: encodePrincipal(storedPrincipal(caller.principal), caller),
-    createdAt: parts.group.stateTime(),
+    createdAt: deps.group.stateTime(),
   };
-  const cursor = await parts.group.readBarrier(caller);
+  const cursor = await deps.group.readBarrier(caller);
   await changeRecords(call, (records) => {
     const names = records.get(webhookNames, namesId)?.names ?? [];
     if (names.includes(name)) throw refuseCall("webhook_exists", { name });
@@ -71,12 +71,12 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
     records.put(table, name, webhook);
     records.put(webhookProgress, name, { ...noProgress, cursor });
   });
-  return { webhook: summaryOf(parts, webhook), signingKey };
+  return { webhook: summaryOf(deps, webhook), signingKey };
 };
 
 function problemOf(
   { url, eventTypes: patterns = [], caCertificates }: RequestOf<"CreateWebhook">,
-  { functionRules }: ServiceParts,
+  { functionRules }: ServiceDeps,
 ): string | undefined {
   const checked = checkUrl(url, functionRules);
   if ("problem" in checked) return checked.problem;
@@ -90,23 +90,23 @@ function problemOf(
 
 const listWebhooks: Handler<"ListWebhooks"> = async (call) => {
   await requireAllowedNow(call, "ListWebhooks", undefined);
-  const { parts } = call;
-  return { webhooks: allWebhooks(parts.group.view).map((each) => summaryOf(parts, each)) };
+  const { deps } = call;
+  return { webhooks: allWebhooks(deps.group.view).map((each) => summaryOf(deps, each)) };
 };
 
 const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
-  const { parts } = call;
+  const { deps } = call;
   const webhook = await allowedWebhook(call, "DescribeWebhook", name);
-  const summary = summaryOf(parts, webhook);
-  const subscription = new Subscription(parts, webhook);
+  const summary = summaryOf(deps, webhook);
+  const subscription = new Subscription(deps, webhook);
   const isSuspended = subscription.suspension() !== undefined;
   const isPending = (event: WebhookEvent): boolean =>
     subscription.matches(event) && (isSuspended || subscription.maySee(event));
-  let { cursor } = progressOf(parts, name);
+  let { cursor } = progressOf(deps, name);
   let [backlog, examined] = [0, 0];
   let oldest: number | undefined;
   while (examined < maxExamined) {
-    const { page } = await pageAfter(parts.group.view, cursor);
+    const { page } = await pageAfter(deps.group.view, cursor);
     if (page.events.length === 0) break;
     const pending = changeEvents(page).filter(isPending);
     oldest ??= pending[0]?.at;
@@ -119,22 +119,22 @@ const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
 };
 
 const testWebhook: Handler<"TestWebhook"> = async (call, { name }) => {
-  const { parts, caller } = call;
+  const { deps, caller } = call;
   const webhook = await allowedWebhook(call, "TestWebhook", name);
-  requireNotOnHold(parts.group.view);
-  const suspension = new Subscription(parts, webhook).suspension();
+  requireNotOnHold(deps.group.view);
+  const suspension = new Subscription(deps, webhook).suspension();
   if (suspension !== undefined) return { delivered: false, failure: suspension };
   const event: WebhookEvent = {
     type: "webhook.test",
-    key: parts.entropy.uuid(),
-    at: parts.clock.now(),
+    key: deps.entropy.uuid(),
+    at: deps.clock.now(),
     summary: `This is a test of webhook ${name}.`,
     detail: { webhook: name },
   };
   // A silent receiver is a result, which the caller must get before its deadline.
-  const leftMs = (caller.deadlineMs - parts.clock.monotonicMs()) * 0.8;
+  const leftMs = (caller.deadlineMs - deps.clock.monotonicMs()) * 0.8;
   const signal = AbortSignal.timeout(Math.max(1, Math.floor(Math.min(attemptTimeoutMs, leftMs))));
-  const { failure, statusCode } = await send(parts, webhook, event, signal);
+  const { failure, statusCode } = await send(deps, webhook, event, signal);
   const delivered = failure === undefined;
   return { delivered, eventId: eventId(webhook, event), statusCode, failure };
 };
@@ -175,32 +175,32 @@ async function allowedWebhook(
   action: "DeleteWebhook" | "DescribeWebhook" | "TestWebhook",
   name: string,
 ): Promise<Webhook> {
-  await requireAllowedNow(call, action, webhookResource(call.parts.identity, name));
-  const webhook = readRecord(call.parts.group.view, table, name);
+  await requireAllowedNow(call, action, webhookResource(call.deps.identity, name));
+  const webhook = readRecord(call.deps.group.view, table, name);
   if (webhook === undefined) throw refuseCall("webhook_not_found", { name });
   return webhook;
 }
 
-function progressOf({ group }: ServiceParts, name: string): WebhookProgress {
+function progressOf({ group }: ServiceDeps, name: string): WebhookProgress {
   return readRecord(group.view, webhookProgress, name) ?? noProgress;
 }
 
-function summaryOf(parts: ServiceParts, webhook: Webhook): WebhookSummary {
+function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
   const { name, origin, format, eventTypes: types, secretPrefixes } = webhook;
-  const progress = progressOf(parts, name);
+  const progress = progressOf(deps, name);
   const { delivered, lastEventType, consecutiveFailures, dropped, gaps } = progress;
-  const suspension = new Subscription(parts, webhook).suspension();
+  const suspension = new Subscription(deps, webhook).suspension();
   const state = consecutiveFailures > 0 || suspension !== undefined ? "failing" : "active";
   return {
     name,
-    arn: webhookResource(parts.identity, name).arn,
+    arn: webhookResource(deps.identity, name).arn,
     origin,
     format,
     eventTypes: types,
     secretPrefixes,
     createdBy: decodePrincipal(webhook.creator).arn,
     createdDate: epochMs(webhook.createdAt),
-    state: isOnHold(parts.group.view) ? "on_hold" : state,
+    state: isOnHold(deps.group.view) ? "on_hold" : state,
     delivered,
     lastDeliveryDate: dateOf(progress.lastDeliveryAt),
     lastEventType,

@@ -3,7 +3,7 @@ import type { RegionIdentity } from "../base/arn.ts";
 import type { Webhook } from "../generated/record-types.ts";
 import type { StateView } from "../machine/state-view.ts";
 import type { Resource } from "../services/authorization/authorization.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../services/principal-codec.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { isOfType, type WebhookEvent } from "./events.ts";
@@ -26,11 +26,11 @@ export function webhookResource({ region, account }: RegionIdentity, name: strin
 
 /** A webhook's filters, and its creator's permissions as they are at the time of each call. */
 export class Subscription {
-  readonly #services: ServiceParts;
+  readonly #services: ServiceDeps;
   readonly #webhook: Webhook;
   readonly #creator;
 
-  constructor(services: ServiceParts, webhook: Webhook) {
+  constructor(services: ServiceDeps, webhook: Webhook) {
     this.#services = services;
     this.#webhook = webhook;
     const principal = decodePrincipal(webhook.creator);

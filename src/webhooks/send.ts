@@ -17,7 +17,7 @@ import {
   usesTls,
   type HostRules,
 } from "../services/function-address.ts";
-import { requireKeyring, type ServiceParts } from "../services/parts.ts";
+import { requireKeyring, type ServiceDeps } from "../services/deps.ts";
 import { bodyOf, eventId, type WebhookEvent } from "./events.ts";
 
 interface Credentials {
@@ -63,7 +63,7 @@ const maxReplyBytes = 1024 * 1024;
 
 /** Throws `node_locked`. The caller aborts `signal` when the attempt has timed out. */
 export async function send(
-  { keys, functionRules, identity, clock }: ServiceParts,
+  { keys, functionRules, identity, clock }: ServiceDeps,
   webhook: Webhook,
   event: WebhookEvent,
   signal: AbortSignal,

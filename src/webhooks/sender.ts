@@ -8,7 +8,7 @@ import type { Webhook, WebhookProgress } from "../generated/record-types.ts";
 import type { EventPage, QueryView } from "../machine/state-view.ts";
 import type { Log } from "../observability/log.ts";
 import { dayMs } from "../secrets/limits.ts";
-import type { ServiceParts } from "../services/parts.ts";
+import type { ServiceDeps } from "../services/deps.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import type { Condition } from "./conditions.ts";
 import { changeEvents, eventId, type WebhookEvent } from "./events.ts";
@@ -16,7 +16,7 @@ import { Subscription } from "./registry.ts";
 import { attemptTimeoutMs, send, type Attempt } from "./send.ts";
 
 export interface SenderDeps {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly log: Pick<Log, "notice" | "warn" | "error">;
   /** The pause of a sender that has nothing to send. */
   readonly idleMs: number;

@@ -218,7 +218,7 @@ export class RegionInProcess {
     const keyring = this.parts.keys.keyring();
     assert.ok(keyring !== undefined);
     const caller = this.service.caller({ deadlineMs: this.parts.clock.monotonicMs() + 60_000 });
-    const call = { parts: this.parts, caller };
+    const call = { deps: this.parts, caller };
     const keys = await ownLinkKeys(call, keyring);
     return { call, clusterId: this.service.clusterId, keys, wire: this.#wire };
   }

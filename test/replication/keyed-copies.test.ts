@@ -4,7 +4,7 @@ import { OpenError } from "../../src/crypto/open-error.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { keyIdOf } from "../../src/secrets/data-keys.ts";
 import { rewrapSome } from "../../src/services/keys/rewrap.ts";
-import { requireKeyring } from "../../src/services/parts.ts";
+import { requireKeyring } from "../../src/services/deps.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";

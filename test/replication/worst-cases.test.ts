@@ -7,7 +7,7 @@ import { packedItem } from "../../src/replication/sending/packed-item.ts";
 import { publicKeysOf } from "../../src/replication/known-regions.ts";
 import { withNewHome } from "../../src/secrets/placement.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
-import { requireKeyring } from "../../src/services/parts.ts";
+import { requireKeyring } from "../../src/services/deps.ts";
 import { counterOf, internal, type Fields } from "../../src/storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../src/storage/codecs/message-fields.ts";
 import { markTo } from "../../src/storage/codecs/placement-row.ts";
@@ -72,7 +72,7 @@ async function sendTo(
   };
   const place = { ...position, from: { clusterId, region: from.name }, to };
   const parties = { own: keys, receiver: publicKeysOf(to) };
-  const sealed = sealParcel(place, parties, content, call.parts.entropy);
+  const sealed = sealParcel(place, parties, content, call.deps.entropy);
   return wire.ask(to, "deliver", { ...position, ...sealed });
 }
 
@@ -360,8 +360,8 @@ describe("a parcel", () => {
     const { call } = await america.pushParts();
     const secret = america.group.view.secret("web");
     assert.ok(secret !== undefined);
-    const keyring = requireKeyring(call.parts.keys);
-    const packing = { services: call.parts, keyring, to: there };
+    const keyring = requireKeyring(call.deps.keys);
+    const packing = { services: call.deps, keyring, to: there };
     const owed = { secret, policy: undefined, wanted: [...secret.versions.keys()] };
     const item = packedItem(packing, owed, 1_000_000)?.item ?? assert.fail("it is small");
     return sendTo(europe, america, alter(item));

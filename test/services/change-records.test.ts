@@ -8,7 +8,7 @@ const { group: groups } = recordTables;
 
 async function callOnNode() {
   const { parts, clock, group } = await serviceNode();
-  return { view: group.view, call: { parts, caller: callerOf(clock) } };
+  return { view: group.view, call: { deps: parts, caller: callerOf(clock) } };
 }
 
 const admins = {
@@ -60,7 +60,7 @@ describe("changeRecords", () => {
     const changed = changeRecords(call, (records) => {
       records.get(groups, "admins");
       records.put(groups, "readers", admins);
-      other = call.parts.group
+      other = call.deps.group
         .propose(
           {
             kind: "change_records",

@@ -10,7 +10,7 @@ beforeEach(async () => {
   node = await serviceNode();
   const keyring = node.keys.keyring();
   assert.ok(keyring);
-  call = { parts: node.parts, caller: callerOf(node.clock), keyring };
+  call = { deps: node.parts, caller: callerOf(node.clock), keyring };
 });
 
 describe("sealPosition and openPosition", () => {

@@ -13,7 +13,7 @@ import type { Caller } from "../../src/services/authorization/caller.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
 import type { DraftOf, OperationName, ResponseOf } from "../../src/contract/operations.ts";
-import type { ServiceParts } from "../../src/services/parts.ts";
+import type { ServiceDeps } from "../../src/services/deps.ts";
 import { nodeHandlers } from "../../src/services/upkeep/node-handlers.ts";
 import { checkHandlers } from "../../src/rotation/check-rotation.ts";
 import { functionAt } from "../../src/rotation/function-at.ts";
@@ -62,11 +62,11 @@ export interface NodeChoices {
   /** To share a state with: the two are nodes of one region. */
   readonly peer?: ServiceNode;
   readonly unsealKey?: SecretKey | undefined;
-  readonly limits?: Partial<ServiceParts["limits"]>;
+  readonly limits?: Partial<ServiceDeps["limits"]>;
   readonly seed?: string;
   /** May read values unless it is as a new region has it. */
   readonly administrator?: "as_made";
-  readonly authorize?: ServiceParts["authorize"];
+  readonly authorize?: ServiceDeps["authorize"];
 }
 
 export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNode> {

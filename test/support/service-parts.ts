@@ -5,17 +5,17 @@ import { builtInFunctionNames } from "../../src/rotation/function-at.ts";
 import type { SecretLimits } from "../../src/secrets/secret.ts";
 import { AccessNotes, CallCounts } from "../../src/services/access-notes.ts";
 import { accessOn } from "../../src/services/authorization/authorization.ts";
-import type { ServiceParts } from "../../src/services/parts.ts";
+import type { ServiceDeps } from "../../src/services/deps.ts";
 import { withReadingAdministrator } from "./reading-administrator.ts";
 import { ToldTrail } from "./told-trail.ts";
 
 type Own = "group" | "membership" | "keys" | "clock" | "entropy" | "identity";
 
-export interface ServedNode extends Pick<ServiceParts, Own> {
+export interface ServedNode extends Pick<ServiceDeps, Own> {
   readonly nodeId?: string;
 }
 
-export interface ServedParts extends ServiceParts {
+export interface ServedParts extends ServiceDeps {
   readonly trail: ToldTrail;
 }
 

@@ -9,7 +9,7 @@ import { RotationError } from "../../src/rotation/functions/rotation-function.ts
 import { dayMs } from "../../src/secrets/limits.ts";
 import { changeRecords } from "../../src/services/change-records.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
-import type { ServiceParts } from "../../src/services/parts.ts";
+import type { ServiceDeps } from "../../src/services/deps.ts";
 import { recordTables } from "../../src/storage/codecs/record-table.ts";
 import { holdPlace, holdRecord } from "../../src/storage/new-cluster.ts";
 import { WebhookDelivery } from "../../src/webhooks/delivery.ts";
@@ -35,11 +35,11 @@ let logged: string[];
 let certificates: ExpiringCertificates;
 let tokens = 100;
 
-function handlersOn(services: ServiceParts): Dispatcher {
+function handlersOn(services: ServiceDeps): Dispatcher {
   return new Dispatcher(services, webhookHandlers);
 }
 
-function deliver(services: ServiceParts = node.parts): WebhookDelivery {
+function deliver(services: ServiceDeps = node.parts): WebhookDelivery {
   const note = (message: string, fields?: object) => logged.push(JSON.stringify([message, fields]));
   const delivery = new WebhookDelivery(
     {
@@ -62,7 +62,7 @@ function create(
   {
     principal = administrator,
     services = node.parts,
-  }: { principal?: Principal; services?: ServiceParts } = {},
+  }: { principal?: Principal; services?: ServiceDeps } = {},
 ) {
   const caller = { principal, requestId: "r", deadlineMs: services.clock.monotonicMs() + 5_000 };
   const request = { name: "hook", url: receiver.url, ...more };

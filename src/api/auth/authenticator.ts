@@ -16,7 +16,7 @@ import type {
   ConsoleCredentials,
 } from "../../services/access/console-credentials.ts";
 import { mayBeAsked } from "../../services/access/provider-check.ts";
-import type { AuthorizationParts } from "../../services/authorization/authorization.ts";
+import type { AuthorizationDeps } from "../../services/authorization/authorization.ts";
 import {
   principalFor,
   webIdentityOf,
@@ -60,7 +60,7 @@ export function bearerCredential(
   return { isPresent: authorization.length > 0, token, certificate };
 }
 
-export interface AuthenticatorDeps extends Pick<AuthorizationParts, "known" | "decisions"> {
+export interface AuthenticatorDeps extends Pick<AuthorizationDeps, "known" | "decisions"> {
   readonly credentials: CredentialStore;
   readonly console: Pick<ConsoleCredentials, "principalOf">;
   readonly account: string;

@@ -19,7 +19,7 @@ import { LruCache } from "../../base/lru-cache.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { AccessKeyRecord, PrincipalRecord } from "../../generated/record-types.ts";
 import { openSession, sessionPrincipal } from "../../services/access/session-credentials.ts";
-import { requireKeyring, type KeyringHolder } from "../../services/parts.ts";
+import { requireKeyring, type KeyringHolder } from "../../services/deps.ts";
 
 /** What a signature is checked with. */
 export interface Signer {

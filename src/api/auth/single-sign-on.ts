@@ -18,7 +18,7 @@ import {
   type OutsideIdentity,
 } from "../../services/authorization/outside-identity.ts";
 import type { FunctionRules } from "../../services/function-address.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { checkedRoute } from "./oidc-discovery.ts";
 import { claimsIn } from "./oidc.ts";
 
@@ -33,7 +33,7 @@ export interface SsoClient {
 }
 
 export interface SingleSignOnDeps extends Pick<
-  ServiceParts,
+  ServiceDeps,
   "access" | "clock" | "identity" | "functionRules"
 > {
   readonly clients: readonly SsoClient[];

@@ -13,7 +13,7 @@ import type { Log } from "../../observability/log.ts";
 import type { Caller } from "../../services/authorization/caller.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import type { BackupService } from "../../services/cluster/create-backup.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { LeaderRounds, lookMs, restMs } from "../../services/leader-rounds.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
@@ -32,7 +32,7 @@ import type { Configuration } from "../config/config.ts";
 interface ScheduledBackupsDeps {
   readonly settings: BackupSettings;
   readonly identity: NodeIdentity;
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   /** Makes a backup for the node itself. */
   readonly backups: Pick<BackupService, "create">;
   readonly openStore: (settings: BackupSettings, signal: AbortSignal) => Promise<BackupStore>;
@@ -187,7 +187,7 @@ export class ScheduledBackups {
   }
 
   #record(change: Partial<BackupSchedule>): Promise<void> {
-    return changeRecords({ parts: this.#deps.services, caller: this.#caller() }, (records) => {
+    return changeRecords({ deps: this.#deps.services, caller: this.#caller() }, (records) => {
       // Read through the plan, so that the change applies only to the revision it was made from.
       records.get(recordTables.backupSchedule, scheduleId);
       records.put(recordTables.backupSchedule, scheduleId, { ...this.#schedule(), ...change });

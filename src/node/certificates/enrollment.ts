@@ -25,7 +25,7 @@ import type { LinkCallReceived } from "../../replication/receiving/answer-link.t
 import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { openRegionAuthority, readAuthority } from "../../services/region-authority.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import {
@@ -71,7 +71,7 @@ export function isEnrollmentCall({ call }: Pick<LinkCallReceived, "call">): bool
 
 /** On the member that the joining node called. Throws `RefusedError`. */
 export async function answerEnrollmentCall(
-  { group, clock, entropy }: ServiceParts,
+  { group, clock, entropy }: ServiceDeps,
   { call, readBody }: LinkCallReceived,
 ): Promise<Uint8Array> {
   using body = await readBody(maxRequestBytes);
@@ -96,13 +96,13 @@ export function isEnrollment(request: Pick<ForwardedRequest, "operation">): bool
 /** On the leader. Throws `RefusedError`. */
 export async function enrollNode(
   configuration: Configuration,
-  parts: ServiceParts,
+  deps: ServiceDeps,
   forwarded: ForwardedRequest,
 ): Promise<ForwardedAnswer> {
-  const { group, keys, membership, trail } = parts;
+  const { group, keys, membership, trail } = deps;
   const request = parseRequest(forwarded.body);
   await group.readBarrier(forwarded);
-  const token = validToken(parts, request.credential);
+  const token = validToken(deps, request.credential);
   const [record, keyring] = [readAuthority(group.view), group.view.keyring()];
   if (record === undefined || keyring === undefined) throw rejected("no_authority");
 
@@ -119,7 +119,7 @@ export async function enrollNode(
   }
 
   await useToken(
-    { parts, caller: nodeCaller(parts, configuration.nodeId, forwarded) },
+    { deps, caller: nodeCaller(deps, configuration.nodeId, forwarded) },
     token,
     request,
   );
@@ -147,7 +147,7 @@ function parseRequest(body: Uint8Array): EnrollmentRequest {
   }
 }
 
-function validToken({ group }: ServiceParts, credential: string): JoinTokenRecord {
+function validToken({ group }: ServiceDeps, credential: string): JoinTokenRecord {
   const digest = tokenDigest(credential);
   const token = group.view.joinTokens().find((each) => isSameSecret(each.digest, digest));
   if (token === undefined) throw rejected(wasUsed(group.view, digest) ? "used" : "unknown");
@@ -161,7 +161,7 @@ function wasUsed(view: StateView, digest: Uint8Array): boolean {
 
 /** Binds the token to one pair of keys, whose owner may retry after a lost response. */
 function useToken(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   { digest, nodeId }: JoinTokenRecord,
   { peerCsr, serverCsr }: EnrollmentRequest,
 ): Promise<void> {
@@ -169,7 +169,7 @@ function useToken(
   return changeRecords(call, (records) => {
     const earlier = records.get(recordTables.enrollment, hex(digest));
     if (earlier === undefined) {
-      const enrolledAt = call.parts.group.stateTime();
+      const enrolledAt = call.deps.group.stateTime();
       records.put(recordTables.enrollment, hex(digest), { nodeId, requestDigest, enrolledAt });
     } else if (!hasSameBytes(earlier.requestDigest, requestDigest)) throw rejected("used");
   });

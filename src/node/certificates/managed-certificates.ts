@@ -10,7 +10,7 @@ import type { CertificateProfile, PemPair } from "../../crypto/certificate-autho
 import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
 import type { RegionAuthority } from "../../generated/record-types.ts";
 import { members } from "../../raft/configuration.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import {
   createRegionAuthority,
   openRegionAuthority,
@@ -55,7 +55,7 @@ interface Deps {
   readonly certificates: NodeCertificates;
   readonly clock: Clock;
   readonly log: Log;
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
 }
 
 export class ManagedCertificates {
@@ -118,7 +118,7 @@ export class ManagedCertificates {
       }
       const deadlineMs = clock.monotonicMs() + proposalMs;
       const caller = nodeCaller(services, configuration.nodeId, { deadlineMs });
-      await createRegionAuthority({ parts: services, caller });
+      await createRegionAuthority({ deps: services, caller });
     }
     return readAuthority(group.view);
   }

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import * as z from "zod";
 import type { RateGroup } from "../../contract/errors/requests.ts";
 import { defaultRegionSecretLimit, defaultSecretLimits } from "../../secrets/limits.ts";
-import type { ServiceLimits } from "../../services/parts.ts";
+import type { ServiceLimits } from "../../services/deps.ts";
 import { defaultRequestRates } from "../../services/rate-limits.ts";
 import { defaultThrottle } from "../../api/auth/login-throttle.ts";
 import { defaultConnectionLimits } from "../../transport/tls-connections.ts";

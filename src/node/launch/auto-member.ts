@@ -12,7 +12,7 @@ import type { ClusterSecret } from "../../crypto/cluster-secret.ts";
 import { isUsed } from "../../machine/membership.ts";
 import type { Log } from "../../observability/log.ts";
 import type { LinkCallReceived } from "../../replication/receiving/answer-link.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { readAuthority } from "../../services/region-authority.ts";
 import type { Configuration } from "../config/config.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
@@ -43,14 +43,14 @@ export class AutoMember {
   }
 
   /** Undefined for a call that is not part of discovery. */
-  answer(services: ServiceParts, received: LinkCallReceived): Promise<Uint8Array> | undefined {
+  answer(services: ServiceDeps, received: LinkCallReceived): Promise<Uint8Array> | undefined {
     if (received.call === "invite") return this.#invite(services, received);
     if (received.call !== "hello") return undefined;
     return answerHello(received, this.#secret(), () => this.#state(services));
   }
 
   /** Runs until the node stops. Any leader finishes what an earlier one began. */
-  async replaceLostMembers({ group, membership, clock }: ServiceParts): Promise<void> {
+  async replaceLostMembers({ group, membership, clock }: ServiceDeps): Promise<void> {
     for (;;) {
       await pause(pollMs);
       if (this.#phase === "stopping") return;
@@ -71,7 +71,7 @@ export class AutoMember {
   }
 
   /** Until the region can spare this node or has no quorum anyway, or `--stop-wait` is over. */
-  async waitUntilSpared(services: ServiceParts): Promise<void> {
+  async waitUntilSpared(services: ServiceDeps): Promise<void> {
     // A second signal ends the wait.
     if (this.#phase !== "running") return;
     this.#phase = "waiting_to_stop";
@@ -89,7 +89,7 @@ export class AutoMember {
     this.#phase = "stopping";
   }
 
-  async #isNeeded(services: ServiceParts): Promise<boolean> {
+  async #isNeeded(services: ServiceDeps): Promise<boolean> {
     const { nodeId: self } = this.#configuration;
     const secret = this.#secret();
     const others = services.membership
@@ -107,12 +107,12 @@ export class AutoMember {
   }
 
   /** No member may join before the founder, as the leader, has created the first user. */
-  #ca({ group }: ServiceParts): string | undefined {
+  #ca({ group }: ServiceDeps): string | undefined {
     const isFounding = existsSync(nodeDirectory(this.#order.dataDir).pendingAdminEnv);
     return isFounding ? undefined : readAuthority(group.view)?.certificate;
   }
 
-  async #state(services: ServiceParts): Promise<RunningState> {
+  async #state(services: ServiceDeps): Promise<RunningState> {
     const { clusterId, region, account, nodeId: self } = this.#configuration;
     const { listen, advertise = listen } = this.#configuration;
     const isReady = await isReadyVoter(services, self);
@@ -129,7 +129,7 @@ export class AutoMember {
     };
   }
 
-  async #invite(services: ServiceParts, received: LinkCallReceived): Promise<Uint8Array> {
+  async #invite(services: ServiceDeps, received: LinkCallReceived): Promise<Uint8Array> {
     const { group, membership, clock } = services;
     const ca = this.#ca(services);
     if (ca === undefined) throw refuseCall("no_leader", {});
@@ -149,7 +149,7 @@ export class AutoMember {
   }
 
   /** `REGION-n3` for the third member, then `REGION-n3-2` and so on for its replacements. */
-  #unusedId({ group }: ServiceParts, position: number): NodeId {
+  #unusedId({ group }: ServiceDeps, position: number): NodeId {
     const first = numberedNodeId(this.#configuration.region, position + 1);
     let id = first;
     for (let count = 2; isUsed(group.view, id); count++) id = nodeId(`${first}-${count}`);

@@ -9,7 +9,7 @@ import { writeDurableFile } from "../../base/whole-file.ts";
 import { members } from "../../raft/configuration.ts";
 import { ownAddresses } from "../../replication/known-regions.ts";
 import { invite } from "../../services/cluster/change-members.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import type { RunningNode } from "../assembly.ts";
 import type { Configuration } from "../config/config.ts";
@@ -78,7 +78,7 @@ async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]>
   const { services } = launch.node;
   const call = () => {
     const deadlineMs = services.clock.monotonicMs() + proposalMs;
-    return { parts: services, caller: nodeCaller(services, configuration.nodeId, { deadlineMs }) };
+    return { deps: services, caller: nodeCaller(services, configuration.nodeId, { deadlineMs }) };
   };
   const user = await retried(() => createFirstUser(call(), directory, configuration));
   // A join token names the region port, which the node announces once it leads.
@@ -94,7 +94,7 @@ async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]>
   return { user, joinTokens };
 }
 
-function hasLeader({ group }: ServiceParts): boolean {
+function hasLeader({ group }: ServiceDeps): boolean {
   const leadership = group.leadership();
   const isKnown = leadership.kind === "leader" || leadership.leader !== undefined;
   return isKnown && members(group.view.configuration()).size > 0;

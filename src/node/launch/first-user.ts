@@ -29,7 +29,7 @@ export function createPendingCredentials(
 
 /** Creates the user with the pending credentials, once, and returns its name. Needs the leader. */
 export async function createFirstUser(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   directory: NodeDirectory,
   { clusterId }: Configuration,
 ): Promise<string> {

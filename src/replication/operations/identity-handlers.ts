@@ -22,7 +22,7 @@ const { identityHome: table, region: regions } = recordTables;
 
 /** Lets another region have what this one knows of identities, credentials included. */
 export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region: other }) => {
-  const { region } = call.parts.identity;
+  const { region } = call.deps.identity;
   await requireAskable(call, "ShareIdentities");
   await changeRecords(call, (records) => {
     requireDecidesHere(records, region);
@@ -38,7 +38,7 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
 
 /** What is here alone is replaced, once the other region has been heard. */
 const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {
-  const { region } = call.parts.identity;
+  const { region } = call.deps.identity;
   await requireAskable(call, "FollowIdentities");
   await changeRecords(call, (records) => {
     if (other !== region) requireKnown(records, other);
@@ -79,7 +79,7 @@ async function requireAskable(
   call: OperationCall,
   operation: "ShareIdentities" | "FollowIdentities",
 ): Promise<void> {
-  const { group } = call.parts;
+  const { group } = call.deps;
   await group.readBarrier(call.caller);
   requireAllowed(call, operation, undefined);
 }
@@ -106,7 +106,7 @@ export async function giveIdentityHome(
   to: string | undefined,
   isFollower: (region: string) => Promise<boolean>,
 ): Promise<boolean> {
-  const { group, identity } = call.parts;
+  const { group, identity } = call.deps;
   const heirOf = (home: IdentityHome | undefined): string | undefined => {
     const isGivable = home?.region === identity.region && home.givenTo === undefined;
     return isGivable ? home.regions.find((each) => each === (to ?? home.before)) : undefined;
@@ -135,7 +135,7 @@ function changeIdentityHome(
 ): Promise<void> {
   return changeRecords(call, (records) => {
     const home = records.get(table, identityHomeId);
-    const changed = home && change(home, call.parts.identity.region);
+    const changed = home && change(home, call.deps.identity.region);
     if (changed !== undefined) records.put(table, identityHomeId, changed);
   });
 }

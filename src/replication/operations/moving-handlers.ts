@@ -26,8 +26,8 @@ export interface MovingParts {
   readonly wire: RegionWire;
 }
 
-export function movingHandlers(parts: MovingParts): Handlers {
-  return { SwitchOver: switchOver(parts), FailOver: failOver(parts), FailBack: failBack(parts) };
+export function movingHandlers(deps: MovingParts): Handlers {
+  return { SwitchOver: switchOver(deps), FailOver: failOver(deps), FailBack: failBack(deps) };
 }
 
 function switchOver({ wire }: MovingParts): Handler<"SwitchOver"> {
@@ -82,7 +82,7 @@ function answering(call: OperationCall, wire: RegionWire): (region: string) => P
 function failOver({ links }: MovingParts): Handler<"FailOver"> {
   return async (call, { from: named, ...scope }) => {
     await requireAllowedNow(call, "FailOver", undefined);
-    const { group, identity } = call.parts;
+    const { group, identity } = call.deps;
     const from = named ?? (await onlyOther(call));
     await requireHomeOrHeardOf(call, from);
     const options = optionsOf(scope);
@@ -109,8 +109,8 @@ function lastHeard(view: QueryView, region: string, heardAt: number | undefined)
 }
 
 /** Throws `region_ambiguous`. */
-async function onlyOther({ parts }: OperationCall): Promise<string> {
-  const regions = (await knownRegions(parts.group.view)).map(({ region }) => region);
+async function onlyOther({ deps }: OperationCall): Promise<string> {
+  const regions = (await knownRegions(deps.group.view)).map(({ region }) => region);
   const [only, ...others] = regions;
   if (only === undefined || others.length > 0) throw refuseCall("region_ambiguous", { regions });
   return only;
@@ -120,7 +120,7 @@ async function onlyOther({ parts }: OperationCall): Promise<string> {
 async function requireHomeOrHeardOf(call: OperationCall, region: string): Promise<void> {
   const isItsCopy = (secret: SecretRecord): boolean =>
     isReplica(secret) && homeRegionOf(secret) === region;
-  for await (const _copy of sharedSecrets(call.parts.group.view, isItsCopy)) return;
+  for await (const _copy of sharedSecrets(call.deps.group.view, isItsCopy)) return;
   requireHeardOf(call, region);
 }
 
@@ -129,7 +129,7 @@ function failBack({ wire }: MovingParts): Handler<"FailBack"> {
   return async (call, scope) => {
     await requireAllowedNow(call, "FailBack", undefined);
     const to = new Set<string>();
-    const { region } = call.parts.identity;
+    const { region } = call.deps.identity;
     const isFollower = answering(call, wire);
     const gift: Gift = {
       kind: "failback",

@@ -49,7 +49,7 @@ export async function countOrphans(view: QueryView): Promise<number> {
 const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after }) => {
   await requireAllowedNow(call, "ListOrphans", undefined);
   const range = { table: table.name, prefix, after, limit: pageSize };
-  const found = await call.parts.group.view.records(range);
+  const found = await call.deps.group.view.records(range);
   return {
     orphans: found.map(({ id, content }) => {
       const { name, versionId, home, writtenAt, labels } = table.decode(content);
@@ -63,8 +63,8 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
 const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
   const { orphan, secret } = await requireOrphan(call, "GetOrphan", id);
   const { name, versionId, binary } = orphan;
-  const { parts, caller } = call;
-  requireAllowed({ parts, caller, asked: { versionId } }, "GetSecretValue", secret);
+  const { deps, caller } = call;
+  requireAllowed({ deps, caller, context: { versionId } }, "GetSecretValue", secret);
   if (orphan.settings !== undefined) {
     requireAllowed(call, "DescribeSecret", secret);
     if (orphan.policy !== undefined) requireAllowed(call, "GetResourcePolicy", secret);
@@ -94,7 +94,7 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
   return async (call, { id, label, dryRun }) => {
     const { orphan, secret: resource } = await requireOrphan(call, "AdoptOrphan", id);
     requireAllowed(call, "PutSecretValue", resource);
-    const secret = call.parts.group.view.secret(orphan.name);
+    const secret = call.deps.group.view.secret(orphan.name);
     if (secret?.arn !== orphan.arn) throw refuseCall("secret_not_found", {});
     requireOwner(call, secret);
     // Only a caller who could make this region the primary may write through it.
@@ -102,7 +102,7 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     const { name } = secret;
     // Another version may have its name by now.
     const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
-    const versionId = isFree ? orphan.versionId : call.parts.entropy.uuid();
+    const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
     using plaintext = openedOrphan(call, orphan);
     if (dryRun === true) return { name, versionId };
     const adopted = { secret, versionId, label, value: { kind: kindOf(orphan), plaintext } };
@@ -125,14 +125,14 @@ async function adoptHere(
 ): Promise<void> {
   const { name, arn } = secret;
   await planUntilApplied(() => {
-    const { kmsKeyId } = call.parts.group.view.secret(name) ?? secret;
+    const { kmsKeyId } = call.deps.group.view.secret(name) ?? secret;
     return propose(call, {
       kind: "put_secret_value",
       name,
       arn,
       version: sealFor(call, { name, arn, kmsKeyId, versionId }, value),
       stages: label === undefined ? undefined : [label],
-      limits: call.parts.limits.secret,
+      limits: call.deps.limits.secret,
     });
   });
 }
@@ -150,7 +150,7 @@ async function adoptInPrimary(
   sealFor(call, { ...secret, versionId }, value);
   const keys = await ownLinkKeys(call, call.keyring);
   const leaving = { SecretId: arn, region, versionIds: [versionId] };
-  await call.parts.trail.tellFirst("ReplicationStarted", [leaving]);
+  await call.deps.trail.tellFirst("ReplicationStarted", [leaving]);
   const kind =
     internal.ValueKind[value.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY"];
   const answer = await reached(() =>
@@ -203,7 +203,7 @@ async function requireOrphan(
   id: string,
 ): Promise<{ readonly orphan: Orphan; readonly secret: Resource }> {
   await requireAllowedNow(call, operation, undefined);
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   const orphan = readRecord(view, table, id);
   if (orphan === undefined) throw refuseCall("orphan_not_found", {});
   const secret = await secretOfOrphan(view, orphan);

@@ -38,7 +38,7 @@ export function protectionHandlers(protection: RegionProtection): Handlers {
 /** Sends values and credentials to another region, so it takes the right to share identities. */
 const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   await requireAllowedNow(call, "ProtectRegion", undefined);
-  const { group, clock } = call.parts;
+  const { group, clock } = call.deps;
   const { to } = request;
   requireUpgraded(call);
   requireKnown(call, to);
@@ -68,7 +68,7 @@ const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
 
 const listProtection: Handler<"ListProtection"> = async (call) => {
   await requireAllowedNow(call, "ListProtection", undefined);
-  const { group, access } = call.parts;
+  const { group, access } = call.deps;
   const rules = (await knownRegions(group.view)).flatMap(({ region }) =>
     rulesFor(group.view, region).map(({ prefix, tags, createdAt }) => ({
       to: region,
@@ -85,7 +85,7 @@ function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness">
   return async (call, { to, maxLagSeconds, cached }) => {
     await requireAllowedNow(call, "CheckReadiness", undefined);
     await requireAllowedNow(call, "ListSecrets", undefined);
-    const { region } = call.parts.identity;
+    const { region } = call.deps.identity;
     const known = requireKnown(call, to);
     const isCached = cached === true && maxLagSeconds === undefined;
     const recent = isCached ? protection.recentAssessment(to) : undefined;
@@ -101,7 +101,7 @@ const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
   if (enabled) {
     requireUpgraded(call);
     requireKnown(call, region);
-    if (!isSharedWith(call.parts.group.view, region)) {
+    if (!isSharedWith(call.deps.group.view, region)) {
       throw refuseCall("identities_not_shared", { region });
     }
   }
@@ -135,8 +135,8 @@ export function reportedFindings(
   return { findings: explained(report.findings, regions), findingsAt: epochMs(report.reportedAt) };
 }
 
-function requireUpgraded({ parts }: OperationCall): void {
-  if (featureLevel(parts.group.view) >= protectionFeatureLevel) return;
+function requireUpgraded({ deps }: OperationCall): void {
+  if (featureLevel(deps.group.view) >= protectionFeatureLevel) return;
   throw refuseCall("upgrade_under_way", {});
 }
 

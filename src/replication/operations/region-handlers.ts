@@ -48,26 +48,26 @@ export interface RegionHandlerDeps {
 
 const standardLifetimeSeconds = 3_600;
 
-export function regionHandlers(parts: RegionHandlerDeps): Handlers {
+export function regionHandlers(deps: RegionHandlerDeps): Handlers {
   return {
-    ListRegions: listRegions(parts),
-    InviteRegion: inviteRegion(parts),
-    JoinRegion: joinRegion(parts),
+    ListRegions: listRegions(deps),
+    InviteRegion: inviteRegion(deps),
+    JoinRegion: joinRegion(deps),
     ForgetRegion: forgetRegion,
-    CompareRegion: compareRegion(parts),
-    ...movingHandlers(parts),
-    ...orphanHandlers(parts),
+    CompareRegion: compareRegion(deps),
+    ...movingHandlers(deps),
+    ...orphanHandlers(deps),
   };
 }
 
 function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegions"> {
   return async (call, { history }) => {
     await requireAllowedNow(call, "ListRegions", undefined);
-    const { view } = call.parts.group;
+    const { view } = call.deps.group;
     const regions = (await knownRegions(view)).map(async (known) => {
       const { heardAt, trouble, remote } = links.stateOf(known.region);
       const lag = await lagOf(known.region, view);
-      const now = call.parts.clock.now();
+      const now = call.deps.clock.now();
       return {
         ...shownRegion(known),
         heardAt: heard(heardAt),
@@ -84,7 +84,7 @@ function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegion
     });
     const home = identityHome(view);
     return {
-      region: call.parts.identity.region,
+      region: call.deps.identity.region,
       clusterId: service.clusterId,
       regions: await Promise.all(regions),
       orphans: await countOrphans(view),
@@ -137,7 +137,7 @@ function heard(at: number | undefined): EpochMs | undefined {
 function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
   return async (call, { lifetimeSeconds = standardLifetimeSeconds }) => {
     await requireAllowedNow(call, "InviteRegion", undefined);
-    const { clock, entropy, identity, group } = call.parts;
+    const { clock, entropy, identity, group } = call.deps;
     const token = Buffer.from(entropy.bytes(32)).toString("base64url");
     const expiresAt = epochMs(clock.now() + lifetimeSeconds * 1_000);
     const { "region-ticket": table } = recordTables;
@@ -162,7 +162,7 @@ function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinR
     await requireAllowedNow(call, "JoinRegion", undefined);
     const ticket = ticketFrom(text);
     if (ticket === undefined) throw refuseCall("region_ticket_refused", { reason: "malformed" });
-    const { identity, clock, group } = call.parts;
+    const { identity, clock, group } = call.deps;
     if ((await knownRegions(group.view)).length >= knownRegionsMax) {
       throw refuseCall("region_join_impossible", { reason: "too_many" });
     }
@@ -184,7 +184,7 @@ function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinR
 /** Drops the region's backlog, which lets deletions that waited for it complete. */
 const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) => {
   await requireAllowedNow(call, "ForgetRegion", undefined);
-  const { group } = call.parts;
+  const { group } = call.deps;
   const hasCopy = ({ placement }: SecretRecord): boolean =>
     placement?.copies.some((copy) => copy.region === region) === true;
   let secrets = 0;

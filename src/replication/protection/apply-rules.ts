@@ -47,7 +47,7 @@ export class RuleApplier {
 
   /** Throws `RefusedError` and `RegionUnreachable`; the next run repeats what was left. */
   async run(to: KnownRegion): Promise<void> {
-    const { group, clock } = this.#call().parts;
+    const { group, clock } = this.#call().deps;
     const stored = group.view.record({ table: table.name, id: to.region });
     if (stored === undefined) return;
     const { rules } = table.decode(stored.content);
@@ -66,7 +66,7 @@ export class RuleApplier {
 
   async #visitAll(region: string, rules: readonly StoredRule[], revision: number): Promise<Sweep> {
     const call = this.#call();
-    const { group, clock } = call.parts;
+    const { group, clock } = call.deps;
     const through = await group.readBarrier(call.caller);
     const dependencies = await allDependencies(call, rules);
     const plan = planner(call, region, { rules, dependencies });
@@ -89,7 +89,7 @@ export class RuleApplier {
     const { dependencies } = sweep;
     for (;;) {
       const call = this.#call();
-      const { view } = call.parts.group;
+      const { view } = call.deps.group;
       const page = await view.eventsAfter(sweep.through, eventPageSize);
       if (page === "too_old") return false;
       const changed = new Set(page.events.map(({ event }) => event.name));
@@ -125,7 +125,7 @@ async function allDependencies(
   if (rules.length === 0) return dependencies;
   const isRotated = (secret: SecretRecord): boolean =>
     secret.rotation !== undefined && isMatched(rules, secret);
-  for await (const secret of sharedSecrets(call.parts.group.view, isRotated, call.caller)) {
+  for await (const secret of sharedSecrets(call.deps.group.view, isRotated, call.caller)) {
     for (const name of dependenciesOf(call, secret)) dependencies.add(name);
   }
   return dependencies;
@@ -136,10 +136,10 @@ interface Wanted {
   readonly dependencies: ReadonlySet<string>;
 }
 
-function planner({ parts, keyring }: OperationCall, region: string, wanted: Wanted) {
+function planner({ deps, keyring }: OperationCall, region: string, wanted: Wanted) {
   return (secret: SecretRecord): PlacementChange | undefined => {
     const isWanted = isMatched(wanted.rules, secret) || wanted.dependencies.has(secret.name);
-    const target = { region, keyring, now: parts.clock.now() };
+    const target = { region, keyring, now: deps.clock.now() };
     const placement = (isWanted ? withRuleReplica : withoutRuleReplica)(secret, target);
     return placement && { kind: "placed", placement };
   };

@@ -51,7 +51,7 @@ export async function assessReadiness(
   wire: RegionWire,
   { to, maxLagSeconds, trouble }: ReadinessRequest,
 ): Promise<Readiness> {
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   const survey = new Survey(call, to.region, maxLagSeconds);
   for await (const secret of sharedSecrets(view, isLivePrimary, call.caller)) survey.visit(secret);
   for await (const policy of regionalPolicies(view, survey.regions)) survey.addPolicy(policy);
@@ -64,15 +64,15 @@ export async function assessReadiness(
  * a region that is trusted with the identities. A failure is left to the next report.
  */
 export async function reportFindings(
-  { parts }: OperationCall,
+  { deps }: OperationCall,
   wire: RegionWire,
   { to, findings }: { readonly to: KnownRegion; readonly findings: readonly ReportedFinding[] },
 ): Promise<void> {
   if (findings.some(({ kind }) => kind === "unreachable")) return;
-  const isTrusted = isSharedWith(parts.group.view, to.region);
+  const isTrusted = isSharedWith(deps.group.view, to.region);
   const report = recordTables.readinessReport.encode({
     findings: findings.map((each) => (isTrusted ? each : { ...each, examples: [] })),
-    reportedAt: parts.clock.now(),
+    reportedAt: deps.clock.now(),
   });
   await orTrouble(askTarget(wire, to, { report }));
 }
@@ -105,7 +105,7 @@ class Survey {
   #hasRegionalPolicy = false;
 
   constructor(call: OperationCall, to: string, maxLagSeconds: number) {
-    const { identity, group, clock } = call.parts;
+    const { identity, group, clock } = call.deps;
     this.#call = call;
     this.regions = { from: identity.region, to };
     this.#rules = rulesFor(group.view, to);
@@ -148,7 +148,7 @@ class Survey {
   /** `status`: the other region's response, or why there is none. */
   result(status: TargetStatus | string): Readiness {
     for (const name of this.#dependencies) {
-      const secret = this.#call.parts.group.view.secret(name);
+      const secret = this.#call.deps.group.view.secret(name);
       if (secret === undefined || isMatched(this.#rules, secret)) continue;
       if (!isLivePrimary(secret)) continue;
       this.#countForRule(stateOf(secret, this.#copyOf(secret)));
@@ -185,7 +185,7 @@ class Survey {
     const keyId = replicaKeyId(secret, copy);
     if (keyId !== undefined) this.#keys.add(arnIn(keyId, from, to));
     if (!hasSameKeyIn(secret, to)) this.#conditional.add("replica_key_differs", name);
-    const policy = hasResourcePolicy && this.#call.parts.group.view.resourcePolicy(name);
+    const policy = hasResourcePolicy && this.#call.deps.group.view.resourcePolicy(name);
     if (policy && namesOnly(policy, this.regions)) this.addPolicy(`secret ${name} policy`);
   }
 

@@ -5,7 +5,7 @@ import { defaultMaxLagSeconds } from "../../contract/limits.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { requireKeyring } from "../../services/parts.ts";
+import { requireKeyring } from "../../services/deps.ts";
 import { isLinkError } from "../region-wire.ts";
 import type { RegionLinksDeps } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";
@@ -83,7 +83,7 @@ export class RegionProtection {
     const trouble = troubleWith(to.region);
     const readiness = await assessReadiness(call, wire, { to, maxLagSeconds, trouble });
     if (maxLagSeconds !== defaultMaxLagSeconds) return readiness;
-    const atMs = call.parts.clock.monotonicMs();
+    const atMs = call.deps.clock.monotonicMs();
     this.#targetFor(to.region).assessment = { readiness, atMs, state };
     await reportFindings(call, wire, { to, findings: readiness.findings });
     return readiness;
@@ -146,13 +146,13 @@ export class RegionProtection {
   }
 
   #ownCall(): OperationCall {
-    const { services: parts, caller } = this.#deps.service;
-    const own = caller({ deadlineMs: parts.clock.monotonicMs() + callTimeoutMs });
+    const { services: deps, caller } = this.#deps.service;
+    const own = caller({ deadlineMs: deps.clock.monotonicMs() + callTimeoutMs });
     return {
-      parts,
+      deps,
       caller: { ...own, signal: this.#closing.signal },
       get keyring() {
-        return requireKeyring(parts.keys);
+        return requireKeyring(deps.keys);
       },
     };
   }

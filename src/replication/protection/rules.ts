@@ -106,7 +106,7 @@ export function withoutRuleReplica(
 
 // The superuser secret that a rotation reads, which its secret's `masterarn` names.
 
-type Call = Pick<OperationCall, "parts" | "keyring">;
+type Call = Pick<OperationCall, "deps" | "keyring">;
 
 /** Nothing for a secret that is not rotated, names no superuser, or names one that is not here. */
 export function superuserOf(call: Call, secret: SecretRecord): SecretRecord | undefined {
@@ -114,9 +114,9 @@ export function superuserOf(call: Call, secret: SecretRecord): SecretRecord | un
   const named = masterArnOf(call, secret);
   if (named === undefined) return undefined;
   // As the rotation reads it: an ARN of any region means the secret here.
-  const { region } = call.parts.identity;
+  const { region } = call.deps.identity;
   const local = arnIn(named, secretRegionIn(named) ?? region, region);
-  return resourceNamed(call.parts, local).secret;
+  return resourceNamed(call.deps, local).secret;
 }
 
 /**
@@ -137,19 +137,19 @@ export function dependenciesOf(call: Call, secret: SecretRecord): readonly strin
 
 const maxChain = 8;
 
-function mayRead({ parts }: Call, { rotation }: SecretRecord, secret: SecretRecord): boolean {
+function mayRead({ deps }: Call, { rotation }: SecretRecord, secret: SecretRecord): boolean {
   const principal = rotation && principalIn(rotation.principal);
   if (principal === undefined) return false;
   const resource = { named: secret.arn, arn: secret.arn, secret };
   const asker = { principal, isUntold: true } as const;
-  return parts.authorize(asker, "secretsmanager:GetSecretValue", resource) === undefined;
+  return deps.authorize(asker, "secretsmanager:GetSecretValue", resource) === undefined;
 }
 
-function masterArnOf({ parts, keyring }: Call, { name, arn, labels }: SecretRecord) {
+function masterArnOf({ deps, keyring }: Call, { name, arn, labels }: SecretRecord) {
   const versionId = labels.get(currentLabel);
   if (versionId === undefined) return undefined;
-  const sealed = parts.group.view.sealedValue(name, versionId, "once");
-  const opened = sealed && openedValue({ services: parts, keyring }, { arn, versionId }, sealed);
+  const sealed = deps.group.view.sealedValue(name, versionId, "once");
+  const opened = sealed && openedValue({ services: deps, keyring }, { arn, versionId }, sealed);
   if (opened === undefined) return undefined;
   const value = Buffer.from(opened.buffer, opened.byteOffset, opened.length);
   try {

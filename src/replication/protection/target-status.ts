@@ -10,7 +10,7 @@ import { ruleOrigin, type Placement } from "../../secrets/placement.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { findKey, keySearch } from "../../services/keys/find-key.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { functionAddress } from "../../services/function-address.ts";
 import {
   findRotationFunction,
@@ -54,12 +54,12 @@ export async function askTarget(
 
 /** Throws `MalformedBytesError` for a report that cannot be read. */
 export async function answerReadiness(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   from: string,
   { functions, keys, report }: LinkRequest<"readiness">,
 ): Promise<LinkAnswer<"readiness">> {
-  const { parts } = call;
-  const { view } = parts.group;
+  const { deps } = call;
+  const { view } = deps.group;
   if (report) await keepReport(call, from, recordTables.readinessReport.decode(report));
   const sharesIdentities = isSharedWith(view, from);
   // A region that does not share identities is not told which functions and keys there are.
@@ -68,16 +68,16 @@ export async function answerReadiness(
   return {
     featureLevel: featureLevel(view),
     sharesIdentities,
-    standsIn: parts.access.known.standsInFor().includes(from),
-    missingFunctions: asked(functions).filter((name) => !isCallable(parts, name)),
+    standsIn: deps.access.known.standsInFor().includes(from),
+    missingFunctions: asked(functions).filter((name) => !isCallable(deps, name)),
     unusableKeys: asked(keys).filter((keyId) => {
-      const key = findKey(keySearch(parts), keyId);
+      const key = findKey(keySearch(deps), keyId);
       return key === undefined || !mayDo(key, "use");
     }),
   };
 }
 
-function isCallable({ group, identity, functionRules }: ServiceParts, name: string): boolean {
+function isCallable({ group, identity, functionRules }: ServiceDeps, name: string): boolean {
   const known = { view: group.view, identity, functionRules };
   const place = findRotationFunction(known, rotationFunctionArn(identity, name));
   if (place === undefined) return false;
@@ -86,7 +86,7 @@ function isCallable({ group, identity, functionRules }: ServiceParts, name: stri
 
 /** A report that says the same as the last one is not written again. */
 async function keepReport(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   from: string,
   report: ReadinessReport,
 ): Promise<void> {
@@ -100,7 +100,7 @@ async function keepReport(
     ) {
       return;
     }
-    records.put(table, from, { findings, reportedAt: call.parts.clock.now() });
+    records.put(table, from, { findings, reportedAt: call.deps.clock.now() });
   });
 }
 

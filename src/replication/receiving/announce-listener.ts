@@ -5,7 +5,7 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, Handlers } from "../../services/operation-call.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { requireOwner } from "../../services/node-caller.ts";
 
 const { "region-listener": table } = recordTables;
@@ -22,7 +22,7 @@ const announceListener: Handler<"AnnounceListener"> = async (call, { nodeId: nod
 export const listenerHandlers: Handlers = { AnnounceListener: announceListener };
 
 export interface AnnouncementParts {
-  readonly services: Pick<ServiceParts, "group">;
+  readonly services: Pick<ServiceDeps, "group">;
   readonly node: string;
   readonly address: string;
   /** Tells the leader, whichever node it is. Throws `RefusedError`. */

@@ -9,28 +9,28 @@ import type { ReceivedItem } from "./receive-items.ts";
 
 const { "region-announcement": table } = recordTables;
 
-type Call = Pick<OperationCall, "parts" | "caller">;
+type Call = Pick<OperationCall, "deps" | "caller">;
 
 export async function noteAnnounced(
   call: Call,
   region: string,
   names: readonly string[],
 ): Promise<void> {
-  const known = readRecord(call.parts.group.view, table, region)?.names ?? [];
+  const known = readRecord(call.deps.group.view, table, region)?.names ?? [];
   // Most often nothing is told, and nothing was.
   if (names.join(" ") === known.join(" ")) return;
   await changeRecords(call, (records) => {
-    records.put(table, region, { names, heardAt: call.parts.clock.now() });
+    records.put(table, region, { names, heardAt: call.deps.clock.now() });
   });
 }
 
 /** What is left of it once a parcel is written down: in the same change. */
 export function stillAnnounced(
-  { parts }: Call,
+  { deps }: Call,
   region: string,
   received: readonly ReceivedItem[],
 ): readonly RecordWrite[] {
-  const known = readRecord(parts.group.view, table, region);
+  const known = readRecord(deps.group.view, table, region);
   const arrived = new Set(
     received.flatMap(({ name, answer }) =>
       answer.outcome === outcomes.ITEM_OUTCOME_DONE ? [name] : [],

@@ -40,7 +40,7 @@ import type { Caller } from "../../services/authorization/caller.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { propose } from "../../services/operation-call.ts";
-import { requireKeyring, type ServiceParts } from "../../services/parts.ts";
+import { requireKeyring, type ServiceDeps } from "../../services/deps.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
 import {
   counterOf,
@@ -55,7 +55,7 @@ import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
 /** Answers one call. `from`: the region that the certificate of the caller is of. */
 export type LinkHandler<Call extends LinkCall> = (
-  parts: RegionServiceParts,
+  deps: RegionServiceParts,
   request: LinkRequest<Call>,
   from: KnownRegion,
 ) => Promise<LinkAnswer<Call>>;
@@ -68,16 +68,16 @@ const orphanBytesMost = 1_048_576;
 export const linkHandlers: {
   readonly [Call in Exclude<LinkCall, "join">]: LinkHandler<Call>;
 } = {
-  offer: async (parts, offer, from) => {
+  offer: async (deps, offer, from) => {
     const { secrets = [], owed, failed } = offer;
-    const { view, call } = await prepareLeaderCall(parts);
-    parts.onHeard(from.region);
+    const { view, call } = await prepareLeaderCall(deps);
+    deps.onHeard(from.region);
     const names = (secrets ?? []).map(({ name }) => textOr(name));
     // Who owes something and names nothing only asks whether anybody answers.
     const isAnnouncement = names.length > 0 || counterOf(owed, "a count of documents") === 0;
     const missing = new Set([...names, ...(failed ?? []).slice(0, maxNamedFailures)]);
     if (isAnnouncement) await noteAnnounced(call, from.region, [...missing]);
-    const cursor = cursorOf(parts, from.region);
+    const cursor = cursorOf(deps, from.region);
     return {
       sequence: cursor.sequence,
       previous: cursor.previous,
@@ -88,12 +88,12 @@ export const linkHandlers: {
     };
   },
 
-  deliver: async (parts, parcel, from) => {
-    const { keys, call } = await prepareLeaderCall(parts);
-    const cursor = cursorOf(parts, from.region);
+  deliver: async (deps, parcel, from) => {
+    const { keys, call } = await prepareLeaderCall(deps);
+    const cursor = cursorOf(deps, from.region);
     const place: ParcelPlace = {
       from: from,
-      to: { clusterId: parts.clusterId, region: parts.services.identity.region },
+      to: { clusterId: deps.clusterId, region: deps.services.identity.region },
       sequence: cursor.sequence + 1,
       previous: cursor.previous,
     };
@@ -114,32 +114,32 @@ export const linkHandlers: {
     const heard = { sequence: place.sequence, previous: parcelDigest(place, sealed) };
     const changed = await writeDown(call, { from, heard, identities }, received);
     if (identities !== undefined) {
-      parts.services.trail.tell("ReceiveIdentities", { region: from.region });
+      deps.services.trail.tell("ReceiveIdentities", { region: from.region });
     }
-    tellReceived(parts.services, from.region, received, changed);
+    tellReceived(deps.services, from.region, received, changed);
     return { answers: adoption ? [adoption] : received.map((item) => answerOf(item, changed)) };
   },
 
-  compare: async (parts, digests, from) => {
-    const { view } = await prepareLeaderCall(parts);
-    const different = await differentBuckets(view, from.region, digests, parts.signal);
+  compare: async (deps, digests, from) => {
+    const { view } = await prepareLeaderCall(deps);
+    const different = await differentBuckets(view, from.region, digests, deps.signal);
     return { ...different, tellsReads: true };
   },
 
-  reads: async (parts, request, from) => {
-    await prepareLeaderCall(parts);
-    return toldReads(parts.services, from.region, request, parts.signal);
+  reads: async (deps, request, from) => {
+    await prepareLeaderCall(deps);
+    return toldReads(deps.services, from.region, request, deps.signal);
   },
 
-  readiness: async (parts, request, from) => {
-    const { call } = await prepareLeaderCall(parts);
+  readiness: async (deps, request, from) => {
+    const { call } = await prepareLeaderCall(deps);
     return answerReadiness(call, from.region, request);
   },
 };
 
 /** For each secret the versions that are to come along with it. */
 async function wantedOf(
-  { parts: { group, clock }, caller }: SettledLeader["call"],
+  { deps: { group, clock }, caller }: SettledLeader["call"],
   from: string,
   secrets: readonly Fields<"OfferedSecret">[],
 ): Promise<Fields<"WantedValues">[]> {
@@ -162,11 +162,11 @@ function keepsKey({ kmsKeyId = "" }: SecretRecord, offered: Fields<"OfferedSecre
 
 /** Lets a region in that shows a ticket. Known already with the same keys, it is answered again. */
 export async function welcomeRegion(
-  parts: RegionServiceParts,
+  deps: RegionServiceParts,
   { token, card }: LinkRequest<"join">,
 ): Promise<LinkAnswer<"join">> {
-  const { keys, call } = await prepareLeaderCall(parts);
-  const { identity, clock } = parts.services;
+  const { keys, call } = await prepareLeaderCall(deps);
+  const { identity, clock } = deps.services;
   const joining = cardFrom(present(card, "who a region is"), identity, clock.now());
   const ticket = ticketId(textOr(token));
   const { region: regions, "region-ticket": tickets } = recordTables;
@@ -185,8 +185,8 @@ export async function welcomeRegion(
     records.put(regions, joining.region, joining);
   });
   const { region, clusterId } = joining;
-  parts.services.trail.tell("AdmitRegion", { region, clusterId });
-  return ownCard(parts, keys);
+  deps.services.trail.tell("AdmitRegion", { region, clusterId });
+  return ownCard(deps, keys);
 }
 
 export function ticketId(token: string): string {
@@ -194,9 +194,9 @@ export function ticketId(token: string): string {
 }
 
 interface SettledLeader {
-  readonly view: ServiceParts["group"]["view"];
+  readonly view: ServiceDeps["group"]["view"];
   readonly keys: LinkKeys;
-  readonly call: { readonly parts: ServiceParts; readonly caller: Caller };
+  readonly call: { readonly deps: ServiceDeps; readonly caller: Caller };
 }
 
 /** Throws `no_leader` on any node but the leader, and `node_locked`. */
@@ -204,7 +204,7 @@ async function prepareLeaderCall({ services, caller }: RegionServiceParts): Prom
   const { group, keys: source, clock } = services;
   if (group.leadership().kind !== "leader") throw refuseCall("no_leader", {});
   const options = { deadlineMs: clock.monotonicMs() + patienceMs };
-  const call = { parts: services, caller: caller(options) };
+  const call = { deps: services, caller: caller(options) };
   await group.readBarrier(options);
   const keyring = requireKeyring(source);
   return { view: group.view, keys: await ownLinkKeys(call, keyring), call };
@@ -235,7 +235,7 @@ interface Received {
  * waits for its leader. Throws `node_locked`.
  */
 async function receivedFrom(
-  { parts: services, caller }: SettledLeader["call"],
+  { deps: services, caller }: SettledLeader["call"],
   from: KnownRegion,
   content: Uint8Array,
 ): Promise<Received> {
@@ -249,7 +249,7 @@ async function receivedFrom(
   try {
     const said = decodeAs(internal.ParcelContent, content, "the content of a parcel");
     if (said.adoption) {
-      const adoption = await takeAdoption({ parts: services, caller }, from.region, said.adoption);
+      const adoption = await takeAdoption({ deps: services, caller }, from.region, said.adoption);
       return { received: [], identities: undefined, adoption };
     }
     const forgotten = said.forgotten.map(forgottenFrom);
@@ -313,7 +313,7 @@ async function writeDown(
   { from, heard, identities }: HeardParcel,
   received: readonly ReceivedItem[],
 ): Promise<readonly string[]> {
-  const { group, clock } = call.parts;
+  const { group, clock } = call.deps;
   const { "region-cursor": table } = recordTables;
   const place = { table: table.name, id: from.region };
   const known = group.view.record(place);
@@ -339,7 +339,7 @@ function answerOf({ name, answer }: ReceivedItem, changed: readonly string[]): I
 
 /** `unchanged`: names of those that were left alone. */
 function tellReceived(
-  { trail, group }: ServiceParts,
+  { trail, group }: ServiceDeps,
   from: string,
   received: readonly ReceivedItem[],
   unchanged: readonly string[],

@@ -37,7 +37,7 @@ import {
   withNewHome,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Asker, Authorize } from "../../services/authorization/authorization.ts";
+import type { Requester, Authorize } from "../../services/authorization/authorization.ts";
 import { decodeOrigin, principalIn } from "../../services/principal-codec.ts";
 import { MalformedBytesError, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
@@ -320,9 +320,9 @@ function mayReplace(
   const principal = requester === undefined ? administratorOf(account) : principalIn(encoded);
   if (principal === undefined || !isKnownHere(deps, principal)) return false;
   const { name, arn } = secret;
-  const asker: Asker = { principal, ...decodeOrigin(encoded), isUntold: true };
-  const deleting = { ...asker, asked: { forceDeleteWithoutRecovery: true } };
-  const creating = { ...asker, asked: { name } };
+  const asker: Requester = { principal, ...decodeOrigin(encoded), silent: true };
+  const deleting = { ...asker, context: { forceDeleteWithoutRecovery: true } };
+  const creating = { ...asker, context: { name } };
   const successor = {
     named: name,
     arn: unmintedArn({ region, account }, name),

@@ -8,7 +8,7 @@ import { planUntilApplied } from "../../services/change-records.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { materialThatSeals } from "../../services/keys/key-material-of.ts";
 import { propose, type OperationCall } from "../../services/operation-call.ts";
-import { requireKeyring } from "../../services/parts.ts";
+import { requireKeyring } from "../../services/deps.ts";
 import { sealVersion } from "../../services/secrets/request-value.ts";
 import { present, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
@@ -17,11 +17,11 @@ import { kindFrom } from "./take-document.ts";
 
 /** Sent again, it changes nothing. Throws `MalformedBytesError`. */
 export async function takeAdoption(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   from: string,
   { name, suffix, family, label, value: told }: Fields<"Adoption">,
 ): Promise<ItemAnswer> {
-  const { group, keys, limits, trail } = call.parts;
+  const { group, keys, limits, trail } = call.deps;
   const { versionId, kind, value } = present(told, "the value of an orphan");
   using plaintext = Plaintext.take(bytesOr(value));
   const adopt = () => {
@@ -30,7 +30,7 @@ export async function takeAdoption(
     if (!isShared || arnSuffix(secret.arn) !== suffix) throw refuseCall("secret_not_found", {});
     const keyring = requireKeyring(keys);
     const target = { name: secret.name, arn: secret.arn };
-    const under = materialThatSeals(keySearch(call.parts), keyring, secret.kmsKeyId);
+    const under = materialThatSeals(keySearch(call.deps), keyring, secret.kmsKeyId);
     const home = { ...target, versionId: textOr(versionId), under };
     return propose(call, {
       kind: "put_secret_value",
@@ -42,7 +42,7 @@ export async function takeAdoption(
   };
   try {
     const { arn } = await planUntilApplied(adopt);
-    trail.tell("ReceiveSecret", { SecretId: arn, region: from, home: call.parts.identity.region });
+    trail.tell("ReceiveSecret", { SecretId: arn, region: from, home: call.deps.identity.region });
     return { outcome: outcomes.ITEM_OUTCOME_DONE };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;

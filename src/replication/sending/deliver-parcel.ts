@@ -16,7 +16,7 @@ import {
   type RegionCopy,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { ServiceParts } from "../../services/parts.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { counterOf, encodeAs, internal, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
@@ -61,7 +61,7 @@ function sealContent(
   position: ParcelPosition,
   said: Fields<"ParcelContent">,
 ) {
-  const { identity, entropy, group } = call.parts;
+  const { identity, entropy, group } = call.deps;
   const place = { ...position, from: { clusterId, region: identity.region }, to };
   const forgotten = group.view.forgottenTimes().map(forgottenTo);
   const content = encodeAs(internal.ParcelContent, { ...said, forgotten });
@@ -75,15 +75,15 @@ function sealContent(
  * undefined for a release without adoption. Throws what the transport throws.
  */
 export async function deliverAdoption(
-  parts: PushParts,
+  deps: PushParts,
   to: KnownRegion,
   adoption: Fields<"Adoption">,
 ): Promise<ItemAnswer | undefined> {
   for (let attempt = 1; ; attempt += 1) {
-    const position = nextPosition(await probe(parts.wire, to));
-    const { sealed } = sealContent(parts, to, position, { adoption });
+    const position = nextPosition(await probe(deps.wire, to));
+    const { sealed } = sealContent(deps, to, position, { adoption });
     try {
-      return (await parts.wire.ask(to, "deliver", { ...position, ...sealed })).answers?.[0];
+      return (await deps.wire.ask(to, "deliver", { ...position, ...sealed })).answers?.[0];
     } catch (error) {
       const code = error instanceof RefusedError ? error.refusal.code : undefined;
       const isOvertaken = code === "region_parcel_refused" || code === "records_changed";
@@ -93,17 +93,17 @@ export async function deliverAdoption(
 }
 
 export async function deliver(
-  parts: PushParts,
+  deps: PushParts,
   to: KnownRegion,
   { position, items, identities }: Delivery,
 ): Promise<Delivered> {
-  const { call, wire } = parts;
-  const { trail } = call.parts;
+  const { call, wire } = deps;
+  const { trail } = call.deps;
   const said = { items: items.flatMap(({ item }) => item ?? []), identities };
-  const { place, sealed } = sealContent(parts, to, position, said);
+  const { place, sealed } = sealContent(deps, to, position, said);
   for (const record of identities?.records ?? []) record.content?.fill(0);
   if (identities !== undefined) await trail.tellFirst("SendIdentities", [{ region: to.region }]);
-  await auditSending(call.parts, to.region, items);
+  await auditSending(call.deps, to.region, items);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
   const given = [...(answers ?? [])];
   const told = items.map(({ item, lacksUnreadable }) => {
@@ -111,7 +111,7 @@ export async function deliver(
     const isPartial = answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL;
     return lacksUnreadable && isPartial ? unreadable : answer;
   });
-  auditResponses(call.parts, to.region, { items, answers: told });
+  auditResponses(call.deps, to.region, { items, answers: told });
   const next = { sequence: position.sequence + 1, previous: parcelDigest(place, sealed) };
   return { answers: told, next };
 }
@@ -139,7 +139,7 @@ export async function recordResponses(
 
 /** Audits the items that carry values, before they leave. Throws `audit_unavailable`. */
 function auditSending(
-  { trail }: ServiceParts,
+  { trail }: ServiceDeps,
   region: string,
   items: readonly PackedItem[],
 ): Promise<void> {
@@ -153,7 +153,7 @@ function auditSending(
 
 /** Audits the region's response to each item. */
 function auditResponses(
-  { trail }: ServiceParts,
+  { trail }: ServiceDeps,
   region: string,
   {
     items,

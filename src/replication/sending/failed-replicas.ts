@@ -27,10 +27,10 @@ export async function failedReplicas(
 
 /** Puts them back into the backlog. Returns how many have failed. */
 export async function retryFailedReplicas(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   region: string,
 ): Promise<number> {
-  const names = await failedReplicas(call.parts.group.view, region);
+  const names = await failedReplicas(call.deps.group.view, region);
   for (let at = 0; at < names.length; at += batchSize) {
     await placeSecrets(call, names.slice(at, at + batchSize), (secret) =>
       owedAgain(secret, region),

@@ -24,10 +24,10 @@ const openedKeys = new WeakMap<Keyring, { readonly seedId: string; readonly keys
 
 /** Draws the keys unless there are some. Only a leader can. */
 export async function ownLinkKeys(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   keyring: Keyring,
 ): Promise<LinkKeys> {
-  const { entropy, group } = call.parts;
+  const { entropy, group } = call.deps;
   const known = readRecord(group.view, table, recordId);
   if (known !== undefined) return opened(keyring, known);
   const seedId = entropy.uuid();

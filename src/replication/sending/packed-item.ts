@@ -21,7 +21,7 @@ import type { SealedValue, SecretRecord, VersionId, VersionRecord } from "../../
 import { keySearch } from "../../services/keys/find-key.ts";
 import { decryptingMaterial } from "../../services/keys/key-material-of.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { type ServiceParts, requireKeyring } from "../../services/parts.ts";
+import { type ServiceDeps, requireKeyring } from "../../services/deps.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
 import { internal, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { markTo } from "../../storage/codecs/placement-row.ts";
@@ -40,7 +40,7 @@ export interface PackedItem extends Disposable {
 }
 
 export interface PackingDeps {
-  readonly services: Pick<ServiceParts, "group" | "identity">;
+  readonly services: Pick<ServiceDeps, "group" | "identity">;
   readonly keyring: Keyring;
   /** The region it is for. */
   readonly to: string;
@@ -58,12 +58,12 @@ export interface OwedSecret {
  * longer pending for the region, or has changed too much since it was offered.
  */
 export function packedItem(
-  parts: PackingDeps,
+  deps: PackingDeps,
   { secret, policy, wanted }: OwedSecret,
   bytesMost: number,
 ): PackedItem | undefined {
   const { placement } = secret;
-  const copy = placement?.copies.find(({ region }) => region === parts.to);
+  const copy = placement?.copies.find(({ region }) => region === deps.to);
   if (placement === undefined || copy === undefined) return undefined;
   const about = {
     name: secret.name,
@@ -79,10 +79,10 @@ export function packedItem(
     const { versions } = offerOf(secret);
     return { ...packed, ...nothing, item: { ...about, removed: true, lineage, versions } };
   }
-  const values = packedValues(parts, { secret, wanted }, bytesMost);
+  const values = packedValues(deps, { secret, wanted }, bytesMost);
   if (values === "changed") return undefined;
   if (values === "unreadable") return { ...packed, ...nothing, item: undefined };
-  const row = encodeSecret({ ...secret, placement: toldPlacement(secret, placement, parts.to) });
+  const row = encodeSecret({ ...secret, placement: toldPlacement(secret, placement, deps.to) });
   return {
     item: {
       document: {
@@ -136,7 +136,7 @@ interface PackedValues {
 }
 
 function packedValues(
-  parts: PackingDeps,
+  deps: PackingDeps,
   { secret, wanted }: Pick<OwedSecret, "secret" | "wanted">,
   bytesMost: number,
 ): PackedValues | "changed" | "unreadable" {
@@ -149,7 +149,7 @@ function packedValues(
     const hasLabel = labelled.has(versionId);
     // The rest follows later; unreadable values are reported with the last of them.
     if (bytes > bytesMost && !hasLabel) return { plain, valueless, bytes, lacksUnreadable: false };
-    const value = packedValue(parts, secret, versionId);
+    const value = packedValue(deps, secret, versionId);
     if (value === "changed" || (value === "unreadable" && hasLabel)) return value;
     if (value === "unreadable") lacksUnreadable = true;
     else if (value === "valueless") valueless.push(versionId);
@@ -162,22 +162,22 @@ function packedValues(
 }
 
 function packedValue(
-  parts: PackingDeps,
+  deps: PackingDeps,
   secret: SecretRecord,
   versionId: VersionId,
 ): OpenedValue | "changed" | "unreadable" | "valueless" {
   const { name, arn, versions } = secret;
-  const { view } = parts.services.group;
+  const { view } = deps.services.group;
   const version = versions.get(versionId);
   const now = view.secret(name)?.versions.get(versionId);
   // Pruned or recreated since it was offered: the secret is offered again.
   if (version === undefined || !isSameVersion(now, version)) return "changed";
   const sealed = view.sealedValue(name, versionId, "once");
   if (sealed === undefined) return "valueless";
-  const value = openedValue(parts, { arn, versionId }, sealed);
+  const value = openedValue(deps, { arn, versionId }, sealed);
   if (value === undefined) return "unreadable";
   const kind = sealed.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY";
-  const keyId = isLinkedByRule(secret, parts.to) ? sharedKeyId(parts, version) : undefined;
+  const keyId = isLinkedByRule(secret, deps.to) ? sharedKeyId(deps, version) : undefined;
   return { versionId, kind: internal.ValueKind[kind], value, keyId };
 }
 
@@ -231,7 +231,7 @@ export interface PackedParcel extends Disposable {
  * follower's election timeout. Throws `node_locked`.
  */
 export async function packBatch(
-  { parts: services, caller }: Pick<OperationCall, "parts" | "caller">,
+  { deps: services, caller }: Pick<OperationCall, "deps" | "caller">,
   to: string,
   { secrets, wanted, after }: OfferedSecrets & { readonly after: number },
 ): Promise<PackedParcel> {

@@ -24,7 +24,7 @@ import {
 import { identitiesFor } from "./tell-identities.ts";
 
 export interface PushParts {
-  readonly call: Pick<OperationCall, "parts" | "caller">;
+  readonly call: Pick<OperationCall, "deps" | "caller">;
   readonly clusterId: ClusterId;
   readonly keys: LinkKeys;
   readonly wire: RegionWire;
@@ -64,19 +64,19 @@ const countedMost = 10_000;
  * `RefusedError`. Whatever happened, a later round mends it.
  */
 export async function pushRound(
-  parts: PushParts,
+  deps: PushParts,
   to: KnownRegion,
   after?: IndexPlace,
 ): Promise<PushRound> {
-  const offer = await offerSecrets(parts, to, after);
+  const offer = await offerSecrets(deps, to, after);
   const { position, remote } = offer;
-  const identities = await identitiesFor(parts, to.region, offer.identities);
-  if (identities === undefined) return deliverSecrets(parts, to, offer);
+  const identities = await identitiesFor(deps, to.region, offer.identities);
+  if (identities === undefined) return deliverSecrets(deps, to, offer);
   // Secrets that name them come after them.
   const isWhole = identities.isWhole === true;
-  await deliver(parts, to, { position, items: [], identities });
+  await deliver(deps, to, { position, items: [], identities });
   // There may be other changes by now, again and again: secrets do not wait for those.
-  if (isWhole) return deliverSecrets(parts, to, await offerSecrets(parts, to, after));
+  if (isWhole) return deliverSecrets(deps, to, await offerSecrets(deps, to, after));
   return { answered: 0, hasFailed: false, hasMore: true, goOnAfter: after, ...remote };
 }
 
@@ -89,25 +89,25 @@ interface AnsweredOffer extends OfferedSecrets {
 }
 
 async function offerSecrets(
-  parts: PushParts,
+  deps: PushParts,
   to: KnownRegion,
   after: IndexPlace | undefined,
 ): Promise<AnsweredOffer> {
-  const { view } = parts.call.parts.group;
+  const { view } = deps.call.deps.group;
   const range = { index: "owed", prefix: owedTerm(to.region), direction: "ascending" } as const;
   const owed = await view.indexed({ ...range, after: undefined, limit: countedMost });
   const ahead =
     after === undefined ? owed : await view.indexed({ ...range, after, limit: secretsMost + 1 });
   // As they are now: what changes while the other region answers is owed again.
-  const secrets = await offeredSecrets(parts.call, to.region, ahead.slice(0, secretsMost));
+  const secrets = await offeredSecrets(deps.call, to.region, ahead.slice(0, secretsMost));
   const home = identityHome(view);
-  const offer = await parts.wire.ask(to, "offer", {
+  const offer = await deps.wire.ask(to, "offer", {
     secrets: secrets.map(({ offered }) => offered),
     addresses: [...(await ownAddresses(view))],
     owed: owed.length,
     failed: [...(await failedReplicas(view, to.region, maxNamedFailures))],
     identityFormat,
-    identityEpoch: home?.region === parts.call.parts.identity.region ? home.epoch : 0,
+    identityEpoch: home?.region === deps.call.deps.identity.region ? home.epoch : 0,
   });
   return {
     secrets,
@@ -131,19 +131,19 @@ interface ToldParcel extends Pick<PushRound, "answered" | "hasFailed"> {
 
 /** One parcel after the other: while the region takes one, the next is packed here. */
 async function deliverSecrets(
-  parts: PushParts,
+  deps: PushParts,
   to: KnownRegion,
   { secrets, wanted, end, position, remote }: AnsweredOffer,
 ): Promise<PushRound> {
-  const { clock } = parts.call.parts;
+  const { clock } = deps.call.deps;
   const endsMs = clock.monotonicMs() + roundMs;
-  const pack = (after: number) => packBatch(parts.call, to.region, { secrets, wanted, after });
+  const pack = (after: number) => packBatch(deps.call, to.region, { secrets, wanted, after });
   const told: ToldParcel[] = [];
   let through = 0;
   for (let parcel: PackedParcel | undefined = await pack(0); parcel !== undefined;) {
     through = parcel.through;
     const isLast = through === secrets.length || clock.monotonicMs() >= endsMs;
-    const telling = tellParcel(parts, to, { position: told.at(-1)?.next ?? position, parcel });
+    const telling = tellParcel(deps, to, { position: told.at(-1)?.next ?? position, parcel });
     const [answer, next] = await bothEnded(telling, isLast ? undefined : pack(through));
     told.push(answer);
     parcel = next;
@@ -174,7 +174,7 @@ async function bothEnded(
 }
 
 async function tellParcel(
-  parts: PushParts,
+  deps: PushParts,
   to: KnownRegion,
   { position, parcel }: { readonly position: ParcelPosition; readonly parcel: PackedParcel },
 ): Promise<ToldParcel> {
@@ -183,8 +183,8 @@ async function tellParcel(
   if (items.length === 0) {
     return { answered: 0, hasFailed: false, hasLeft: hasOutdated, next: position };
   }
-  const { answers, next } = await deliver(parts, to, { position, items });
-  const answered = await recordResponses(parts, to.region, { items, answers });
+  const { answers, next } = await deliver(deps, to, { position, items });
+  const answered = await recordResponses(deps, to.region, { items, answers });
   const isFailed = ({ outcome }: ItemAnswer): boolean => outcome === outcomes.ITEM_OUTCOME_FAILED;
   // Who cannot take over now is asked again after a rest.
   const areResting = items.every(
@@ -196,7 +196,7 @@ async function tellParcel(
 
 /** As many as fit into an offer; the others come with the next. */
 async function offeredSecrets(
-  { parts: { group, clock }, caller }: PushParts["call"],
+  { deps: { group, clock }, caller }: PushParts["call"],
   to: string,
   owed: readonly IndexedName[],
 ): Promise<readonly OfferedSecret[]> {

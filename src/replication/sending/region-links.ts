@@ -11,7 +11,7 @@ import { ownLinkKeys } from "./own-link-keys.ts";
 import { pushRound, type PushParts, type PushRound } from "./push-documents.ts";
 import { repairCopies, type Comparison } from "./repair-copies.ts";
 import { changeRecords } from "../../services/change-records.ts";
-import { requireKeyring } from "../../services/parts.ts";
+import { requireKeyring } from "../../services/deps.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
@@ -62,20 +62,20 @@ interface Link {
 }
 
 export class RegionLinks {
-  readonly #parts: RegionLinksDeps;
+  readonly #deps: RegionLinksDeps;
   readonly #links = new Map<string, Link>();
   /** Names, as of a revision of the records: most entries change none of those. */
   #known: { readonly revision: number; readonly regions: readonly string[] } | undefined;
   #isClosed = false;
 
-  constructor(parts: RegionLinksDeps) {
-    this.#parts = parts;
+  constructor(deps: RegionLinksDeps) {
+    this.#deps = deps;
   }
 
   /** Called when leadership may have changed and when entries were applied. Cheap. */
   poll(): void {
     if (!this.#isLeading() || this.#isClosed) return;
-    this.#look().catch(this.#parts.onFatal);
+    this.#look().catch(this.#deps.onFatal);
   }
 
   stateOf(region: string): LinkState {
@@ -93,7 +93,7 @@ export class RegionLinks {
   }
 
   onHeard(region: string): void {
-    this.#linkTo(region).heardAt = this.#parts.service.services.clock.now();
+    this.#linkTo(region).heardAt = this.#deps.service.services.clock.now();
   }
 
   /** Resolves when no round is in progress. */
@@ -116,7 +116,7 @@ export class RegionLinks {
   }
 
   async #regions(): Promise<readonly string[]> {
-    const { view } = this.#parts.service.services.group;
+    const { view } = this.#deps.service.services.group;
     const revision = view.counters().recordRevision ?? 0;
     if (this.#known?.revision !== revision) {
       const regions = (await knownRegions(view)).map(({ region }) => region);
@@ -134,12 +134,12 @@ export class RegionLinks {
       return;
     }
     link.isOutdated = false;
-    this.#parts.onRound?.(region);
+    this.#deps.onRound?.(region);
     link.underWay = this.#round(region, link).then((waitMs) => {
       link.underWay = undefined;
       if (this.#isClosed) return;
       const isAtOnce = link.isOutdated && link.failures === 0;
-      link.stopWaiting = this.#parts.later(isAtOnce ? 0 : waitMs, () => {
+      link.stopWaiting = this.#deps.later(isAtOnce ? 0 : waitMs, () => {
         this.#begin(region, link);
       });
     });
@@ -147,7 +147,7 @@ export class RegionLinks {
 
   /** Returns the delay until the next round. */
   async #round(region: string, link: Link): Promise<number> {
-    const { service, onFatal } = this.#parts;
+    const { service, onFatal } = this.#deps;
     const { clock, entropy, trail } = service.services;
     try {
       const round = await this.#push(region, link);
@@ -171,20 +171,20 @@ export class RegionLinks {
 
   /** Nothing for a region that was forgotten. Throws `node_locked` while this node is sealed. */
   async #push(region: string, link: Link): Promise<PushRound | undefined> {
-    const { service, wire } = this.#parts;
+    const { service, wire } = this.#deps;
     const { group, keys, clock } = service.services;
     const known = readRecord(group.view, recordTables.region, region);
     if (known === undefined) return undefined;
     const keyring = requireKeyring(keys);
     const options = { deadlineMs: clock.monotonicMs() + timeoutMs };
-    const call = { parts: service.services, caller: service.caller(options) };
+    const call = { deps: service.services, caller: service.caller(options) };
     await group.readBarrier(options);
     if (link.history.isDue()) {
       link.history.record(await lagOf(region, group.view), { failing: link.failures > 0 });
     }
     const own = await ownLinkKeys(call, keyring);
-    const parts: PushParts = { call, clusterId: service.clusterId, keys: own, wire };
-    const round = await pushRound(parts, known, link.goOnAfter);
+    const deps: PushParts = { call, clusterId: service.clusterId, keys: own, wire };
+    const round = await pushRound(deps, known, link.goOnAfter);
     link.goOnAfter = round.goOnAfter;
     if (round.hasFailed) link.retry ??= this.#retryAfter(retry.firstMs);
     await this.#retryIfDue(call, region, link);
@@ -194,14 +194,14 @@ export class RegionLinks {
   }
 
   async #retryIfDue(call: PushParts["call"], region: string, link: Link): Promise<void> {
-    if (link.retry === undefined || call.parts.clock.monotonicMs() < link.retry.atMs) return;
+    if (link.retry === undefined || call.deps.clock.monotonicMs() < link.retry.atMs) return;
     const delayMs = Math.min(2 * link.retry.delayMs, retry.maxMs);
     const failed = await retryFailedReplicas(call, region);
     link.retry = failed === 0 ? undefined : this.#retryAfter(delayMs);
   }
 
   #retryAfter(delayMs: number): Link["retry"] {
-    return { atMs: this.#parts.service.services.clock.monotonicMs() + delayMs, delayMs };
+    return { atMs: this.#deps.service.services.clock.monotonicMs() + delayMs, delayMs };
   }
 
   async #noteAddresses(
@@ -226,8 +226,8 @@ export class RegionLinks {
       trouble: undefined,
       remote: undefined,
       failures: 0,
-      comparison: new CopyComparison(this.#parts),
-      history: new LagHistory(this.#parts.service.services.clock),
+      comparison: new CopyComparison(this.#deps),
+      history: new LagHistory(this.#deps.service.services.clock),
       goOnAfter: undefined,
       retry: undefined,
       underWay: undefined,
@@ -239,7 +239,7 @@ export class RegionLinks {
   }
 
   #isLeading(): boolean {
-    const { group } = this.#parts.service.services;
+    const { group } = this.#deps.service.services;
     return group.leadership().kind === "leader" && !isOnHold(group.view);
   }
 }
@@ -255,7 +255,7 @@ const afterFailureMs = 3_600_000;
 const comparisonBackoff = { firstMs: 60_000, mostMs: 3_600_000 };
 
 class CopyComparison {
-  readonly #parts: Omit<RegionLinksDeps, "later">;
+  readonly #deps: Omit<RegionLinksDeps, "later">;
   readonly #ending = new AbortController();
   #underWay: Promise<void> | undefined;
   #comparedAt: number | undefined;
@@ -266,8 +266,8 @@ class CopyComparison {
   #restsUntil = 0;
   #trouble: string | undefined;
 
-  constructor(parts: Omit<RegionLinksDeps, "later">) {
-    this.#parts = parts;
+  constructor(deps: Omit<RegionLinksDeps, "later">) {
+    this.#deps = deps;
   }
 
   /** Why the last one did not finish, or what it found that needs an operator. */
@@ -290,7 +290,7 @@ class CopyComparison {
   }
 
   #isDue({ clusterId }: KnownRegion): boolean {
-    const now = this.#parts.service.services.clock.monotonicMs();
+    const now = this.#deps.service.services.clock.monotonicMs();
     if (now < this.#restsUntil) return false;
     const waitMs = this.#hasFailed ? afterFailureMs : everyMs;
     const isRecent = this.#comparedAt !== undefined && now - this.#comparedAt < waitMs;
@@ -298,13 +298,13 @@ class CopyComparison {
   }
 
   async #compare(known: KnownRegion): Promise<void> {
-    const { service, wire, onFatal } = this.#parts;
+    const { service, wire, onFatal } = this.#deps;
     const { clock, entropy } = service.services;
     const { signal } = this.#ending;
     const hadFailed = this.#hasFailed;
     this.#hasFailed = false;
     const call = {
-      parts: service.services,
+      deps: service.services,
       // A new deadline for each change, because the total duration is unknown.
       get caller() {
         return { ...service.caller({ deadlineMs: clock.monotonicMs() + timeoutMs }), signal };

@@ -57,19 +57,19 @@ export type RepairParts = Pick<PushParts, "call" | "wire">;
 
 /** Takes the longer the more secrets there are, and ends when the caller hangs up. */
 export async function repairCopies(
-  parts: RepairParts,
+  deps: RepairParts,
   to: KnownRegion,
   options: RepairOptions,
 ): Promise<Comparison> {
-  const { view } = parts.call.parts.group;
-  const { signal } = parts.call.caller;
+  const { view } = deps.call.deps.group;
+  const { signal } = deps.call.caller;
   const isCopied = (secret: SecretRecord): boolean => isInSync(secret, to.region);
   const digests = await documentDigests(view, isCopied, { signal });
-  const there = await copiesThere(parts, to, { digests });
+  const there = await copiesThere(deps, to, { digests });
   const { compared, same, stranded } = there;
-  const { homeless, undecided } = await homelessStill(parts, to, { digests, there });
+  const { homeless, undecided } = await homelessStill(deps, to, { digests, there });
   const isDeciding = options.undecided === "decide";
-  const takenBack = await takeBack(parts, to, [...homeless, ...(isDeciding ? undecided : [])]);
+  const takenBack = await takeBack(deps, to, [...homeless, ...(isDeciding ? undecided : [])]);
   const isDifferent = (secret: SecretRecord): boolean => {
     if (hasFailed(secret, to.region)) return true;
     return isCopied(secret) && compared.has(bucketOf(secret.name)) && !same.has(secret.order);
@@ -77,11 +77,11 @@ export async function repairCopies(
   const different: string[] = [];
   for await (const { name } of sharedSecrets(view, isDifferent, { signal })) different.push(name);
   for (let at = 0; at < different.length; at += atOnce) {
-    await placeSecrets(parts.call, different.slice(at, at + atOnce), (secret) =>
+    await placeSecrets(deps.call, different.slice(at, at + atOnce), (secret) =>
       owedAgain(secret, to.region),
     );
   }
-  if (there.tellsReads) await learnReads(parts.call, parts.wire, to);
+  if (there.tellsReads) await learnReads(deps.call, deps.wire, to);
   const repaired = different.length + takenBack;
   return { repaired, stranded, undecided: isDeciding ? [] : undecided };
 }
@@ -120,7 +120,7 @@ async function copiesThere(
     const answer = await wire.ask(to, "compare", { buckets: [...digests], only: [...left] });
     for (const { bucket, secrets } of answer.buckets ?? []) {
       there.compared.add(bucket ?? 0);
-      await noteCopies(there, to, { view: call.parts.group.view, copies: secrets ?? [] });
+      await noteCopies(there, to, { view: call.deps.group.view, copies: secrets ?? [] });
     }
     there.tellsReads = answer.tellsReads === true;
     left = answer.left ?? [];
@@ -207,13 +207,13 @@ type Homeless = Pick<CopiesThere, "homeless" | "undecided">;
 
 /** The other region may have become the home while it answered: it is asked again. */
 async function homelessStill(
-  parts: RepairParts,
+  deps: RepairParts,
   to: KnownRegion,
   { digests, there }: { readonly digests: readonly Uint8Array[]; readonly there: Homeless },
 ): Promise<Homeless> {
   const only = [...new Set([...there.homeless, ...there.undecided].map(bucketOf))];
   if (only.length === 0) return there;
-  const again = await copiesThere(parts, to, { digests, only });
+  const again = await copiesThere(deps, to, { digests, only });
   return {
     homeless: again.homeless.filter((name) => there.homeless.includes(name)),
     undecided: again.undecided.filter((name) => there.undecided.includes(name)),
@@ -226,7 +226,7 @@ async function takeBack(
   to: KnownRegion,
   names: readonly string[],
 ): Promise<number> {
-  const { clock, identity } = call.parts;
+  const { clock, identity } = call.deps;
   let taken = 0;
   for (let at = 0; at < names.length; at += atOnce) {
     const placed = await placeSecrets(call, names.slice(at, at + atOnce), (secret) => {

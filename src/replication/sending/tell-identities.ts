@@ -6,7 +6,7 @@ import type { IdentityHome } from "../../generated/record-types.ts";
 import type { FoundRecord } from "../../machine/record-place.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { changeRecords } from "../../services/change-records.ts";
-import { requireKeyring } from "../../services/parts.ts";
+import { requireKeyring } from "../../services/deps.ts";
 import { identityHomeId } from "../../services/identity-home.ts";
 import { mergeRevocation } from "../../services/access/revocations.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
@@ -40,7 +40,7 @@ export async function identitiesFor(
   to: string,
   standing: Fields<"IdentityStanding"> | null | undefined,
 ): Promise<Fields<"IdentityPiece"> | undefined> {
-  const { group, identity, keys } = call.parts;
+  const { group, identity, keys } = call.deps;
   const home = identityHome(group.view);
   if (home?.regions.includes(to) !== true || !standing) return undefined;
   const theirs = { region: textOr(standing.region), epoch: counterOf(standing.epoch, "an epoch") };
@@ -129,7 +129,7 @@ async function hearOfLater({ call }: Pick<PushParts, "call">, reign: Reign): Pro
   await changeRecords(call, (records) => {
     const home = records.get(table, identityHomeId);
     if (home === undefined || !isLater(reign, home)) return;
-    records.put(table, identityHomeId, afterHearingOf(reign, home, call.parts.identity.region));
+    records.put(table, identityHomeId, afterHearingOf(reign, home, call.deps.identity.region));
   });
 }
 

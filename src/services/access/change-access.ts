@@ -37,21 +37,21 @@ export async function changeAccess<Reply>(
   { action, target, effect }: AccessChange,
   plan: (records: PlannedRecords, setting: ChangeSetting) => Reply,
 ): Promise<Reply> {
-  await call.parts.group.readBarrier(call.caller);
-  const authorized = entityResource(call.parts, target);
+  await call.deps.group.readBarrier(call.caller);
+  const authorized = entityResource(call.deps, target);
   requireAllowed(call, action, authorized);
-  const { clock, entropy, identity } = call.parts;
+  const { clock, entropy, identity } = call.deps;
   const setting = { account: identity.account, now: clock.now(), entropy };
   return changeRecords(call, (records) => {
     // The name may have been recreated under another path since.
-    const current = entityResource(call.parts, target);
+    const current = entityResource(call.deps, target);
     if (current.arn !== authorized.arn) requireAllowed(call, action, current);
     requireDecidesHere(records, identity.region);
     if (effect === "gives") requireNoSessionPolicy(call, target);
     const giver = effect === "gives" ? requireMayGive(call, records, target) : "limited";
     if (giver === "unlimited") noteReplacedAdministrator(records, setting);
     const reply = plan(records, setting);
-    recordRevocations(records, call.parts.group.view, setting.now);
+    recordRevocations(records, call.deps.group.view, setting.now);
     return reply;
   });
 }
@@ -62,8 +62,8 @@ export async function requireAccess(
   action: AccessOperationName,
   target: EntityName | undefined,
 ): Promise<void> {
-  await call.parts.group.readBarrier(call.caller);
-  requireAllowed(call, action, target && entityResource(call.parts, target));
+  await call.deps.group.readBarrier(call.caller);
+  requireAllowed(call, action, target && entityResource(call.deps, target));
 }
 
 /**
@@ -71,7 +71,7 @@ export async function requireAccess(
  * authorized by its own ARN, whose path a denial does not reveal.
  */
 export function entityResource(
-  { access, group, identity }: Pick<OperationCall["parts"], "access" | "group" | "identity">,
+  { access, group, identity }: Pick<OperationCall["deps"], "access" | "group" | "identity">,
   target: EntityName,
 ): Resource {
   const named = entityArn(identity.account, target);
@@ -80,11 +80,11 @@ export function entityResource(
   if (target.kind === "group") {
     return { named, arn: arnOf(readRecord(group.view, recordTables.group, target.name)) };
   }
-  const changed =
+  const entity =
     target.kind === "policy"
       ? readRecord(group.view, recordTables.policy, target.name)
       : access.known.principal(entityId(target))?.record;
-  return { named, arn: arnOf(changed), changed };
+  return { named, arn: arnOf(entity), entity };
 }
 
 /**
@@ -128,7 +128,7 @@ export function requireUnlimited(call: OperationCall, records: PlannedRecords): 
 /** Throws `access_denied` unless the caller may give itself policies. */
 function requireOwnPolicies(call: OperationCall): void {
   const id = callerId(call);
-  const own = call.parts.access.known.principal(id)?.record.arn;
+  const own = call.deps.access.known.principal(id)?.record.arn;
   const arn = own ?? `arn:aws:iam::${call.caller.principal.account}:${id}`;
   requireAllowed(call, "PutPolicy", { named: arn, arn });
 }
@@ -163,11 +163,11 @@ type DenialCode = "access_denied" | "beyond_boundary" | "limited_session";
 
 /** A denial that no policy decided. It gets a decision ID, so it can be explained too. */
 export function denyCall<Code extends DenialCode>(
-  { parts, caller }: Pick<OperationCall, "parts" | "caller">,
+  { deps, caller }: Pick<OperationCall, "deps" | "caller">,
   code: Code,
   facts: RefusalFacts[Code],
 ): RefusedError {
   const reasons = [describeRefusal(refuse(code, facts).refusal)];
-  const decision = parts.access.decisions.keep(caller, { decidedAt: parts.clock.now(), reasons });
+  const decision = deps.access.decisions.keep(caller, { decidedAt: deps.clock.now(), reasons });
   return refuseCall(code, { ...facts, decision });
 }

@@ -9,10 +9,14 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import type { ConsoleRevocations } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { isRevoked, sessionsEndedOf, standingOf } from "../authorization/known-principals.ts";
+import {
+  isRevoked,
+  sessionsEndedOf,
+  effectivePolicies,
+} from "../authorization/known-principals.ts";
 import { changeRecords } from "../change-records.ts";
 import type { Handlers, OperationCall } from "../operation-call.ts";
-import { requireKeyring, type ServiceParts } from "../parts.ts";
+import { requireKeyring, type ServiceDeps } from "../deps.ts";
 
 export interface ConsoleSettings {
   readonly enabled: boolean;
@@ -43,7 +47,7 @@ const shortLifetimesMs = { link: 600_000, code: 60_000 } as const;
 /** Encrypted and in base64, it must fit into a cookie of 4,096 bytes. */
 const maxContentBytes = 2_800;
 
-type Deps = Pick<ServiceParts, "keys" | "access" | "clock" | "entropy">;
+type Deps = Pick<ServiceDeps, "keys" | "access" | "clock" | "entropy">;
 
 /** Every method throws `node_locked` on a sealed node. */
 export class ConsoleCredentials {
@@ -96,9 +100,11 @@ export class ConsoleCredentials {
     if (isAdministrator && administrator !== this.settings.administrator) return undefined;
     const now = this.#deps.clock.now();
     const isIdle = credential.kind === "session" && activeAt + this.settings.idleMs <= now;
-    const standing = isIdle ? "expired" : standingOf(principal, this.#deps.access.known, now);
-    if (standing === "expired") throw refuseCall("credentials_expired", {});
-    return typeof standing === "string" ? undefined : principal;
+    const effective = isIdle
+      ? "expired"
+      : effectivePolicies(principal, this.#deps.access.known, now);
+    if (effective === "expired") throw refuseCall("credentials_expired", {});
+    return typeof effective === "string" ? undefined : principal;
   }
 
   /** The same session with its idle limit restarted. Only for a cookie that was just accepted. */
@@ -139,12 +145,12 @@ export class ConsoleCredentials {
 /** No policy has a say: none of these gives a caller more than it has. */
 export function consoleHandlers(credentials: ConsoleCredentials): Handlers {
   return {
-    CreateConsoleLink: async ({ parts, caller }) => {
+    CreateConsoleLink: async ({ deps, caller }) => {
       const { enabled, url } = credentials.settings;
       if (!enabled) throw refuseCall("console_disabled", {});
       // A script in the page would obtain a credential that outlives the sign-out.
       if (caller.principal.console?.kind === "session") throw refuseCall("console_link_nested", {});
-      await parts.group.readBarrier(caller);
+      await deps.group.readBarrier(caller);
       const { token } = credentials.issue("link", caller.principal);
       return { url: `${url}/console/#link=${token}`, validSeconds: shortLifetimesMs.link / 1000 };
     },
@@ -172,7 +178,7 @@ function revoke(call: OperationCall): Promise<"revoked" | "revoked before"> {
     if (grant === undefined) return "revoked";
     const before = records.get(recordTables.consoleRevocations, shareOf(principal));
     if (isRevoked(grant, before)) return "revoked before";
-    const now = call.parts.clock.now();
+    const now = call.deps.clock.now();
     const { id, issuedAt, expiresAt } = grant;
     const all = [...(before?.revoked ?? []), { id, issuedAt, expiresAt }]
       .filter((each) => each.expiresAt + clockSkewMs > now)

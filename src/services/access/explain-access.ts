@@ -9,12 +9,12 @@ import {
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
 import { actionNamed, type RequestOf } from "../../contract/operations.ts";
-import type { Asker } from "../authorization/authorization.ts";
+import type { Requester } from "../authorization/authorization.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { requireAccess } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
-import { questionOf } from "../authorization/question.ts";
-import { standingOf } from "../authorization/known-principals.ts";
+import { evaluationOf } from "../authorization/evaluation.ts";
+import { effectivePolicies } from "../authorization/known-principals.ts";
 import { memberIds, queryMember } from "../reports/member-queries.ts";
 import { supposedQuestions, type SupposedQuestion } from "./supposed-request.ts";
 
@@ -23,7 +23,7 @@ export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisi
   // A write is decided on the leader, and a browser or a load balancer cannot choose its node.
   const node = memberIds(call).find((each) => decisionId.startsWith(`${each}/`));
   const found =
-    call.parts.access.decisions.find(decisionId) ??
+    call.deps.access.decisions.find(decisionId) ??
     (node === undefined ? null : await queryMember(call, node, "FindDecision", decisionId));
   if (found === null || typeof found === "string") {
     throw refuseCall("decision_unknown", { decision: decisionId, isSilent: found !== null });
@@ -32,7 +32,7 @@ export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisi
 };
 
 export const testAccess: Handler<"TestAccess"> = async (call, request) => {
-  const { access, clock, identity } = call.parts;
+  const { access, clock, identity } = call.deps;
   const target = parseEntity(identity.account, "principal", request.principal);
   await requireAccess(call, "TestAccess", target);
   const now = clock.now();
@@ -43,13 +43,13 @@ export const testAccess: Handler<"TestAccess"> = async (call, request) => {
   const { account } = identity;
   const { arn } = record;
   const principal = { arn, account, kind: "user", userId: record.uniqueId } as const;
-  const standing = standingOf(principal, known, now);
-  if (typeof standing === "string") return { allowed: false, reasons: [`${arn} is disabled.`] };
-  const explain = ({ action, resource, asked }: SupposedQuestion): Explanation => {
-    const asking = { asker: { principal, asked }, action, resource };
-    const question = questionOf(asking, { known, standing, region, now });
-    const context = withGiven(question.request.context, request.context);
-    return explanationOf({ ...question.request, context }, question.policies);
+  const effective = effectivePolicies(principal, known, now);
+  if (typeof effective === "string") return { allowed: false, reasons: [`${arn} is disabled.`] };
+  const explain = ({ action, resource, context }: SupposedQuestion): Explanation => {
+    const asking = { requester: { principal, context }, action, resource };
+    const question = evaluationOf(asking, { known, effective, region, now });
+    const keys = withGiven(question.request.context, request.context);
+    return explanationOf({ ...question.request, context: keys }, question.policies);
   };
   const [first, ...others] = questions;
   const decided = explain(first);
@@ -59,34 +59,39 @@ export const testAccess: Handler<"TestAccess"> = async (call, request) => {
 
 /** Tells no more than making the calls would. A denial is not kept for ExplainDecision. */
 export const checkPermissions: Handler<"CheckPermissions"> = async (call, { checks = [] }) => {
-  const { parts, caller } = call;
-  await parts.group.readBarrier(caller);
+  const { deps, caller } = call;
+  await deps.group.readBarrier(caller);
   const { principal, sourceIp, userAgent } = caller;
-  const asker = { principal, sourceIp, userAgent, isUntold: true } as const;
-  const slices = new WorkSlices(parts.clock, caller.deadlineMs);
+  const requester = { principal, sourceIp, userAgent, isUntold: true } as const;
+  const slices = new WorkSlices(deps.clock, caller.deadlineMs);
   const allowed: boolean[] = [];
   for (const check of checks) {
     if (slices.isOver()) await slices.rest();
     const questions = supposedQuestions(call, check);
     const isAllowed = questions.every(
-      ({ action, resource, asked }) =>
-        parts.authorize({ ...asker, asked }, action, resource) === undefined,
+      ({ action, resource, context }) =>
+        deps.authorize({ ...requester, context }, action, resource) === undefined,
     );
     allowed.push(
-      isAllowed || (check.resource === undefined && isAllowedSomewhere(call, asker, check.action)),
+      isAllowed ||
+        (check.resource === undefined && isAllowedSomewhere(call, requester, check.action)),
     );
   }
   return { allowed };
 };
 
 /** Whether statements allow the action for some resource or under some condition. */
-function isAllowedSomewhere({ parts }: OperationCall, asker: Asker, action: string): boolean {
-  const { known, region, clock } = parts.access;
+function isAllowedSomewhere(
+  { deps }: OperationCall,
+  requester: Requester,
+  action: string,
+): boolean {
+  const { known, region, clock } = deps.access;
   const now = clock.now();
-  const standing = standingOf(asker.principal, known, now);
-  if (typeof standing === "string" || actionNamed(action)?.about !== "resource") return false;
-  const asking = { asker, action, resource: undefined };
-  const { request, policies } = questionOf(asking, { known, standing, region, now });
+  const effective = effectivePolicies(requester.principal, known, now);
+  if (typeof effective === "string" || actionNamed(action)?.about !== "resource") return false;
+  const asking = { requester, action, resource: undefined };
+  const { request, policies } = evaluationOf(asking, { known, effective, region, now });
   const covering = explanationOf(request, policies).considered.filter(({ misses }) =>
     misses.every(({ kind }) => kind !== "action"),
   );

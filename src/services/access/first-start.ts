@@ -28,7 +28,7 @@ import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import { putKey, newKey } from "../keys/change-key.ts";
 import { giveAlias } from "../keys/key-aliases.ts";
 import type { OperationCall } from "../operation-call.ts";
-import { requireKeyring, type ServiceParts } from "../parts.ts";
+import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 
 export interface FirstStart {
@@ -86,15 +86,15 @@ export function isTakenUp(view: Parameters<typeof readRecord>[0]): boolean {
  * throws. A restored region passes its own `marker`, because its backup already has the usual one.
  */
 export async function takeUp(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   first: FirstStart,
   marker = done,
 ): Promise<void> {
-  const { entropy, identity, keys, trail } = call.parts;
+  const { entropy, identity, keys, trail } = call.deps;
   const keyring = requireKeyring(keys);
   const isNew = await changeRecords(call, (records) => {
     if (records.get(recordTables.firstStart, marker) !== undefined) return false;
-    const setting = { account: identity.account, now: call.parts.group.stateTime(), entropy };
+    const setting = { account: identity.account, now: call.deps.group.stateTime(), entropy };
     planPrincipals(records, first, { ...setting, keyring });
     for (const wish of first.keys) {
       const id = entropy.uuid();
@@ -197,7 +197,7 @@ function planSignIns(
 // Applies the bootstrap file as soon as this node leads and is unsealed.
 
 export interface FirstStartDeps {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   /** Called only before bootstrap. Absent: the region starts with only its administrator. */
   readonly firstStart: (() => FirstStart) | undefined;
   /** The node itself, for one call. */
@@ -208,18 +208,18 @@ export interface FirstStartDeps {
 const timeoutMs = 10_000;
 
 export class FirstStartUpkeep {
-  readonly #parts: FirstStartDeps;
+  readonly #deps: FirstStartDeps;
   #isOver: boolean;
   #underWay: Promise<void> | undefined;
 
-  constructor(parts: FirstStartDeps) {
-    this.#parts = parts;
-    this.#isOver = parts.firstStart === undefined;
+  constructor(deps: FirstStartDeps) {
+    this.#deps = deps;
+    this.#isOver = deps.firstStart === undefined;
   }
 
   /** Called when leadership may have changed, the node was unsealed, or entries were applied. */
   poll(): void {
-    const { services, firstStart } = this.#parts;
+    const { services, firstStart } = this.#deps;
     if (this.#isOver || this.#underWay !== undefined || firstStart === undefined) return;
     const { group, keys } = services;
     this.#isOver = isTakenUp(group.view);
@@ -237,10 +237,10 @@ export class FirstStartUpkeep {
   }
 
   async #takeUp(firstStart: () => FirstStart): Promise<void> {
-    const { services, caller, onFatal } = this.#parts;
+    const { services, caller, onFatal } = this.#deps;
     const options = { deadlineMs: services.clock.monotonicMs() + timeoutMs };
     try {
-      await takeUp({ parts: services, caller: caller(options) }, firstStart());
+      await takeUp({ deps: services, caller: caller(options) }, firstStart());
     } catch (error) {
       // Such as lost leadership: the next poll retries.
       if (!(error instanceof RefusedError)) onFatal(error);

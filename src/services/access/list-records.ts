@@ -50,14 +50,14 @@ export async function readPage<Content>(
 }
 
 async function* scan<Content>(
-  { parts }: OperationCall,
+  { deps }: OperationCall,
   tables: readonly Table<Content>[],
   start: Position | undefined,
 ): AsyncGenerator<readonly [Position, Content]> {
   let [index, after] = typeof start === "object" ? start : [0, start];
   for (let table = tables[index]; table !== undefined; table = tables[index]) {
     const range = { table: table.name, prefix: "", after, limit: standardPageSize };
-    const found = await parts.group.view.records(range);
+    const found = await deps.group.view.records(range);
     for (const { id, content } of found) {
       yield [index === 0 ? id : [index, id], table.decode(content)];
     }
@@ -76,10 +76,10 @@ export function isUnder(
 export type PolicyArns = (name: string) => string;
 
 /** Looks up managed policies' ARNs for one response, each once. */
-export function policyArns({ parts }: OperationCall): PolicyArns {
+export function policyArns({ deps }: OperationCall): PolicyArns {
   const arns = new Map<string, string>();
   return (name) => {
-    const arn = arns.get(name) ?? readRecord(parts.group.view, recordTables.policy, name)?.arn;
+    const arn = arns.get(name) ?? readRecord(deps.group.view, recordTables.policy, name)?.arn;
     arns.set(name, arn ?? name);
     return arn ?? name;
   };

@@ -14,8 +14,8 @@ import { type Handler, type OperationCall, requireAllowed } from "../operation-c
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 
 export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
-  const minted = mintAccessKey(call.parts.entropy);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
+  const minted = mintAccessKey(call.deps.entropy);
   using secret = Plaintext.take(utf8(minted.secretAccessKey));
   const home = { id: minted.accessKeyId, principal: entityId(target) };
   const sealedSecret = call.keyring.sealAccessKey(home, secret);
@@ -32,11 +32,11 @@ export const describeAccessKey: Handler<"DescribeAccessKey"> = async (
   call,
   { accessKeyId: id },
 ) => {
-  const { access, group, identity } = call.parts;
+  const { access, group, identity } = call.deps;
   await group.readBarrier(call.caller);
   const key = access.known.accessKey(id);
   const holder =
-    key && entityResource(call.parts, parseEntity(identity.account, "principal", key.principal));
+    key && entityResource(call.deps, parseEntity(identity.account, "principal", key.principal));
   const arn = `arn:aws:iam::${identity.account}:access-key/${id}`;
   requireAllowed(call, "DescribeAccessKey", { arn, ...holder, named: id });
   if (key === undefined) throw refuseCall("access_key_not_found", { id });
@@ -47,9 +47,9 @@ export const describeAccessKey: Handler<"DescribeAccessKey"> = async (
 };
 
 export const createToken: Handler<"CreateToken"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const { lifetimeSeconds, description = "" } = request;
-  const { token, id, secretSha256 } = mintToken(call.parts.entropy);
+  const { token, id, secretSha256 } = mintToken(call.deps.entropy);
   const change = { action: "CreateToken", target, effect: "gives" } as const;
   const expiresAt = await changeAccess(call, change, (records, { now: createdAt }) => {
     const end = lifetimeSeconds === undefined ? undefined : createdAt + lifetimeSeconds * 1_000;
@@ -102,9 +102,9 @@ export const deleteToken: Handler<"DeleteToken"> = async (call, request) => {
 };
 
 export const listCredentials: Handler<"ListCredentials"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   await requireAccess(call, "ListCredentials", target);
-  const records = new PlannedRecords(call.parts.group.view);
+  const records = new PlannedRecords(call.deps.group.view);
   const { accessKeys, tokens } = needPrincipal(records, entityId(target));
   return {
     credentials: [
@@ -123,13 +123,13 @@ export const listCredentials: Handler<"ListCredentials"> = async (call, request)
 
 type CredentialRecord = AccessKeyRecord | AccessTokenRecord;
 
-function shownCredential({ parts }: OperationCall, credential: CredentialRecord) {
+function shownCredential({ deps }: OperationCall, credential: CredentialRecord) {
   return {
     id: credential.id,
     active: credential.active,
     createdDate: epochMs(credential.createdAt),
     expiresDate: credential.expiresAt === undefined ? undefined : epochMs(credential.expiresAt),
-    lastUsedDate: parts.access.uses.lastUsed(credential),
+    lastUsedDate: deps.access.uses.lastUsed(credential),
   };
 }
 
@@ -146,7 +146,7 @@ async function changeCredential<Credential extends CredentialRecord>(
   request: { readonly principal: string },
   { action, table, id, change }: CredentialChange<Credential>,
 ): Promise<void> {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const holder = entityId(target);
   const effect = action.startsWith("Delete") ? "takes" : "gives";
   await changeAccess(call, { action, target, effect }, (records) => {
@@ -161,7 +161,7 @@ async function changeCredential<Credential extends CredentialRecord>(
 /** No wire has this operation: nodes tell the leader. A day in the state never goes back. */
 export const noteCredentialUses: Handler<"NoteCredentialUses"> = async (call, request) => {
   requireAllowed(call, "NoteCredentialUses", undefined);
-  const today = Math.floor(call.parts.clock.now() / dayMs);
+  const today = Math.floor(call.deps.clock.now() / dayMs);
   const day = Math.min(request.day, today);
   await changeRecords(call, (records) => {
     for (const id of request.credentials) {
@@ -187,8 +187,8 @@ function noteUse<Record extends AccessKeyRecord | AccessTokenRecord>(
 }
 
 /** Binds a key to its principal on first use, if 0.1.0 stored it unbound. */
-function bind({ parts }: OperationCall, records: PlannedRecords, key: AccessKeyRecord): void {
-  const sealedSecret = parts.keys.keyring()?.bindAccessKey(key, key.sealedSecret);
+function bind({ deps }: OperationCall, records: PlannedRecords, key: AccessKeyRecord): void {
+  const sealedSecret = deps.keys.keyring()?.bindAccessKey(key, key.sealedSecret);
   if (sealedSecret === undefined) return;
   records.put(recordTables.accessKey, key.id, { ...key, sealedSecret });
 }

@@ -20,7 +20,7 @@ import {
 } from "./plan-entities.ts";
 
 export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
-  const named = parseEntity(call.parts.identity.account, "group", request.group);
+  const named = parseEntity(call.deps.identity.account, "group", request.group);
   const target = { ...named, path: request.path ?? "/" };
   const change = { action: "CreateGroup", target, effect: "takes" } as const;
   const group = await changeAccess(call, change, (records, setting) =>
@@ -30,9 +30,9 @@ export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
 };
 
 export const describeGroup: Handler<"DescribeGroup"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "group", request.group);
+  const target = parseEntity(call.deps.identity.account, "group", request.group);
   await requireAccess(call, "DescribeGroup", target);
-  const found = needGroup(new PlannedRecords(call.parts.group.view), target.name);
+  const found = needGroup(new PlannedRecords(call.deps.group.view), target.name);
   const group = shownGroup(found, policyArns(call));
   if (found.memberCount === 0) return { group, members: [] };
   const { records, nextToken } = await readPage(call, "DescribeGroup", recordTables.principal, {
@@ -57,13 +57,13 @@ export const listGroups: Handler<"ListGroups"> = async (call, request) => {
 };
 
 async function groupsOf(call: OperationCall, member: string): Promise<readonly string[]> {
-  const target = parseEntity(call.parts.identity.account, "principal", member);
+  const target = parseEntity(call.deps.identity.account, "principal", member);
   await requireAccess(call, "DescribePrincipal", target);
-  return needPrincipal(new PlannedRecords(call.parts.group.view), entityId(target)).groups;
+  return needPrincipal(new PlannedRecords(call.deps.group.view), entityId(target)).groups;
 }
 
 export const deleteGroup: Handler<"DeleteGroup"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "group", request.group);
+  const target = parseEntity(call.deps.identity.account, "group", request.group);
   const change = { action: "DeleteGroup", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
     const { memberCount, policies, attachedPolicies } = needGroup(records, target.name);
@@ -98,7 +98,7 @@ async function changeMembership(
   request: Parameters<Handler<"AddToGroup">>[1],
   { action, change }: MembershipChange,
 ): Promise<void> {
-  const { account } = call.parts.identity;
+  const { account } = call.deps.identity;
   const group = parseEntity(account, "group", request.group);
   const target = parseEntity(account, "principal", request.principal);
   await requireAccess(call, action, group);

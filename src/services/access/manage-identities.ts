@@ -26,7 +26,7 @@ const identitiesMost = 200;
 
 /** Whoever may change whose word counts could become anybody who is bound: it gives rights. */
 export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, request) => {
-  const { functionRules, identity } = call.parts;
+  const { functionRules, identity } = call.deps;
   const described = describedProvider(request, functionRules);
   const isNew = request.provider === undefined;
   if (isNew && described.kind !== "oidc") throw invalid("provider", "not be null without issuer");
@@ -69,7 +69,7 @@ export const describeIdentityProvider: Handler<"DescribeIdentityProvider"> = asy
 ) => {
   const target = await providerNamed(call, "DescribeIdentityProvider", request.provider);
   await requireAccess(call, "DescribeIdentityProvider", target);
-  const provider = call.parts.access.known.identityProvider(target.name);
+  const provider = call.deps.access.known.identityProvider(target.name);
   if (provider === undefined) throw refuseCall("entity_not_found", target);
   return { provider: shownProvider(call, provider) };
 };
@@ -110,9 +110,9 @@ function changedTrust(
 }
 
 /** A 0.1.0 node cannot discover keys. */
-function requireUpgraded({ parts }: OperationCall, provider: IdentityProvider): void {
+function requireUpgraded({ deps }: OperationCall, provider: IdentityProvider): void {
   if (provider.kind !== "oidc" || (provider.keys ?? provider.keysUrl) !== undefined) return;
-  if (featureLevel(parts.group.view) >= federationFeatureLevel) return;
+  if (featureLevel(deps.group.view) >= federationFeatureLevel) return;
   throw refuseCall("upgrade_under_way", {});
 }
 
@@ -122,14 +122,14 @@ async function providerNamed(
   action: AccessOperationName,
   text: string,
 ): Promise<EntityName> {
-  const { parts, caller } = call;
-  const { account } = parts.identity;
+  const { deps, caller } = call;
+  const { account } = deps.identity;
   const issuer = issuerInArn(text);
   if (issuer === undefined || text !== oidcProviderArn(account, issuer)) {
     return parseEntity(account, "provider", text);
   }
-  await parts.group.readBarrier(caller);
-  const { known } = parts.access;
+  await deps.group.readBarrier(caller);
+  const { known } = deps.access;
   const found =
     known.identityProviderOf(`https://${issuer}`) ?? known.identityProviderOf(`http://${issuer}`);
   if (found !== undefined) return { kind: "provider", name: found.name };
@@ -165,7 +165,7 @@ export const deleteIdentityProvider: Handler<"DeleteIdentityProvider"> = async (
 };
 
 export const bindIdentity: Handler<"BindIdentity"> = async (call, request) => {
-  const { identity, entropy } = call.parts;
+  const { identity, entropy } = call.deps;
   const target = parseEntity(identity.account, "principal", request.principal);
   const { name } = parseEntity(identity.account, "provider", request.provider);
   const claims = completeTags(request.claims);
@@ -188,7 +188,7 @@ export const bindIdentity: Handler<"BindIdentity"> = async (call, request) => {
 };
 
 export const unbindIdentity: Handler<"UnbindIdentity"> = async (call, request) => {
-  const { account } = call.parts.identity;
+  const { account } = call.deps.identity;
   const target = parseEntity(account, "principal", request.principal);
   const { name } = parseEntity(account, "provider", request.provider);
   const change = { action: "UnbindIdentity", target, effect: "takes" } as const;
@@ -229,12 +229,12 @@ function requireOneName(claims: readonly { readonly key: string; readonly value:
 
 type ProviderDescription = NonNullable<ResponseOf<"PutIdentityProvider">["provider"]>;
 
-function shownProvider({ parts }: OperationCall, provider: IdentityProvider): ProviderDescription {
+function shownProvider({ deps }: OperationCall, provider: IdentityProvider): ProviderDescription {
   const { name, issuer, audience, keysUrl, identities } = provider;
   return {
     provider: entityId({ kind: "provider", name }),
     kind: provider.kind,
-    arn: provider.kind === "oidc" ? oidcProviderArn(parts.identity.account, issuer) : undefined,
+    arn: provider.kind === "oidc" ? oidcProviderArn(deps.identity.account, issuer) : undefined,
     audiences: audiencesOf(provider),
     thumbprints: provider.thumbprints,
     tags: provider.tags,

@@ -38,7 +38,7 @@ export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
     if (target.kind === "policy") putSharedPolicy(records, { name, document }, setting);
     else changeHolder(records, target, (holder) => withOwnPolicy(holder, { name, document }));
   });
-  return featureLevel(call.parts.group.view) < lintFeatureLevel ? {} : findingsIn(document);
+  return featureLevel(call.deps.group.view) < lintFeatureLevel ? {} : findingsIn(document);
 };
 
 export const createPolicy: Handler<"CreatePolicy"> = async (call, request) => {
@@ -79,7 +79,7 @@ export const describePolicy: Handler<"DescribePolicy"> = async (call, request) =
   const { policyName: name } = request;
   const target = targetOf(call, request);
   await requireAccess(call, "DescribePolicy", target);
-  const records = new PlannedRecords(call.parts.group.view);
+  const records = new PlannedRecords(call.deps.group.view);
   if (target.kind === "policy") {
     const policy = needPolicy(records, name);
     const version = needVersion(policy, request.versionId);
@@ -108,7 +108,7 @@ export const listPolicies: Handler<"ListPolicies"> = async (call, request) => {
 
 export const listPolicyHolders: Handler<"ListPolicyHolders"> = async (call, request) => {
   await requireAccess(call, "ListPolicyHolders", policyNamed(request.policyName));
-  const { name } = needPolicy(new PlannedRecords(call.parts.group.view), request.policyName);
+  const { name } = needPolicy(new PlannedRecords(call.deps.group.view), request.policyName);
   const { kind, usage, pathPrefix } = request;
   const uses = (holder: Group | PrincipalRecord): boolean =>
     (usage !== "boundary" && holder.attachedPolicies.includes(name)) ||
@@ -144,7 +144,7 @@ export const deletePolicy: Handler<"DeletePolicy"> = async (call, request) => {
 };
 
 export const attachPolicy: Handler<"AttachPolicy"> = async (call, { policyName, holder }) => {
-  const target = parseEntity(call.parts.identity.account, "holder", holder);
+  const target = parseEntity(call.deps.identity.account, "holder", holder);
   await changeAccess(call, { action: "AttachPolicy", target, effect: "gives" }, (records) => {
     changeHolder(records, target, (found) => withAttached(records, found, policyName));
   });
@@ -152,7 +152,7 @@ export const attachPolicy: Handler<"AttachPolicy"> = async (call, { policyName, 
 };
 
 export const detachPolicy: Handler<"DetachPolicy"> = async (call, { policyName, holder }) => {
-  const target = parseEntity(call.parts.identity.account, "holder", holder);
+  const target = parseEntity(call.deps.identity.account, "holder", holder);
   await changeAccess(call, { action: "DetachPolicy", target, effect: "gives" }, (records) => {
     changeHolder(records, target, (found) => withDetached(records, found, policyName));
   });
@@ -161,14 +161,14 @@ export const detachPolicy: Handler<"DetachPolicy"> = async (call, { policyName, 
 
 /** The holder of an own policy, or the shared policy itself. */
 function targetOf(
-  { parts }: OperationCall,
+  { deps }: OperationCall,
   {
     policyName: name,
     holder,
   }: { readonly policyName: string; readonly holder?: string | undefined },
 ): EntityName {
   if (holder === undefined) return policyNamed(name);
-  return parseEntity(parts.identity.account, "holder", holder);
+  return parseEntity(deps.identity.account, "holder", holder);
 }
 
 function needHolder(records: PlannedRecords, target: EntityName): PolicyHolder {

@@ -27,7 +27,7 @@ export const whoAmI: Handler<"WhoAmI"> = async ({ caller }) => {
 };
 
 export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const { path = "/" } = request;
   const tags = changedTags([], request);
   const kind = target.kind === "role" ? "role" : "user";
@@ -49,9 +49,9 @@ export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request)
 };
 
 export const describePrincipal: Handler<"DescribePrincipal"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   await requireAccess(call, "DescribePrincipal", target);
-  const found = readRecord(call.parts.group.view, recordTables.principal, entityId(target));
+  const found = readRecord(call.deps.group.view, recordTables.principal, entityId(target));
   if (found === undefined) throw refuseCall("entity_not_found", target);
   return { principal: shownPrincipal(found, policyArns(call)) };
 };
@@ -70,7 +70,7 @@ export const listPrincipals: Handler<"ListPrincipals"> = async (call, request) =
 };
 
 export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const { disabled, permissionsBoundary: wanted } = request;
   const change = { action: "UpdatePrincipal", target, effect: "gives" } as const;
   const record = await changeAccess(call, change, (records) => {
@@ -94,7 +94,7 @@ export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request)
 };
 
 export const deletePrincipal: Handler<"DeletePrincipal"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const change = { action: "DeletePrincipal", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
     const found = needPrincipal(records, entityId(target));

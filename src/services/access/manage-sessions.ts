@@ -10,7 +10,7 @@ import { featureLevel, federationFeatureLevel } from "../../machine/feature-leve
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../authorization/authorization.ts";
 import {
-  askerOf,
+  requesterOf,
   callWith,
   requireAllowed,
   type Handler,
@@ -57,11 +57,11 @@ async function beginSession(
   action: SessionAction,
   request: SessionRequest,
 ): Promise<ResponseOf<"AssumeRole">> {
-  const { entropy, group, identity, access } = call.parts;
+  const { entropy, group, identity, access } = call.deps;
   const target = parseEntity(identity.account, "role", request.role);
   await group.readBarrier(call.caller);
   const role = usableRole(access.known, target);
-  requireTrusted(callWith(call, { asked: request }), action, request);
+  requireTrusted(callWith(call, { context: request }), action, request);
   if (role === undefined) throw refuseCall("entity_not_found", target);
 
   const session = newSession(call, role, request);
@@ -82,10 +82,10 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
   const { durationSeconds = usualSeconds, sessionName: name, policy, sourceIdentity } = request;
   const tags = completeTags(request.tags ?? []);
   requireDistinctKeys(tags);
-  const begunBy = beginnersOf(principal, call.parts.access.known);
+  const begunBy = beginnersOf(principal, call.deps.access.known);
   requireShortChain(begunBy, durationSeconds, principal);
   requireWithinMaximum(role, durationSeconds);
-  const issuedAt = call.parts.clock.now();
+  const issuedAt = call.deps.clock.now();
   return {
     name,
     role: asNow(role),
@@ -106,19 +106,19 @@ function unlessEmpty<Item>(items: readonly Item[] | undefined): readonly Item[] 
 }
 
 /** A 0.1.0 node would accept such a session and ignore what limits it. */
-function requireUpgraded({ parts }: OperationCall, session: Session): void {
+function requireUpgraded({ deps }: OperationCall, session: Session): void {
   const { managedPolicies, transitiveTagKeys, sourceIdentity, webIdentity } = session;
   if ((managedPolicies ?? transitiveTagKeys ?? sourceIdentity ?? webIdentity) === undefined) return;
-  if (featureLevel(parts.group.view) >= federationFeatureLevel) return;
+  if (featureLevel(deps.group.view) >= federationFeatureLevel) return;
   throw refuseCall("upgrade_under_way", {});
 }
 
 /** By name or ARN. Throws `policy_malformed`, as AWS does. */
-function managedPolicy({ parts }: OperationCall, named: string): SessionPolicy {
-  const isOurs = named.startsWith(`arn:aws:iam::${parts.identity.account}:policy/`);
+function managedPolicy({ deps }: OperationCall, named: string): SessionPolicy {
+  const isOurs = named.startsWith(`arn:aws:iam::${deps.identity.account}:policy/`);
   const name = isOurs ? named.slice(named.lastIndexOf("/") + 1) : named;
-  const isName = entityNamed(parts.identity.account, `policy/${name}`) !== undefined;
-  const found = isName ? parts.access.known.managedPolicy(name) : undefined;
+  const isName = entityNamed(deps.identity.account, `policy/${name}`) !== undefined;
+  const found = isName ? deps.access.known.managedPolicy(name) : undefined;
   if (found !== undefined) return { name, createdAt: found.createdAt };
   const problem = `Policy ${named} does not exist or is not attachable.`;
   throw refuseCall("policy_malformed", { problems: [problem] });
@@ -165,7 +165,7 @@ function invalid(violation: string): RefusedError {
 
 /** What is decided on when somebody wants to act as a role, named by its id or ARN. */
 export function roleResource(
-  { access, identity }: Pick<OperationCall["parts"], "access" | "identity">,
+  { access, identity }: Pick<OperationCall["deps"], "access" | "identity">,
   named: string,
 ): Resource {
   const target = parseEntity(identity.account, "role", named);
@@ -181,7 +181,7 @@ function usableRole(known: KnownPrincipals, target: EntityName): PrincipalRecord
 
 /** Of a role, all sessions; of a user, those that it has begun. */
 export const endSessions: Handler<"EndSessions"> = async (call, request) => {
-  const target = parseEntity(call.parts.identity.account, "principal", request.principal);
+  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const change = { action: "EndSessions", target, effect: "takes" } as const;
   await changeAccess(call, change, (records) => {
     const record = needPrincipal(records, entityId(target));
@@ -194,7 +194,7 @@ export const endSessions: Handler<"EndSessions"> = async (call, request) => {
 /** Throws `access_denied`. The administrator of the configuration file is nobody else, ever. */
 function requireTrusted(call: OperationCall, action: SessionAction, request: SessionRequest): void {
   const { principal } = call.caller;
-  const role = roleResource(call.parts, request.role);
+  const role = roleResource(call.deps, request.role);
   const isWrongKind = (principal.kind === "web_identity") !== (action !== "AssumeRole");
   if (principal.kind === "administrator" || isWrongKind) {
     const facts = { principal: principal.arn, resource: role.named };
@@ -206,7 +206,7 @@ function requireTrusted(call: OperationCall, action: SessionAction, request: Ses
     ...(request.sourceIdentity === undefined ? [] : ["sts:SetSourceIdentity"]),
   ];
   for (const each of further) {
-    const refusal = call.parts.authorize(askerOf(call.caller, call.asked), each, role);
+    const refusal = call.deps.authorize(requesterOf(call.caller, call.context), each, role);
     if (refusal !== undefined) throw new RefusedError(refusal);
   }
 }

@@ -30,7 +30,7 @@ function changeServices(
   plan: (records: PlannedRecords) => void,
 ): Promise<void> {
   return changeRecords(call, (records) => {
-    requireDecidesHere(records, call.parts.identity.region);
+    requireDecidesHere(records, call.deps.identity.region);
     requireUnlimited(call, records);
     plan(records);
   });
@@ -40,7 +40,7 @@ export const registerManagingService: Handler<"RegisterManagingService"> = async
   call,
   { name, rotationFunction, ...request },
 ) => {
-  const { group, identity, functionRules, clock } = call.parts;
+  const { group, identity, functionRules, clock } = call.deps;
   const principal = entityId(parseEntity(identity.account, "principal", request.principal));
   await requireAllowedNow(call, "RegisterManagingService", undefined);
   await changeServices(call, (records) => {
@@ -91,7 +91,7 @@ export const releaseSecret: Handler<"ReleaseSecret"> = async (call, { secretId }
   const tagKeys = [owningServiceTag];
   // Policies may deny by this tag. The bootstrap administrator repairs what policies lock.
   if (call.caller.principal.kind !== "administrator") {
-    const untagging = callWith(call, { asked: { tagKeys } });
+    const untagging = callWith(call, { context: { tagKeys } });
     requireAllowed(untagging, "UntagResource", { named: secretId, arn, secret });
   }
   requireOwnerOrNone(call, secret);

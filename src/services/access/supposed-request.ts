@@ -16,7 +16,7 @@ import { entityNamed } from "./names.ts";
 export interface SupposedQuestion {
   readonly action: string;
   readonly resource: Resource | undefined;
-  readonly asked: RequestFacts;
+  readonly context: RequestFacts;
 }
 
 type SupposedRequest = Pick<RequestOf<"TestAccess">, "action" | "context" | "resource">;
@@ -24,17 +24,17 @@ type SupposedRequest = Pick<RequestOf<"TestAccess">, "action" | "context" | "res
 /** At least one. Throws `validation_failed` for an action that there is not. */
 export function supposedQuestions(
   call: OperationCall,
-  { action: text, resource: named, context = [] }: SupposedRequest,
+  { action: text, resource: named, context: given = [] }: SupposedRequest,
 ): readonly [SupposedQuestion, ...SupposedQuestion[]] {
   const { action, about, also = {} } = requireAction(text);
   const isAboutNothing = about === "nothing" || named === undefined || named === "*";
   const resource = isAboutNothing ? undefined : supposedResource(call, action, named);
-  const asked = { tags: tagsIn(context) };
-  const first = { action, resource, asked };
+  const context = { tags: tagsIn(given) };
+  const first = { action, resource, context };
   const further = Object.entries(also)
-    .filter(([, when]) => when === "always" || (when === "tags" && asked.tags !== undefined))
+    .filter(([, when]) => when === "always" || (when === "tags" && context.tags !== undefined))
     .map(([other]) => ({ ...first, action: other }));
-  return [first, ...further, ...questionsOfKeys(call, first, context)];
+  return [first, ...further, ...questionsOfKeys(call, first, given)];
 }
 
 /** A secret under a key of its own is read and written only by who may use that key. */
@@ -65,26 +65,26 @@ function requireAction(text: string): NonNullable<ReturnType<typeof actionNamed>
   });
 }
 
-function supposedResource({ parts }: OperationCall, action: string, named: string): Resource {
+function supposedResource({ deps }: OperationCall, action: string, named: string): Resource {
   // Who may act as a role is for its trust policy to say.
-  if (action.startsWith("sts:")) return roleResource(parts, named);
+  if (action.startsWith("sts:")) return roleResource(deps, named);
   if (action.startsWith("kms:")) {
-    const search = keySearch(parts);
+    const search = keySearch(deps);
     return keyResource(search.identity, named, findKey(search, named));
   }
   if (action === "secretsmanager:CreateSecret") {
-    const arn = named.startsWith("arn:") ? named : unmintedArn(parts.identity, named);
+    const arn = named.startsWith("arn:") ? named : unmintedArn(deps.identity, named);
     return { named, arn, isNew: true };
   }
   const isOurs = action.startsWith("holdfast:");
-  const entity = isOurs ? entityNamed(parts.identity.account, named) : undefined;
-  return entity === undefined ? otherResource(parts, named) : entityResource(parts, entity);
+  const entity = isOurs ? entityNamed(deps.identity.account, named) : undefined;
+  return entity === undefined ? otherResource(deps, named) : entityResource(deps, entity);
 }
 
 /** A secret, by whatever name a request could have for it, or anything else with an ARN. */
-function otherResource(parts: OperationCall["parts"], named: string): Resource {
+function otherResource(deps: OperationCall["deps"], named: string): Resource {
   const isOther = named.startsWith("arn:") && !named.startsWith("arn:aws:secretsmanager:");
-  return isOther ? { named, arn: named } : resourceNamed(parts, named).resource;
+  return isOther ? { named, arn: named } : resourceNamed(deps, named).resource;
 }
 
 const tagPrefix = /^aws:RequestTag\//i;

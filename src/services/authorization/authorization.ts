@@ -10,8 +10,8 @@ import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { CredentialUses } from "./credential-uses.ts";
 import { Decisions, whyRefused } from "./decisions.ts";
-import { KnownPrincipals, standingOf } from "./known-principals.ts";
-import { questionOf, type Asking, type Question } from "./question.ts";
+import { KnownPrincipals, effectivePolicies } from "./known-principals.ts";
+import { evaluationOf, type PermissionRequest, type Evaluation } from "./evaluation.ts";
 import type { Caller } from "./caller.ts";
 
 /** What an action is about. */
@@ -35,27 +35,27 @@ export interface Resource {
   /** The same, of a role that somebody wants to act as: its trust policy has to say so. */
   readonly role?: Pick<PrincipalRecord, "trustPolicy" | "trusted" | "tags"> | undefined;
   /** The same, of a user or role that something is done to: it has tags, and no policy about it. */
-  readonly changed?: Pick<PrincipalRecord, "tags"> | undefined;
+  readonly entity?: Pick<PrincipalRecord, "tags"> | undefined;
 }
 
 /** Who asks, and what the request says that policies may ask about. */
-export interface Asker extends Pick<
+export interface Requester extends Pick<
   Caller,
   "principal" | "sourceIp" | "userAgent" | "onAllowed" | "onDenied"
 > {
-  readonly asked?: RequestFacts | undefined;
+  readonly context?: RequestFacts | undefined;
   /** Whether nobody is told of a denial: then nobody can ask about it, and it is not kept. */
-  readonly isUntold?: true;
+  readonly silent?: true;
 }
 
 /** Gives a refusal, or nothing when the asker may. `action` as in a policy. */
 export type Authorize = (
-  asker: Asker,
+  requester: Requester,
   action: string,
   resource: Resource | undefined,
 ) => Refusal | undefined;
 
-export interface AuthorizationParts {
+export interface AuthorizationDeps {
   readonly known: KnownPrincipals;
   readonly uses: CredentialUses;
   /** Where every denial is kept with its reasons. */
@@ -64,7 +64,7 @@ export interface AuthorizationParts {
   readonly clock: Pick<Clock, "now">;
 }
 
-export interface AccessSetting extends Pick<AuthorizationParts, "region" | "clock"> {
+export interface AccessSetting extends Pick<AuthorizationDeps, "region" | "clock"> {
   readonly view: ConstructorParameters<typeof KnownPrincipals>[0];
   readonly nodeId: string;
   readonly entropy: Pick<Entropy, "bytes">;
@@ -72,7 +72,7 @@ export interface AccessSetting extends Pick<AuthorizationParts, "region" | "cloc
 
 /** The two that belong together among the parts of the services. */
 export function accessOn(setting: AccessSetting): {
-  readonly access: AuthorizationParts;
+  readonly access: AuthorizationDeps;
   readonly authorize: Authorize;
 } {
   const { view, nodeId, entropy, region, clock } = setting;
@@ -97,26 +97,31 @@ const actionsOfNodes: ReadonlySet<string> = new Set([
  * whoever signed in with what is over or taken back since `credentials_expired` or
  * `unrecognized_client`.
  */
-function authorization(parts: AuthorizationParts): Authorize {
+function authorization(parts: AuthorizationDeps): Authorize {
   const { known, uses, region, clock } = parts;
-  return (asker, action, resource) => {
-    const { principal } = asker;
+  return (requester, action, resource) => {
+    const { principal } = requester;
     // Principals come from another node as bytes, and from newer nodes in kinds not known here.
     if (principal.kind === "node" || actionsOfNodes.has(action)) {
       const isAllowed = principal.kind === "node" && actionsOfNodes.has(action);
-      return isAllowed ? undefined : denied(parts, { asker, action, resource }, forNodesOnly);
+      return isAllowed ? undefined : denied(parts, { requester, action, resource }, forNodesOnly);
     }
     const now = clock.now();
-    const standing = standingOf(principal, known, now);
-    if (standing === "unknown") return denied(parts, { asker, action, resource }, ofUnknownKind);
-    if (standing === "expired" || standing === "revoked") return lost(parts, asker, standing);
+    const effective = effectivePolicies(principal, known, now);
+    if (effective === "unknown")
+      return denied(parts, { requester, action, resource }, ofUnknownKind);
+    if (effective === "expired" || effective === "revoked")
+      return lost(parts, requester, effective);
     uses.note(principal);
-    const question = questionOf({ asker, action, resource }, { known, standing, region, now });
-    const decision = decide(question.request, question.policies);
+    const evaluation = evaluationOf(
+      { requester, action, resource },
+      { known, effective, region, now },
+    );
+    const decision = decide(evaluation.request, evaluation.policies);
     if (!decision.allowed) {
-      return denied(parts, { asker, action, resource }, byPolicies(question, decision));
+      return denied(parts, { requester, action, resource }, byPolicies(evaluation, decision));
     }
-    asker.onAllowed?.(action, nameOf(decision.by));
+    requester.onAllowed?.(action, nameOf(decision.by));
     return undefined;
   };
 }
@@ -138,7 +143,7 @@ const ofUnknownKind: Denial = {
 };
 
 function byPolicies(
-  { request, policies }: Question,
+  { request, policies }: Evaluation,
   decision: Exclude<Decision, { readonly allowed: true }>,
 ): Denial {
   const reasons = () => describeExplanation(explainDecision(request, policies));
@@ -151,30 +156,30 @@ function byPolicies(
 
 /** Since it signed in. */
 function lost(
-  { known, decisions, clock }: AuthorizationParts,
-  asker: Asker,
-  standing: "expired" | "revoked",
+  { known, decisions, clock }: AuthorizationDeps,
+  requester: Requester,
+  effective: "expired" | "revoked",
 ): Refusal {
-  const code = standing === "expired" ? "credentials_expired" : "unrecognized_client";
-  if (asker.isUntold === true) return refuse(code, {}).refusal;
-  const { arn, credential = "" } = asker.principal;
+  const code = effective === "expired" ? "credentials_expired" : "unrecognized_client";
+  if (requester.silent === true) return refuse(code, {}).refusal;
+  const { arn, credential = "" } = requester.principal;
   const now = clock.now();
   const reasons = [
     `${arn} authenticated with a credential that is no longer valid.`,
     whyRefused(credential, known, now),
   ];
-  return refuse(code, { decision: decisions.keep(asker, { decidedAt: now, reasons }) }).refusal;
+  return refuse(code, { decision: decisions.keep(requester, { decidedAt: now, reasons }) }).refusal;
 }
 
 /** The reasons are kept, unless nobody will hear of it. */
 function denied(
-  { decisions, clock }: AuthorizationParts,
-  { asker, action, resource }: Asking,
+  { decisions, clock }: AuthorizationDeps,
+  { requester, action, resource }: PermissionRequest,
   { told, reasons }: Denial,
 ): Refusal {
-  const facts = { principal: asker.principal.arn, action, resource: resource?.named, ...told };
-  if (asker.isUntold === true) return refuse("access_denied", facts).refusal;
-  const decision = decisions.keep(asker, { decidedAt: clock.now(), reasons: reasons() });
+  const facts = { principal: requester.principal.arn, action, resource: resource?.named, ...told };
+  if (requester.silent === true) return refuse("access_denied", facts).refusal;
+  const decision = decisions.keep(requester, { decidedAt: clock.now(), reasons: reasons() });
   return refuse("access_denied", { ...facts, decision }).refusal;
 }
 

@@ -220,7 +220,7 @@ function denyingAll(kind: PolicyKind): CompiledPolicy {
 // What a principal is at this moment: the policies that have a say about it, or that it has lost
 // what it signed in with.
 
-export interface Standing {
+export interface EffectivePolicies {
   readonly identity: readonly AttachedPolicy[];
   readonly boundary: AttachedPolicy | undefined;
   readonly tags: readonly FactTag[];
@@ -234,7 +234,7 @@ export interface Standing {
  * `revoked`: it lost what it signed in with. `expired`: that was good for a while only. `unknown`:
  * of a kind that only a newer release has.
  */
-type NoStanding = "expired" | "revoked" | "unknown";
+type InvalidPrincipal = "expired" | "revoked" | "unknown";
 
 /** By which a value would leave the region, or somebody would be somebody else. */
 export const neverImplied = [
@@ -250,20 +250,20 @@ export const neverImplied = [
  */
 const administrator = { name: "Administrator", policy: allowingAllBut(neverImplied) };
 
-export function standingOf(
+export function effectivePolicies(
   principal: Principal,
   known: KnownPrincipals,
   now: EpochMs,
-): Standing | NoStanding {
+): EffectivePolicies | InvalidPrincipal {
   const end = principal.console && endOfGrant(principal.console, principal, known, now);
-  return end ?? standingByKind(principal, known, now);
+  return end ?? policiesByKind(principal, known, now);
 }
 
-function standingByKind(
+function policiesByKind(
   principal: Principal,
   known: KnownPrincipals,
   now: EpochMs,
-): Standing | NoStanding {
+): EffectivePolicies | InvalidPrincipal {
   switch (principal.kind) {
     case "administrator":
       return isSpent(principal, known, now) ? "revoked" : asAdministrator(principal, known);
@@ -280,7 +280,7 @@ function standingByKind(
   }
 }
 
-const noPolicies: Standing = { identity: [], boundary: undefined, tags: [] };
+const noPolicies: EffectivePolicies = { identity: [], boundary: undefined, tags: [] };
 
 function isTrusted({ provider, providerCreatedAt }: WebIdentity, known: KnownPrincipals): boolean {
   return known.identityProvider(provider)?.createdAt === providerCreatedAt;
@@ -316,7 +316,11 @@ export function sessionsEndedOf({ arn }: Principal, known: KnownPrincipals): num
   return known.principal(idOf(arn))?.record.sessionsEnded ?? 0;
 }
 
-function asUser(principal: Principal, known: KnownPrincipals, now: EpochMs): Standing | NoStanding {
+function asUser(
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): EffectivePolicies | InvalidPrincipal {
   const { credential, userId } = principal;
   const id = credential === undefined ? idOf(principal.arn) : known.holderOf(credential, now);
   const found = id === undefined ? undefined : known.principal(id);
@@ -330,7 +334,7 @@ function asUser(principal: Principal, known: KnownPrincipals, now: EpochMs): Sta
  * Whoever shall read values with these credentials is granted it as a user of the same name: the
  * policies of that user count too. One under a permissions boundary grants nothing.
  */
-function asAdministrator(principal: Principal, known: KnownPrincipals): Standing {
+function asAdministrator(principal: Principal, known: KnownPrincipals): EffectivePolicies {
   const granted = known.principal(idOf(principal.arn));
   const isNamesake = granted?.record.arn === principal.arn;
   const counts = isNamesake && !granted.record.disabled && granted.boundary === undefined;
@@ -346,7 +350,7 @@ function inSession(
   { credential, session }: Principal,
   known: KnownPrincipals,
   now: EpochMs,
-): Standing | NoStanding {
+): EffectivePolicies | InvalidPrincipal {
   const role = session && stillThere(session.role, known);
   if (session === undefined || role === undefined) return "revoked";
   const end = credential === undefined ? undefined : endOf(session, known, now);

@@ -41,7 +41,7 @@ export function shownMember({
 
 export const listMembers: Handler<"ListMembers"> = async (call) => {
   await requireAllowedNow(call, "ListMembers", undefined);
-  const { membership, identity } = call.parts;
+  const { membership, identity } = call.deps;
   const { clusterId, leader, lastIndex, isChanging, members } = membership.members();
   return {
     clusterId,
@@ -60,10 +60,10 @@ export const inviteMember: Handler<"InviteMember"> = async (call, request) => {
 
 /** Creates a join token, without authorizing the caller. Needs the leader. */
 export async function invite(
-  { parts, caller }: Pick<OperationCall, "parts" | "caller">,
+  { deps, caller }: Pick<OperationCall, "deps" | "caller">,
   { nodeId: given, lifetimeSeconds, learner }: InviteMemberRequest,
 ): Promise<ResponseOf<"InviteMember"> & { readonly token: string }> {
-  const { membership, identity, group } = parts;
+  const { membership, identity, group } = deps;
   const invited = nodeId(given ?? nextNodeId(group.view, identity.region));
   const { token: secret, expiresAt } = await membership.invite(invited, {
     deadlineMs: caller.deadlineMs,
@@ -97,7 +97,7 @@ export const promoteMember: Handler<"PromoteMember"> = async (call, { nodeId: pr
   await requireAllowedNow(call, "PromoteMember", undefined);
   const { deadlineMs } = call.caller;
   const options = { deadlineMs, replacing: undefined };
-  await call.parts.membership.promote(nodeId(promoted), options);
+  await call.deps.membership.promote(nodeId(promoted), options);
   return {};
 };
 
@@ -108,7 +108,7 @@ export const replaceMember: Handler<"ReplaceMember"> = async (
 ) => {
   await requireAllowedNow(call, "ReplaceMember", undefined);
   if (replaced === replacementId) throw itself();
-  const { membership } = call.parts;
+  const { membership } = call.deps;
   const { deadlineMs } = call.caller;
   const { members } = membership.members();
   const [old, replacement] = [needMember(members, replaced), needMember(members, replacementId)];
@@ -138,14 +138,14 @@ export const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: remo
   await requireAllowedNow(call, "RemoveMember", undefined);
   const { deadlineMs } = call.caller;
   const safety = force === true ? "forced" : "kept";
-  await call.parts.membership.remove(nodeId(removed), { deadlineMs, safety });
+  await call.deps.membership.remove(nodeId(removed), { deadlineMs, safety });
   return {};
 };
 
 export const transferLeadership: Handler<"TransferLeadership"> = async (call, { nodeId: next }) => {
   await requireAllowedNow(call, "TransferLeadership", undefined);
   const { deadlineMs } = call.caller;
-  await call.parts.membership.transfer(nodeId(next), { deadlineMs });
+  await call.deps.membership.transfer(nodeId(next), { deadlineMs });
   return {};
 };
 

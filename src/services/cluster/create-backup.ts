@@ -34,11 +34,11 @@ export interface BackupParts {
 const lookAgainMs = 5;
 
 export class BackupService {
-  readonly #parts: BackupParts;
+  readonly #deps: BackupParts;
   #isUnderWay = false;
 
-  constructor(parts: BackupParts) {
-    this.#parts = parts;
+  constructor(deps: BackupParts) {
+    this.#deps = deps;
   }
 
   /**
@@ -47,8 +47,8 @@ export class BackupService {
    * `records_changed` when more is written meanwhile than can be kept for it.
    */
   async *create(caller: Caller): AsyncGenerator<CreateBackupResponse> {
-    const index = await this.#parts.group.readBarrier({ deadlineMs: caller.deadlineMs });
-    const refusal = this.#parts.authorize(caller, "holdfast:CreateBackup", undefined);
+    const index = await this.#deps.group.readBarrier({ deadlineMs: caller.deadlineMs });
+    const refusal = this.#deps.authorize(caller, "holdfast:CreateBackup", undefined);
     if (refusal !== undefined) throw new RefusedError(refusal);
     if (this.#isUnderWay) throw refuseCall("backup_under_way", {});
     this.#isUnderWay = true;
@@ -56,7 +56,7 @@ export class BackupService {
       yield* this.#pieces(caller, index);
     } catch (error) {
       if (error instanceof OutrunError) throw refuseCall("records_changed", {});
-      if (error instanceof CorruptionError) this.#parts.onCorruption(error);
+      if (error instanceof CorruptionError) this.#deps.onCorruption(error);
       throw error;
     } finally {
       this.#isUnderWay = false;
@@ -64,7 +64,7 @@ export class BackupService {
   }
 
   async *#pieces({ deadlineMs }: Caller, index: LogIndex): AsyncGenerator<CreateBackupResponse> {
-    const { identity, clock } = this.#parts;
+    const { identity, clock } = this.#deps;
     await using source = await this.#sourceFrom(index, deadlineMs);
     const writer = new BackupWriter(source, { identity, createdAt: clock.now() });
     for await (const content of writer.pieces()) yield { content };
@@ -74,10 +74,10 @@ export class BackupService {
   /** What was acknowledged is applied, and may not have landed here yet. */
   async #sourceFrom(index: LogIndex, deadlineMs: number): Promise<RowSource & AsyncDisposable> {
     for (;;) {
-      const source = this.#parts.openSnapshot();
+      const source = this.#deps.openSnapshot();
       if (source.meta.position.index >= index) return source;
       await source[Symbol.asyncDispose]();
-      if (this.#parts.clock.monotonicMs() > deadlineMs) throw refuseCall("timed_out", {});
+      if (this.#deps.clock.monotonicMs() > deadlineMs) throw refuseCall("timed_out", {});
       await pause(lookAgainMs);
     }
   }

@@ -29,17 +29,17 @@ import {
   type ResponseOf,
 } from "../../contract/operations.ts";
 import { validateRequest } from "../../contract/validate-request.ts";
-import { requireKeyring, type ServiceParts } from "../parts.ts";
+import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-codec.ts";
 import { addressedCaller } from "../stand-in.ts";
 import { requireOwnName } from "../node-caller.ts";
 
 export class Dispatcher {
-  readonly #parts: ServiceParts;
+  readonly #deps: ServiceDeps;
   readonly #handlers: Handlers;
 
-  constructor(parts: ServiceParts, handlers: Handlers) {
-    this.#parts = parts;
+  constructor(deps: ServiceDeps, handlers: Handlers) {
+    this.#deps = deps;
     this.#handlers = handlers;
   }
 
@@ -54,8 +54,8 @@ export class Dispatcher {
     draft: DraftOf<Name>,
   ): Promise<ResponseOf<Name>> {
     try {
-      requireFeatureLevel(this.#parts.group, operation, draft);
-      const runsHere = !isForLeader(operation) || this.#parts.group.leadership().kind === "leader";
+      requireFeatureLevel(this.#deps.group, operation, draft);
+      const runsHere = !isForLeader(operation) || this.#deps.group.leadership().kind === "leader";
       if (!runsHere) return await this.#forward(operation, caller, draft);
       const noted: NotedIndex = { index: undefined };
       const response = await this.#run(operation, caller, draft, noted);
@@ -93,8 +93,8 @@ export class Dispatcher {
       throw refuseCall("unknown_operation", {});
     }
     // A leader without keys hands its lead on: whoever asks had better wait for the next.
-    const isOpen = this.#parts.keys.keyring() !== undefined;
-    const isLeading = this.#parts.group.leadership().kind === "leader";
+    const isOpen = this.#deps.keys.keyring() !== undefined;
+    const isLeading = this.#deps.group.leadership().kind === "leader";
     if (!isLeading || !isOpen) throw refuseCall("no_leader", {});
 
     const { requestId, deadlineMs, signal } = request;
@@ -129,13 +129,13 @@ export class Dispatcher {
   ): Promise<ResponseOf<Name>> {
     const request = validateRequest(operation, draft);
     const handler = this.#handlerOf(operation);
-    requireKeyring(this.#parts.keys);
-    countCall(this.#parts, caller, operation, request);
+    requireKeyring(this.#deps.keys);
+    countCall(this.#deps, caller, operation, request);
     const run = (group: RaftGroup): Promise<ResponseOf<Name>> => {
-      const parts = { ...this.#parts, group: new IndexNotingGroup(group, noted) };
-      return handler(new CallInHand(parts, caller, request), request);
+      const deps = { ...this.#deps, group: new IndexNotingGroup(group, noted) };
+      return handler(new CallInHand(deps, caller, request), request);
     };
-    const { group } = this.#parts;
+    const { group } = this.#deps;
     const isWrite = isSecretOperation(operation) && operationKind(operation) === "write";
     return isWrite ? provenByEntry(group, caller, run) : run(group);
   }
@@ -148,12 +148,12 @@ export class Dispatcher {
     // What this node can see to be wrong costs the leader nothing.
     validateRequest(operation, draft);
     this.#handlerOf(operation);
-    requireKeyring(this.#parts.keys);
+    requireKeyring(this.#deps.keys);
 
     const body = encodeRequest(operation, draft);
     try {
       const { principal, requestId, deadlineMs, signal } = caller;
-      const answer = await this.#parts.group.forward({
+      const answer = await this.#deps.group.forward({
         operation,
         body,
         principal: encodePrincipal(principal, caller),
@@ -184,19 +184,19 @@ export class Dispatcher {
 }
 
 class CallInHand implements OperationCall {
-  readonly parts: ServiceParts;
+  readonly deps: ServiceDeps;
   readonly caller: Caller;
-  readonly asked: RequestFacts;
+  readonly context: RequestFacts;
 
-  constructor(parts: ServiceParts, caller: Caller, request: RequestFacts) {
-    this.parts = parts;
-    this.caller = addressedCaller(parts, caller, request["secretId"]);
-    this.asked = withKeyArn(parts, request);
+  constructor(deps: ServiceDeps, caller: Caller, request: RequestFacts) {
+    this.deps = deps;
+    this.caller = addressedCaller(deps, caller, request["secretId"]);
+    this.context = withKeyArn(deps, request);
   }
 
   /** As it is when a handler needs it: the node may have been sealed since. */
   get keyring(): Keyring {
-    return requireKeyring(this.parts.keys);
+    return requireKeyring(this.deps.keys);
   }
 }
 
@@ -213,22 +213,22 @@ function requireFeatureLevel({ view }: RaftGroup, operation: OperationName, draf
  * is a call. BatchGetSecretValue also counts each secret that it reads.
  */
 function countCall(
-  parts: ServiceParts,
+  deps: ServiceDeps,
   { principal }: Caller,
   operation: OperationName,
   request: object,
 ): void {
   if (isSecretOperation(operation)) {
     const { secretId, tags } = request as DraftOf<"TagResource">;
-    parts.callCounts.count(principal, secretId === undefined ? tags : tagsOf(parts, secretId));
+    deps.callCounts.count(principal, secretId === undefined ? tags : tagsOf(deps, secretId));
   } else if (operation === "ChangeSecrets") {
     for (const { name, tags } of (request as RequestOf<"ChangeSecrets">).changes ?? []) {
-      parts.callCounts.count(principal, tagsOf(parts, name) ?? tags);
+      deps.callCounts.count(principal, tagsOf(deps, name) ?? tags);
     }
   }
 }
 
-function tagsOf({ identity, group }: ServiceParts, secretId: string): SecretRecord["tags"] {
+function tagsOf({ identity, group }: ServiceDeps, secretId: string): SecretRecord["tags"] {
   const reference = parseSecretId(identity, secretId);
   return reference.kind === "elsewhere" ? undefined : group.view.secret(reference.name)?.tags;
 }

@@ -28,15 +28,15 @@ export interface KeyPlan {
  * `kms_key_elsewhere`, and what `change` throws.
  */
 export function changeKey(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   { action, keyId }: { readonly action: KeyOperationName; readonly keyId: string },
   change: (plan: KeyPlan) => Key,
 ): Promise<Key> {
   return changeRecords(call, (records) => {
-    const key = allowedKey(call, { ...keySearch(call.parts), records }, { action, keyId });
+    const key = allowedKey(call, { ...keySearch(call.deps), records }, { action, keyId });
     if (toldToOthers.has(action)) requireUnlinked(call, records, key);
-    const changed = change({ key, records, now: call.parts.group.stateTime() });
-    if (changed !== key) putKey(records, changed, call.parts.group.stateTime());
+    const changed = change({ key, records, now: call.deps.group.stateTime() });
+    if (changed !== key) putKey(records, changed, call.deps.group.stateTime());
     return changed;
   });
 }
@@ -49,16 +49,16 @@ const toldToOthers: ReadonlySet<KeyOperationName> = new Set([
 
 /** Throws `identities_elsewhere` for a change that another region manages. */
 export function requireUnlinked(
-  { parts }: Pick<OperationCall, "parts">,
+  { deps }: Pick<OperationCall, "deps">,
   records: PlannedRecords,
   { linked }: Key,
 ): void {
-  if (linked === true) requireDecidesHere(records, parts.identity.region);
+  if (linked === true) requireDecidesHere(records, deps.identity.region);
 }
 
 /** Throws `access_denied` before any error that reveals whether the key exists. */
 export function allowedKey(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   search: KeySearch,
   { action, keyId }: { readonly action: KeyOperationName; readonly keyId: string },
 ): Key {

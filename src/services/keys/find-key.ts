@@ -11,7 +11,7 @@ import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../authorization/authorization.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 
 /** Where keys are looked for: the state, or a plan on it, which then rests on what it found. */
 export interface KeySearch {
@@ -20,10 +20,7 @@ export interface KeySearch {
   readonly records: Pick<PlannedRecords, "get">;
 }
 
-export function keySearch({
-  group,
-  identity,
-}: Pick<ServiceParts, "group" | "identity">): KeySearch {
+export function keySearch({ group, identity }: Pick<ServiceDeps, "group" | "identity">): KeySearch {
   const { view } = group;
   return { view, identity, records: { get: (table, id) => readRecord(view, table, id) } };
 }
@@ -61,7 +58,7 @@ export function defaultKey({ view, identity, records }: KeySearch): Key {
  * that (AWS: `secretsmanager:KmsKeyArn`), and callers name keys as they like.
  */
 export function withKeyArn(
-  parts: Pick<ServiceParts, "group" | "identity">,
+  parts: Pick<ServiceDeps, "group" | "identity">,
   request: RequestFacts,
 ): RequestFacts {
   const { kmsKeyId } = request;

@@ -8,7 +8,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import { requireAllowed, requireAllowedNow, type Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 import {
   changeKey,
   noSuchKey,
@@ -36,8 +36,8 @@ export const createAlias: Handler<"CreateAlias"> = async (call, { aliasName, tar
 export const updateAlias: Handler<"UpdateAlias"> = async (call, { aliasName, targetKeyId }) => {
   const wanted = { action: "UpdateAlias", keyId: targetKeyId } as const;
   await changeKey(call, wanted, ({ key, records, now }) => {
-    const before = holderOf({ ...keySearch(call.parts), records }, aliasName);
-    requireAllowed(call, "UpdateAlias", keyResource(call.parts.identity, aliasName, before));
+    const before = holderOf({ ...keySearch(call.deps), records }, aliasName);
+    requireAllowed(call, "UpdateAlias", keyResource(call.deps.identity, aliasName, before));
     if (before === undefined) throw refuseCall("kms_alias_not_found", { alias: aliasName });
     // It may be on its way out: that is when its name is given to another (AWS: "Key states").
     requireOwn(before);
@@ -53,12 +53,12 @@ export const updateAlias: Handler<"UpdateAlias"> = async (call, { aliasName, tar
 /** AWS: DeleteAlias. Throws `kms_alias_not_found`. */
 export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) => {
   await changeRecords(call, (records) => {
-    const key = holderOf({ ...keySearch(call.parts), records }, aliasName);
-    requireAllowed(call, "DeleteAlias", keyResource(call.parts.identity, aliasName, key));
+    const key = holderOf({ ...keySearch(call.deps), records }, aliasName);
+    requireAllowed(call, "DeleteAlias", keyResource(call.deps.identity, aliasName, key));
     if (key === undefined) throw refuseCall("kms_alias_not_found", { alias: aliasName });
     requireOwn(key);
     requireUnlinked(call, records, key);
-    putKey(records, withoutAlias(key, aliasName), call.parts.group.stateTime());
+    putKey(records, withoutAlias(key, aliasName), call.deps.group.stateTime());
     records.remove(keyAlias, aliasName);
   });
   return {};
@@ -67,18 +67,18 @@ export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) =
 /** AWS: ListAliases. */
 export const listAliases: Handler<"ListAliases"> = async (call, request) => {
   const { keyId, marker, limit = 100 } = request;
-  const { parts } = call;
+  const { deps } = call;
   await requireAllowedNow(call, "ListAliases", undefined);
   const listing = { operation: "ListAliases", query: [keyId] } as const;
   // The token was encrypted by this function.
   const after = openPosition(call, listing, marker) as string | undefined;
   const found =
     keyId === undefined
-      ? await allAliases(parts, after, limit + 1)
-      : aliasesOfKey(parts, keyId).filter(({ aliasName }) => aliasName > (after ?? ""));
+      ? await allAliases(deps, after, limit + 1)
+      : aliasesOfKey(deps, keyId).filter(({ aliasName }) => aliasName > (after ?? ""));
   const aliases = found
     .slice(0, limit)
-    .map((entry) => ({ ...entry, aliasArn: aliasArn(parts.identity, entry.aliasName) }));
+    .map((entry) => ({ ...entry, aliasArn: aliasArn(deps.identity, entry.aliasName) }));
   const last = found.length > limit ? aliases.at(-1)?.aliasName : undefined;
   return { aliases, nextMarker: last && sealPosition(call, listing, last) };
 };
@@ -90,22 +90,22 @@ interface AliasEntry {
 
 /** The default key's alias has no record, and comes first. */
 async function allAliases(
-  parts: ServiceParts,
+  deps: ServiceDeps,
   after: string | undefined,
   limit: number,
 ): Promise<readonly AliasEntry[]> {
   const from = after === defaultKeyAlias ? undefined : after;
   const range = { table: keyAlias.name, prefix: "", after: from, limit };
-  const others = (await parts.group.view.records(range)).map(({ id, content }) => {
+  const others = (await deps.group.view.records(range)).map(({ id, content }) => {
     return { aliasName: id, targetKeyId: keyAlias.decode(content).keyId };
   });
   if (after !== undefined) return others;
-  return [{ aliasName: defaultKeyAlias, targetKeyId: defaultKey(keySearch(parts)).id }, ...others];
+  return [{ aliasName: defaultKeyAlias, targetKeyId: defaultKey(keySearch(deps)).id }, ...others];
 }
 
-function aliasesOfKey(parts: ServiceParts, keyId: string): readonly AliasEntry[] {
-  const key = findKey(keySearch(parts), keyId);
-  if (key === undefined) throw noSuchKey(parts, keyId);
+function aliasesOfKey(deps: ServiceDeps, keyId: string): readonly AliasEntry[] {
+  const key = findKey(keySearch(deps), keyId);
+  if (key === undefined) throw noSuchKey(deps, keyId);
   return key.aliases.map((aliasName) => ({ aliasName, targetKeyId: key.id }));
 }
 

@@ -14,7 +14,7 @@ import { accepted, allowedKey, changeKey, requireChangeable, requireOwn } from "
 import { keySearch } from "./find-key.ts";
 import { orphansUnder } from "./key-material-of.ts";
 import type { Handler } from "../operation-call.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 
 /** AWS: EnableKey. */
@@ -41,7 +41,7 @@ export const cancelKeyDeletion: Handler<"CancelKeyDeletion"> = async (call, { ke
     requireOwn(key);
     return accepted(moved(key, "cancel_deletion"));
   });
-  return { keyId: keyArn(call.parts.identity, id) };
+  return { keyId: keyArn(call.deps.identity, id) };
 };
 
 /** How many secrets an error or a response names. */
@@ -59,13 +59,13 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
     force = false,
     pendingWindowInDays: windowDays = pendingWindowDays.standard,
   } = request;
-  const { parts, caller } = call;
-  await parts.group.readBarrier(caller);
-  const search = keySearch(parts);
+  const { deps, caller } = call;
+  await deps.group.readBarrier(caller);
+  const search = keySearch(deps);
   const found = allowedKey(call, search, { action: "ScheduleKeyDeletion", keyId });
   requireChangeable(found, "schedule_deletion");
-  const slices = new WorkSlices(parts.clock, caller.deadlineMs);
-  const names = await secretsUnder(parts, found, { slices, most: maxCounted });
+  const slices = new WorkSlices(deps.clock, caller.deadlineMs);
+  const names = await secretsUnder(deps, found, { slices, most: maxCounted });
   const secrets = names.slice(0, maxNamed);
   if (names.length > 0 && !force) {
     throw refuseCall("kms_key_in_use", { secrets, unnamed: names.length - secrets.length });
@@ -81,7 +81,7 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
     },
   );
   return {
-    keyId: keyArn(parts.identity, id),
+    keyId: keyArn(deps.identity, id),
     deletionDate: deletion && epochMs(deletion.scheduledFor),
     keyState: state,
     secrets,
@@ -96,7 +96,7 @@ const pageSize = 200;
  * not count. Throws `timed_out` if there is no index and the scan passes the deadline.
  */
 async function secretsUnder(
-  { group, identity }: Pick<ServiceParts, "group" | "identity">,
+  { group, identity }: Pick<ServiceDeps, "group" | "identity">,
   key: Key,
   { slices, most }: { readonly slices: WorkSlices; readonly most: number },
 ): Promise<readonly string[]> {

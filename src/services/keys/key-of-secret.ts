@@ -20,7 +20,7 @@ import type { Resource } from "../authorization/authorization.ts";
 import { noSuchKey } from "./change-key.ts";
 import { defaultKey, findKey, keyResource, keySearch, keyWithId } from "./find-key.ts";
 import { defaultMaterial, decryptingMaterial, newestMaterial } from "./key-material-of.ts";
-import { askerOf, type OperationCall } from "../operation-call.ts";
+import { requesterOf, type OperationCall } from "../operation-call.ts";
 
 /** The version that a key is used for. */
 export interface KeyUse {
@@ -40,7 +40,7 @@ export const validation = "RequestToValidateKeyAccess";
  */
 export function requireChoice(call: OperationCall, kmsKeyId: string, arn: SecretArn): string {
   if (kmsKeyId === "") return "";
-  const search = keySearch(call.parts);
+  const search = keySearch(call.deps);
   const key = findKey(search, kmsKeyId);
   if (key === undefined) throw noSuchKey(search, kmsKeyId);
   if (key.id === call.keyring.defaultKeyId) return "";
@@ -58,7 +58,7 @@ export function sealingMaterial(
   kmsKeyId: string | undefined,
   use: KeyUse,
 ): SealedMaterial | undefined {
-  const search = keySearch(call.parts);
+  const search = keySearch(call.deps);
   if (kmsKeyId === undefined || kmsKeyId === "") return defaultMaterial(search, call.keyring);
   const key = findKey(search, kmsKeyId);
   if (key === undefined) throw refuseCall("encryption_failed", {});
@@ -75,9 +75,9 @@ export function openingMaterial(
   keyRef: string,
   use: KeyUse,
 ): SealedMaterial | undefined {
-  const { keyring, parts } = call;
+  const { keyring, deps } = call;
   if (keyring.isFirst(keyRef)) return undefined;
-  const search = keySearch(parts);
+  const search = keySearch(deps);
   const key = keyWithId(search, keyIdOf(keyRef));
   if (key !== undefined) requireUse(call, key, { actions: ["Decrypt"], ...use });
   return decryptingMaterial(search, keyring, keyRef);
@@ -89,7 +89,7 @@ export function openingMaterial(
  */
 export function requireOpening(call: OperationCall, secret: SecretRecord): void {
   const { arn, versions, kmsKeyId = "" } = secret;
-  const search = keySearch(call.parts);
+  const search = keySearch(call.deps);
   const chosen = kmsKeyId === "" ? undefined : findKey(search, kmsKeyId);
   const isInUse = [...versions.values()].some(({ keyRef }) => keyIdOf(keyRef) === chosen?.id);
   if (chosen !== undefined && !isInUse) {
@@ -109,11 +109,11 @@ export const rotatedLabels: readonly string[] = [currentLabel, pendingLabel];
  * rotation would copy their other fields to the chosen key.
  */
 export function versionsUnderOtherKeys(
-  { parts }: Pick<OperationCall, "parts">,
+  { deps }: Pick<OperationCall, "deps">,
   { versions, labels, kmsKeyId = "" }: SecretRecord,
   versionIds: readonly VersionId[] = rotatedLabels.flatMap((label) => labels.get(label) ?? []),
 ): readonly { readonly versionId: VersionId; readonly key: Key }[] {
-  const search = keySearch(parts);
+  const search = keySearch(deps);
   const chosen = kmsKeyId === "" ? defaultKey(search) : findKey(search, kmsKeyId);
   return versionIds.flatMap((versionId) => {
     const keyRef = versions.get(versionId)?.keyRef ?? "";
@@ -144,9 +144,9 @@ export interface KeyRequest extends Omit<KeyUse, "versionId"> {
 
 /** Throws `kms_access_denied`. */
 function requireUse(call: OperationCall, key: Key, request: KeyRequest): void {
-  const { parts, caller } = call;
-  for (const { action, resource, asked } of useQuestions(call, key, request)) {
-    const refusal = parts.authorize(askerOf(caller, asked), action, resource);
+  const { deps, caller } = call;
+  for (const { action, resource, context } of useQuestions(call, key, request)) {
+    const refusal = deps.authorize(requesterOf(caller, context), action, resource);
     if (refusal === undefined) continue;
     const { decision } = refusal.facts as RefusalFacts["access_denied"];
     throw refuseCall("kms_access_denied", { decision });
@@ -157,19 +157,19 @@ function requireUse(call: OperationCall, key: Key, request: KeyRequest): void {
 export interface UseQuestion {
   readonly action: string;
   readonly resource: Resource;
-  readonly asked: { readonly keyUse: KeyUseFacts };
+  readonly context: { readonly keyUse: KeyUseFacts };
 }
 
 /** None for the default key. */
 export function useQuestions(
-  { parts: { identity }, keyring }: OperationCall,
+  { deps: { identity }, keyring }: OperationCall,
   key: Key,
   request: KeyRequest,
 ): readonly UseQuestion[] {
   if (key.id === keyring.defaultKeyId) return [];
-  const asked = { keyUse: keyUseOf(identity, request) };
+  const context = { keyUse: keyUseOf(identity, request) };
   const resource = keyResource(identity, key.id, key);
-  return request.actions.map((action) => ({ action: `kms:${action}`, resource, asked }));
+  return request.actions.map((action) => ({ action: `kms:${action}`, resource, context }));
 }
 
 function keyUseOf({ region }: RegionIdentity, { arn, versionId }: KeyRequest): KeyUseFacts {
@@ -195,7 +195,7 @@ export function movedDataKeys(
   secret: SecretRecord,
   choice: string,
 ): readonly RewrappedDataKey[] {
-  const search = keySearch(call.parts);
+  const search = keySearch(call.deps);
   const target = choice === "" ? defaultKey(search) : findKey(search, choice);
   if (target === undefined) throw refuseCall("encryption_failed", {});
   const to = newestMaterial(target);
@@ -229,7 +229,7 @@ function rewrapped(
   to: SealedMaterial,
 ): RewrappedDataKey | undefined {
   const from = openingMaterial(call, keyRef, { arn, versionId });
-  const stored = call.parts.group.view.sealedValue(name, versionId);
+  const stored = call.deps.group.view.sealedValue(name, versionId);
   if (stored === undefined) return undefined;
   const { sealedDataKey } = stored;
   try {

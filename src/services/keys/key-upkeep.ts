@@ -6,7 +6,7 @@ import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { LeaderRounds, lookMs } from "../leader-rounds.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 import { putKey } from "./change-key.ts";
 import { defaultKey, keySearch, keyWithId } from "./find-key.ts";
 import { rewrapSome } from "./rewrap.ts";
@@ -14,7 +14,7 @@ import { rotated } from "./rotate-key.ts";
 import { changeRecords } from "../change-records.ts";
 
 export interface KeyUpkeepParts {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   /** The node itself, for one call. */
   readonly caller: (options: WaitOptions) => Caller;
   readonly later: (ms: number, callback: () => void) => () => void;
@@ -23,7 +23,7 @@ export interface KeyUpkeepParts {
 }
 
 interface UpkeepCall {
-  readonly parts: ServiceParts;
+  readonly deps: ServiceDeps;
   readonly caller: Caller;
 }
 
@@ -40,16 +40,16 @@ const pageSize = 200;
 const { key: keyTable, keyAlias, keyRewrap } = recordTables;
 
 export class KeyUpkeep {
-  readonly #parts: KeyUpkeepParts;
+  readonly #deps: KeyUpkeepParts;
   readonly #rounds: LeaderRounds;
   /** When all keys were last looked at, on the monotonic clock. */
   #lookedMs = -Infinity;
   /** Since when this leader has counted, and in which term. */
   #counting: { readonly term: number; readonly sinceMs: number } | undefined;
 
-  constructor(parts: KeyUpkeepParts) {
-    this.#parts = parts;
-    this.#rounds = new LeaderRounds({ ...parts, round: () => this.#round() });
+  constructor(deps: KeyUpkeepParts) {
+    this.#deps = deps;
+    this.#rounds = new LeaderRounds({ ...deps, round: () => this.#round() });
   }
 
   /** Called when leadership may have changed: a new leader looks soon. Cheap. */
@@ -63,7 +63,7 @@ export class KeyUpkeep {
   }
 
   async #round(): Promise<number> {
-    const { services } = this.#parts;
+    const { services } = this.#deps;
     const { view } = services.group;
     if (view.keyring() === undefined) return lookMs;
     const nowMs = services.clock.monotonicMs();
@@ -79,7 +79,7 @@ export class KeyUpkeep {
 
   /** The waiting that is to be written down now: none, or an hour and more. */
   #newlyCounted(nowMs: number): number {
-    const leadership = this.#parts.services.group.leadership();
+    const leadership = this.#deps.services.group.leadership();
     if (leadership.kind !== "leader") return 0;
     const { term } = leadership;
     // In another term another leader may have counted the same hour.
@@ -91,7 +91,7 @@ export class KeyUpkeep {
   }
 
   async #seeToAll(waitedMs: number): Promise<void> {
-    const { services } = this.#parts;
+    const { services } = this.#deps;
     await this.#seeTo(defaultKey(keySearch(services)), waitedMs);
     let after: string | undefined;
     for (;;) {
@@ -111,7 +111,7 @@ export class KeyUpkeep {
       await this.#seeToDoomed(key, waitedMs);
       return;
     }
-    const { services } = this.#parts;
+    const { services } = this.#deps;
     const keyring = services.keys.keyring();
     const isDue = (each: Key): boolean =>
       (nextRotationAt(each) ?? Infinity) <= services.group.stateTime();
@@ -127,7 +127,7 @@ export class KeyUpkeep {
 
   /** Nothing is written for a key that only waits, but for each hour. */
   async #seeToDoomed(doomed: Key, waitedMs: number): Promise<void> {
-    const now = this.#parts.services.group.stateTime();
+    const now = this.#deps.services.group.stateTime();
     if (waitedMs === 0 && !isToBeDestroyed(doomed, now)) return;
     const last = { isOver: false };
     await this.#change(doomed, (key, { records }) => {
@@ -138,7 +138,7 @@ export class KeyUpkeep {
       records.remove(keyRewrap, key.id);
       return destroyed(waited);
     });
-    if (last.isOver) this.#parts.services.trail.tell("DeleteKey", { keyId: doomed.id });
+    if (last.isOver) this.#deps.services.trail.tell("DeleteKey", { keyId: doomed.id });
   }
 
   #change(
@@ -147,18 +147,18 @@ export class KeyUpkeep {
   ): Promise<void> {
     const call = this.#call();
     return changeRecords(call, (records) => {
-      const key = keyWithId({ ...keySearch(call.parts), records }, id);
+      const key = keyWithId({ ...keySearch(call.deps), records }, id);
       if (key === undefined) return;
-      const now = call.parts.group.stateTime();
+      const now = call.deps.group.stateTime();
       const changed = change(key, { records, now });
       if (changed !== key) putKey(records, changed, now);
     });
   }
 
   #call(): UpkeepCall {
-    const { services, caller } = this.#parts;
+    const { services, caller } = this.#deps;
     const deadlineMs = services.clock.monotonicMs() + patienceMs;
-    return { parts: services, caller: caller({ deadlineMs }) };
+    return { deps: services, caller: caller({ deadlineMs }) };
   }
 }
 

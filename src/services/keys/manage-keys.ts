@@ -12,8 +12,8 @@ import { keyArn } from "../../keys/key-name.ts";
 import { nextRotationAt } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { mergeTags } from "../../secrets/tags.ts";
-import { standingOf } from "../authorization/known-principals.ts";
-import { questionOf } from "../authorization/question.ts";
+import { effectivePolicies } from "../authorization/known-principals.ts";
+import { evaluationOf } from "../authorization/evaluation.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import {
   accepted,
@@ -46,16 +46,16 @@ const standardPageSize = 100;
  */
 export const createKey: Handler<"CreateKey"> = async (call, request) => {
   const { description = "", policy, aliasName } = request;
-  const { parts, keyring } = call;
+  const { deps, keyring } = call;
   await requireAllowedNow(call, "CreateKey", undefined);
   if (policy !== undefined) requireWellFormed(policy);
   const tags = mergedTags(call, [], request.tags ?? []);
   await requireRoom(call);
 
-  const { identity } = parts;
+  const { identity } = deps;
   const key = await changeRecords(call, (records) => {
-    const createdAt = parts.group.stateTime();
-    const setting = { id: parts.entropy.uuid(), createdAt, keyring, identity };
+    const createdAt = deps.group.stateTime();
+    const setting = { id: deps.entropy.uuid(), createdAt, keyring, identity };
     const created = newKey(records, { description, tags, policy }, setting);
     requireRepairable(call, created);
     const named =
@@ -63,13 +63,13 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
     putKey(records, named, createdAt);
     return named;
   });
-  return { keyMetadata: shownKey(keySearch(parts), key) };
+  return { keyMetadata: shownKey(keySearch(deps), key) };
 };
 
 /** AWS: DescribeKey. Unlike AWS, it also describes a destroyed key. */
 export const describeKey: Handler<"DescribeKey"> = async (call, { keyId }) => {
-  await call.parts.group.readBarrier(call.caller);
-  const search = keySearch(call.parts);
+  await call.deps.group.readBarrier(call.caller);
+  const search = keySearch(call.deps);
   return {
     keyMetadata: shownKey(search, allowedKey(call, search, { action: "DescribeKey", keyId })),
   };
@@ -77,13 +77,13 @@ export const describeKey: Handler<"DescribeKey"> = async (call, { keyId }) => {
 
 /** AWS: ListKeys; the metadata comes with it. */
 export const listKeys: Handler<"ListKeys"> = async (call, { limit = standardPageSize, marker }) => {
-  const { group } = call.parts;
+  const { group } = call.deps;
   await requireAllowedNow(call, "ListKeys", undefined);
 
   const listing = { operation: "ListKeys", query: [] } as const;
   // The token was encrypted by this function.
   const after = openPosition(call, listing, marker) as string | undefined;
-  const search = keySearch(call.parts);
+  const search = keySearch(call.deps);
   const first = defaultKey(search);
   const found = await group.view.records({
     table: recordTables.key.name,
@@ -135,8 +135,8 @@ export const untagKey: Handler<"UntagKey"> = async (call, { keyId, tagKeys }) =>
 
 /** AWS: GetKeyPolicy. */
 export const getKeyPolicy: Handler<"GetKeyPolicy"> = async (call, { keyId }) => {
-  await call.parts.group.readBarrier(call.caller);
-  const { policy } = allowedKey(call, keySearch(call.parts), { action: "GetKeyPolicy", keyId });
+  await call.deps.group.readBarrier(call.caller);
+  const { policy } = allowedKey(call, keySearch(call.deps), { action: "GetKeyPolicy", keyId });
   return { policy };
 };
 
@@ -160,7 +160,7 @@ interface NewKey {
 }
 
 function namedAs(alias: string, { call, records, created }: NewKey): Key {
-  requireAllowed(call, "CreateAlias", keyResource(call.parts.identity, created.id, created));
+  requireAllowed(call, "CreateAlias", keyResource(call.deps.identity, created.id, created));
   return giveAlias(records, created, alias);
 }
 
@@ -172,18 +172,18 @@ function requireWellFormed(policy: string): void {
 }
 
 function mergedTags(
-  { parts }: OperationCall,
+  { deps }: OperationCall,
   before: Key["tags"],
   added: NonNullable<NonNullable<ResponseOf<"DescribeKey">["keyMetadata"]>["tags"]>,
 ): Key["tags"] {
   const tags = completeTags(added);
   requireDistinctKeys(tags);
-  return accepted(mergeTags(before, tags, parts.limits.secret.tags));
+  return accepted(mergeTags(before, tags, deps.limits.secret.tags));
 }
 
 /** Throws `too_many_of_keys`. Two concurrent requests may both take the last free slot. */
-async function requireRoom({ parts }: OperationCall): Promise<void> {
-  const { view } = parts.group;
+async function requireRoom({ deps }: OperationCall): Promise<void> {
+  const { view } = deps.group;
   let count = 0;
   let after: string | undefined;
   for (;;) {
@@ -206,22 +206,22 @@ const action = "kms:PutKeyPolicy";
  * Throws `policy_malformed`. The caller's own policies do not count, because they may change. The
  * configuration file's administrator can always repair a policy.
  */
-function requireRepairable({ parts, caller, asked }: OperationCall, key: Key): void {
-  const { known, region, clock } = parts.access;
+function requireRepairable({ deps, caller, context }: OperationCall, key: Key): void {
+  const { known, region, clock } = deps.access;
   const now = clock.now();
-  const standing = standingOf(caller.principal, known, now);
+  const effective = effectivePolicies(caller.principal, known, now);
   // An invalid credential is rejected by the next authorization.
-  if (typeof standing === "string") return;
-  const { tags, roleArn } = standing;
+  if (typeof effective === "string") return;
+  const { tags, roleArn } = effective;
   const grounds = {
     known,
     region,
     now,
-    standing: { tags, roleArn, identity: [allowingAll()], boundary: undefined },
+    effective: { tags, roleArn, identity: [allowingAll()], boundary: undefined },
   };
-  const resource = keyResource(parts.identity, key.id, key);
-  const { request, policies } = questionOf(
-    { asker: { ...caller, asked }, action, resource },
+  const resource = keyResource(deps.identity, key.id, key);
+  const { request, policies } = evaluationOf(
+    { requester: { ...caller, context }, action, resource },
     grounds,
   );
   if (decide(request, policies).allowed) return;

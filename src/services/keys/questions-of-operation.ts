@@ -40,7 +40,7 @@ function questionsOfSealing(
   call: OperationCall,
   { arn, secret, kmsKeyId = secret?.kmsKeyId ?? "" }: SupposedUse,
 ): readonly UseQuestion[] {
-  const key = kmsKeyId === "" ? undefined : findKey(keySearch(call.parts), kmsKeyId);
+  const key = kmsKeyId === "" ? undefined : findKey(keySearch(call.deps), kmsKeyId);
   const actions = ["GenerateDataKey", "Decrypt"] as const;
   return key === undefined ? [] : useQuestions(call, key, { actions, arn, versionId: validation });
 }
@@ -51,7 +51,7 @@ function questionsOfOpening(
   versionId: VersionId,
 ): readonly UseQuestion[] {
   const keyRef = versions.get(versionId)?.keyRef;
-  const key = keyRef === undefined ? undefined : keyWithId(keySearch(call.parts), keyIdOf(keyRef));
+  const key = keyRef === undefined ? undefined : keyWithId(keySearch(call.deps), keyIdOf(keyRef));
   const actions = ["Decrypt"] as const;
   return key === undefined ? [] : useQuestions(call, key, { actions, arn, versionId });
 }

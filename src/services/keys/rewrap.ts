@@ -30,11 +30,11 @@ const { keyRewrap } = recordTables;
 
 /** Takes one step for the first key that needs it; false if none does. */
 export async function rewrapSome(call: RewrapCall): Promise<boolean> {
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   const range = { table: keyRewrap.name, prefix: "", after: undefined, limit: maxWalks };
   for (const { content } of await view.records(range)) {
     const walk = keyRewrap.decode(content);
-    const key = keyWithId(keySearch(call.parts), walk.keyId);
+    const key = keyWithId(keySearch(call.deps), walk.keyId);
     // A disabled key cannot unwrap; its scan resumes when it is enabled.
     if (key === undefined || !mayDo(key, "use")) continue;
     await takeStep(call, key, walk);
@@ -68,24 +68,24 @@ async function takeStep(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<vo
     records.remove(keyRewrap, key.id);
     const { keyId, version } = next;
     const told = { keyId, version, rewrapped: next.rewrapped, failed: next.failed };
-    const current = keyWithId({ ...keySearch(call.parts), records }, key.id);
+    const current = keyWithId({ ...keySearch(call.deps), records }, key.id);
     const keepsAll = !next.destroysRetired || next.failed > 0 || isNeeded;
     if (keepsAll || current === undefined) return { ...told, destroyedVersions: [] };
     putKey(
       records,
       { ...current, versions: current.versions.slice(-1) },
-      call.parts.group.stateTime(),
+      call.deps.group.stateTime(),
     );
     const retired = current.versions.slice(0, -1);
     return { ...told, destroyedVersions: retired.map((each) => each.version) };
   });
-  if (ended !== undefined) call.parts.trail.tell("RewrapDataKeys", ended);
+  if (ended !== undefined) call.deps.trail.tell("RewrapDataKeys", ended);
 }
 
 /** Whether an orphan can be decrypted only with a retired version of the key. */
-async function opensOrphans({ parts }: RewrapCall, key: Key): Promise<boolean> {
+async function opensOrphans({ deps }: RewrapCall, key: Key): Promise<boolean> {
   const newest = keyRefFor(key.id, newestMaterial(key).version);
-  for await (const { keyRef } of orphansUnder(parts.group.view, key)) {
+  for await (const { keyRef } of orphansUnder(deps.group.view, key)) {
     if (keyRef !== newest) return true;
   }
   return false;
@@ -101,7 +101,7 @@ interface Progress {
 
 /** Scans secrets until the batch is full or none is left. */
 async function lookOn(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<Progress> {
-  const { group, clock } = call.parts;
+  const { group, clock } = call.deps;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const batch = new RewrapBatch(call, key);
   let { seenThrough } = walk;
@@ -121,7 +121,7 @@ async function lookOn(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<Prog
 
 // A batch holds the rewrapped data keys of one command.
 
-export interface RewrapCall extends Pick<OperationCall, "parts" | "caller"> {
+export interface RewrapCall extends Pick<OperationCall, "deps" | "caller"> {
   readonly keyring: Keyring;
 }
 
@@ -170,8 +170,8 @@ class RewrapBatch {
   }
 
   #rewrapped({ name, arn }: SecretRecord, versionId: VersionId): RewrappedDataKey | undefined {
-    const { parts, keyring } = this.#call;
-    const stored = parts.group.view.sealedValue(name, versionId);
+    const { deps, keyring } = this.#call;
+    const stored = deps.group.view.sealedValue(name, versionId);
     if (stored === undefined) return undefined;
     const { sealedDataKey, sealedValue } = stored;
     this.#valueBytes += sealedValue.length;

@@ -21,7 +21,7 @@ export const rotateKeyOnDemand: Handler<"RotateKeyOnDemand"> = async (call, requ
     if (destroyRetired) requireOwn(plan.key);
     return rotated(plan, { keyring: call.keyring, destroysRetired: destroyRetired });
   });
-  return { keyId: keyArn(call.parts.identity, key.id), version: newestVersion(key)?.version };
+  return { keyId: keyArn(call.deps.identity, key.id), version: newestVersion(key)?.version };
 };
 
 /** AWS: EnableKeyRotation. */

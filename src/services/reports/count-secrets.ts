@@ -10,7 +10,7 @@ import { monthOf, UsageTally } from "../access-notes.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { changeRecords } from "../change-records.ts";
 import { LeaderRounds, lookMs, type LeaderRoundsParts } from "../leader-rounds.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 import { namesInOrder } from "../search/search-walks.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 
@@ -55,7 +55,7 @@ async function* creators(view: QueryView, slices: Slices): AsyncGenerator<[strin
 }
 
 interface CensusDeps extends Pick<LeaderRoundsParts, "later" | "onFatal"> {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly caller: (options: { readonly deadlineMs: number }) => Caller;
 }
 
@@ -103,7 +103,7 @@ async function record({ services, caller }: CensusDeps, tally: UsageTally): Prom
     const found = await group.view.records(range);
     for (const { id } of found) if (id < oldest) expired.push([table, id]);
   }
-  const call = { parts: services, caller: caller({ deadlineMs: clock.monotonicMs() + 5_000 }) };
+  const call = { deps: services, caller: caller({ deadlineMs: clock.monotonicMs() + 5_000 }) };
   await changeRecords(call, (records) => {
     records.put(usageSecrets, monthOf(updatedAt), { ...tally.counts(), batches: [], updatedAt });
     for (const [table, id] of expired) records.remove(table, id);

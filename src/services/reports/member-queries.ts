@@ -35,8 +35,8 @@ export function missingNode(nodeId: string, reason: MissingReason): MissingNode 
   return { nodeId, reason, message: `Node ${nodeId} ${explanations[reason]}` };
 }
 
-export function memberIds({ parts }: OperationCall): readonly NodeId[] {
-  return parts.membership
+export function memberIds({ deps }: OperationCall): readonly NodeId[] {
+  return deps.membership
     .members()
     .members.map(({ nodeId }) => nodeId)
     .sort();
@@ -45,8 +45,8 @@ export function memberIds({ parts }: OperationCall): readonly NodeId[] {
 const maxWaitMs = 4_000;
 
 /** How long a member may take. The rest of the caller's time is for a response without it. */
-export function memberWaitMs({ parts, caller }: OperationCall): number {
-  return Math.min(maxWaitMs, 0.75 * (caller.deadlineMs - parts.clock.monotonicMs()));
+export function memberWaitMs({ deps, caller }: OperationCall): number {
+  return Math.min(maxWaitMs, 0.75 * (caller.deadlineMs - deps.clock.monotonicMs()));
 }
 
 /** The result, or why there is none. `node` may be this node. */
@@ -56,14 +56,14 @@ export async function queryMember<Name extends keyof Queries>(
   operation: Name,
   query: Queries[Name]["query"],
 ): Promise<Queries[Name]["result"] | MissingReason> {
-  const { parts, caller } = call;
+  const { deps, caller } = call;
   try {
-    const response = await parts.sendToMember(node, {
+    const response = await deps.sendToMember(node, {
       operation,
       body: utf8(JSON.stringify(query)),
       principal: new Uint8Array(),
       requestId: caller.requestId,
-      deadlineMs: parts.clock.monotonicMs() + memberWaitMs(call),
+      deadlineMs: deps.clock.monotonicMs() + memberWaitMs(call),
       signal: caller.signal,
     });
     if (response.ok) return JSON.parse(textOf(response.body) ?? "") as Queries[Name]["result"];

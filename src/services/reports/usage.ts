@@ -10,7 +10,7 @@ import { monthOf, UsageTally, type CallBatch, type UsageCounts } from "../access
 import { changeRecords } from "../change-records.ts";
 import { requireOwner } from "../node-caller.ts";
 import {
-  askerOf,
+  requesterOf,
   requireAllowed,
   requireAllowedNow,
   type Handler,
@@ -41,7 +41,7 @@ export const noteUsage: Handler<"NoteUsage"> = async (call, batch) => {
     records.put(usageCalls, month, {
       ...withBatches(before, [batch]),
       batches: [...others, ...known.filter(isOwn).slice(-3), id],
-      updatedAt: call.parts.clock.now(),
+      updatedAt: call.deps.clock.now(),
     });
   });
   return {};
@@ -59,8 +59,8 @@ const maxCountedLive = 5_000;
 
 export const getUsage: Handler<"GetUsage"> = async (call, request) => {
   await requireAllowedNow(call, "GetUsage", undefined);
-  const { parts, caller } = call;
-  const { group, clock } = parts;
+  const { deps, caller } = call;
+  const { group, clock } = deps;
   const results = await Promise.all(
     memberIds(call).map(
       async (id) => [id, await queryMember(call, id, "PendingCalls", {})] as const,
@@ -75,9 +75,8 @@ export const getUsage: Handler<"GetUsage"> = async (call, request) => {
   const { month = monthOf(clock.now()) } = request;
   const { calls, secrets } = months.find((each) => each.month === month) ?? {};
   // Tags often contain the names of secrets.
-  const asker = { ...askerOf(caller, undefined), isUntold: true } as const;
-  const tagsWithheld =
-    parts.authorize(asker, "secretsmanager:ListSecrets", undefined) !== undefined;
+  const asker = { ...requesterOf(caller, undefined), isUntold: true } as const;
+  const tagsWithheld = deps.authorize(asker, "secretsmanager:ListSecrets", undefined) !== undefined;
   return {
     months: months.map(totalsOf),
     month,
@@ -98,7 +97,7 @@ interface MonthUsage {
 
 /** Oldest first, from the first month that has a count. */
 async function retainedUsage(
-  { parts: { group, clock } }: OperationCall,
+  { deps: { group, clock } }: OperationCall,
   pending: readonly CallBatch[],
   slices: WorkSlices,
 ): Promise<readonly MonthUsage[]> {
@@ -154,7 +153,7 @@ const leastRecentlyRead: SortedSearch = {
 const maxVisited = 1_000;
 
 export const listUnusedSecrets: Handler<"ListUnusedSecrets"> = async (call, request) => {
-  const { group, clock, accessNotes } = call.parts;
+  const { group, clock, accessNotes } = call.deps;
   await group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
   requireAllowed(call, "ListUnusedSecrets", undefined);
   const { days = 90, maxResults = 100, nextToken } = request;

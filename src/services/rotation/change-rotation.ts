@@ -24,40 +24,40 @@ export interface PlannedRotation {
  * others kept changing it.
  */
 export async function changeRotation(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   target: SecretTarget,
   plan: (secret: SecretRecord, now: EpochMs) => PlannedRotation | undefined,
 ): Promise<SecretRecord> {
-  const { parts, caller } = call;
-  await parts.group.readBarrier(caller);
+  const { deps, caller } = call;
+  await deps.group.readBarrier(caller);
   return planUntilApplied(async () => {
     const secret = currentRecord(call, target);
-    const now = parts.group.stateTime();
+    const now = deps.group.stateTime();
     const planned = plan(secret, now);
     if (planned === undefined) return secret;
     await proposeRotation(call, secret, planned, now);
-    auditAbandoned(parts, secret);
+    auditAbandoned(deps, secret);
     return currentRecord(call, target);
   });
 }
 
 function currentRecord(
-  { parts }: Pick<OperationCall, "parts">,
+  { deps }: Pick<OperationCall, "deps">,
   { name, arn }: SecretTarget,
 ): SecretRecord {
-  const secret = parts.group.view.secret(name);
+  const secret = deps.group.view.secret(name);
   if (secret?.arn !== arn) throw refuseCall("secret_not_found", {});
   return secret;
 }
 
 async function proposeRotation(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   { name, arn, rotation: before }: SecretRecord,
   { rotation, note, version }: PlannedRotation,
   at: EpochMs,
 ): Promise<void> {
   const { rotationHistory } = recordTables;
-  const kept = readRecord(call.parts.group.view, rotationHistory, arn) ?? { rotations: [] };
+  const kept = readRecord(call.deps.group.view, rotationHistory, arn) ?? { rotations: [] };
   const told = withEndByHand(kept, before?.run);
   const history = note && rotationHistory.encode(withNote(told, note.run, { ...note, at }));
   const expectedRevision = before?.revision ?? 0;

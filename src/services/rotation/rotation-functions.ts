@@ -40,13 +40,13 @@ export function findRotationFunction(
 export function resolveFunctionName<
   Request extends { readonly rotationLambdaArn?: string | undefined },
 >(call: OperationCall, request: Request): readonly [OperationCall, Request] {
-  const { group, identity, functionRules } = call.parts;
+  const { group, identity, functionRules } = call.deps;
   const rotationLambdaArn = rotationFunctionArn(identity, request.rotationLambdaArn ?? "");
   const known = { view: group.view, identity, functionRules };
   const isName = /^[\w-]{1,64}$/.test(request.rotationLambdaArn ?? "");
   if (!isName || findRotationFunction(known, rotationLambdaArn) === undefined) {
     return [call, request];
   }
-  const asked = { ...call.asked, rotationLambdaArn };
-  return [callWith(call, { asked }), { ...request, rotationLambdaArn }];
+  const context = { ...call.context, rotationLambdaArn };
+  return [callWith(call, { context }), { ...request, rotationLambdaArn }];
 }

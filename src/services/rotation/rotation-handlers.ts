@@ -30,7 +30,7 @@ const standardPageSize = 100;
 
 /** What is due next comes first; of those that failed, what failed first. */
 export const listRotations: Handler<"ListRotations"> = async (call, request) => {
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   await requireAllowedNow(call, "ListRotations", undefined);
   if (request.overdue === true) return listOverdue(call, request);
   const index = request.failed === true ? "rotation-failed" : "rotation";
@@ -49,7 +49,7 @@ async function listOverdue(
   call: OperationCall,
   { failed: isFailedOnly, maxResults = standardPageSize, nextToken }: RequestOf<"ListRotations">,
 ): Promise<ResponseOf<"ListRotations">> {
-  const { group, clock } = call.parts;
+  const { group, clock } = call.deps;
   const listing = { operation: "ListRotations", query: ["overdue", isFailedOnly] } as const;
   const after = openPosition(call, listing, nextToken) as OverdueRotation | undefined;
   const hasFailed = (name: string): boolean =>
@@ -65,10 +65,10 @@ async function listOverdue(
   };
 }
 
-function summariesOf({ parts }: OperationCall, found: readonly { name: string }[]): Summary[] {
+function summariesOf({ deps }: OperationCall, found: readonly { name: string }[]): Summary[] {
   return found.flatMap(({ name }) => {
-    const secret = parts.group.view.secret(name);
-    return secret?.rotation === undefined ? [] : [summaryOf(secret, parts.clock.now())];
+    const secret = deps.group.view.secret(name);
+    return secret?.rotation === undefined ? [] : [summaryOf(secret, deps.clock.now())];
   });
 }
 
@@ -79,7 +79,7 @@ export const previewRotation: Handler<"PreviewRotation"> = async (call, request)
   const secret = await findSecret(call, "PreviewRotation", request.secretId);
   const rules = parseRotationRules(request.rotationRules ?? secret.rotation?.rules ?? {});
   if (!rules.ok) throw new RefusedError(rules.refusal);
-  const now = call.parts.clock.now();
+  const now = call.deps.clock.now();
   const changedAt = request.rotateImmediately === true ? now : lastValueAt(secret);
   const windows = [];
   let window = nextWindow(rules.reply, { changedAt, now });
@@ -96,9 +96,9 @@ export const previewRotation: Handler<"PreviewRotation"> = async (call, request)
 export const describeRotation: Handler<"DescribeRotation"> = async (call, { secretId }) => {
   const secret = await findSecret(call, "DescribeRotation", secretId);
   const { rotation } = secret;
-  const history = readRecord(call.parts.group.view, recordTables.rotationHistory, secret.arn);
+  const history = readRecord(call.deps.group.view, recordTables.rotationHistory, secret.arn);
   return {
-    rotation: summaryOf(secret, call.parts.clock.now()),
+    rotation: summaryOf(secret, call.deps.clock.now()),
     rotationLambdaArn: rotation?.functionArn,
     rotationRules: rotation?.rules,
     timelines: history && withEndByHand(history, rotation?.run).rotations.map(timelineOf),
@@ -141,7 +141,7 @@ function timelineOf({ versionId, purpose, startedAt, notes }: PastRotation): Tim
  */
 export const retryRotation: Handler<"RetryRotation"> = async (call, { secretId }) => {
   const { name, arn } = await findOwnSecret(call, "RetryRotation", secretId);
-  requireNotOnHold(call.parts.group.view);
+  requireNotOnHold(call.deps.group.view);
   let versionId: VersionId | undefined;
   await changeRotation(call, { name, arn }, (secret, now) => {
     versionId = unfinishedVersion(secret);

@@ -23,19 +23,19 @@ export const registerRotationFunction: Handler<"RegisterRotationFunction"> = asy
   request,
 ) => {
   await requireAllowedNow(call, "RegisterRotationFunction", undefined);
-  const { parts } = call;
-  const problem = placeProblem(request, parts.functionRules);
+  const { deps } = call;
+  const problem = placeProblem(request, deps.functionRules);
   if (problem !== undefined) throw refuseCall("rotation_function_place_invalid", { problem });
   await changeRecords(call, (records) => {
-    const scope = scopeHere(records, parts.identity.region);
-    records.put(table, request.name, { ...request, scope, createdAt: parts.group.stateTime() });
+    const scope = scopeHere(records, deps.identity.region);
+    records.put(table, request.name, { ...request, scope, createdAt: deps.group.stateTime() });
   });
-  return { arn: rotationFunctionArn(parts.identity, request.name) };
+  return { arn: rotationFunctionArn(deps.identity, request.name) };
 };
 
 export const listRotationFunctions: Handler<"ListRotationFunctions"> = async (call) => {
   await requireAllowedNow(call, "ListRotationFunctions", undefined);
-  const { functionRules, identity } = call.parts;
+  const { functionRules, identity } = call.deps;
   const registered = await everyFunction(call);
   const builtIn = functionRules.builtIn.map((name) => ({ name, builtin: name }));
   const functions = [...builtIn, ...registered].map((each) => ({
@@ -59,7 +59,7 @@ function scopeHere(records: PlannedRecords, region: string): "local" | "shared" 
 export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (call, { name }) => {
   await requireAllowedNow(call, "RemoveRotationFunction", undefined);
   await changeRecords(call, (records) => {
-    const { region } = call.parts.identity;
+    const { region } = call.deps.identity;
     const found = records.get(table, name);
     if (found === undefined) throw refuseCall("rotation_function_unknown", { name });
     if (found.scope === "shared") requireDecidesHere(records, region);
@@ -74,11 +74,11 @@ export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (
 
 const pageSize = 100;
 
-async function everyFunction({ parts }: OperationCall): Promise<readonly RotationFunction[]> {
+async function everyFunction({ deps }: OperationCall): Promise<readonly RotationFunction[]> {
   const functions: RotationFunction[] = [];
   for (let after: string | undefined; ;) {
     const range = { table: table.name, prefix: "", after, limit: pageSize };
-    const page = await parts.group.view.records(range);
+    const page = await deps.group.view.records(range);
     functions.push(...page.map(({ content }) => table.decode(content)));
     if (page.length < pageSize) return functions;
     after = page.at(-1)?.id;

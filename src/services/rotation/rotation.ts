@@ -58,7 +58,7 @@ export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
   const found = await findOwnSecret(call, "RotateSecret", request.secretId);
   const { name, arn } = found;
   if ((request.rotationLambdaArn ?? partnerOf(request)) !== undefined) requireOwner(call, found);
-  requireNotOnHold(call.parts.group.view);
+  requireNotOnHold(call.deps.group.view);
   requireSoundRules(request);
   requireSoundFunction(call, request);
   requireSoundExternalRotation(request);
@@ -77,12 +77,12 @@ export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
 
 /** The request with a default function, if there is one. */
 function withFunction(
-  { parts }: OperationCall,
+  { deps }: OperationCall,
   request: RotationRequest,
   name: string | undefined,
 ): RotationRequest {
   if (name === undefined || request.rotationLambdaArn !== undefined) return request;
-  return { ...request, rotationLambdaArn: rotationFunctionArn(parts.identity, name) };
+  return { ...request, rotationLambdaArn: rotationFunctionArn(deps.identity, name) };
 }
 
 interface RotationPlan {
@@ -202,7 +202,7 @@ function copyOfCurrent(
 ): NewVersion | undefined {
   const current = secret.labels.get(currentLabel);
   if (current === undefined) return undefined;
-  const stored = call.parts.group.view.sealedValue(secret.name, current);
+  const stored = call.deps.group.view.sealedValue(secret.name, current);
   assert(stored !== undefined, "a version has a value");
   using plaintext = openStored(call, { secret, versionId: current, stored });
   return sealFor(call, { ...secret, versionId }, { kind: stored.kind, plaintext });
@@ -239,10 +239,10 @@ function partnerOf({
  * Throws `rotation_function_denied` when there is no such function, and `access_denied` when the
  * caller may not have it called.
  */
-export function requireInvocable({ parts, caller }: OperationCall, arn: string): void {
-  const { group, identity, functionRules } = parts;
+export function requireInvocable({ deps, caller }: OperationCall, arn: string): void {
+  const { group, identity, functionRules } = deps;
   const resource = { named: arn, arn };
-  const refusal = parts.authorize(caller, "lambda:InvokeFunction", resource);
+  const refusal = deps.authorize(caller, "lambda:InvokeFunction", resource);
   if (refusal !== undefined) throw new RefusedError(refusal);
   const found = findRotationFunction({ view: group.view, identity, functionRules }, arn);
   if (found === undefined) throw refuseCall("rotation_function_denied", {});
@@ -259,11 +259,11 @@ function requireSoundRules({ rotationRules }: RotationRequest): void {
 
 /** Throws `rotation_function_invalid`. */
 function requireSoundFunction(
-  { parts }: OperationCall,
+  { deps }: OperationCall,
   { rotationLambdaArn }: RotationRequest,
 ): void {
   if (rotationLambdaArn === undefined) return;
-  if (!isRotationFunction(rotationLambdaArn, parts.identity)) {
+  if (!isRotationFunction(rotationLambdaArn, deps.identity)) {
     throw refuseCall("rotation_function_invalid", {});
   }
 }

@@ -3,14 +3,14 @@ import type { ServiceEventName } from "../../audit/audit-event.ts";
 import { isOpen } from "../../secrets/rotation-progress.ts";
 import type { RotationRun } from "../../secrets/rotation.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 
 type VersionEventName = Extract<ServiceEventName, `${string}VersionDelet${string}`>;
 
 type Told = Pick<SecretRecord, "arn" | "versions">;
 
 export function tellVersions(
-  { trail }: Pick<ServiceParts, "trail">,
+  { trail }: Pick<ServiceDeps, "trail">,
   name: VersionEventName,
   { arn, versions }: Told,
 ): void {
@@ -20,7 +20,7 @@ export function tellVersions(
 
 /** `before`: the secret before a value was written, which may have cost it an old one. */
 export function auditPruned(
-  { trail, group, limits }: Pick<ServiceParts, "trail" | "group" | "limits">,
+  { trail, group, limits }: Pick<ServiceDeps, "trail" | "group" | "limits">,
   before: Told & Pick<SecretRecord, "name">,
 ): void {
   const { arn, name, versions } = before;
@@ -35,7 +35,7 @@ export function auditPruned(
 }
 
 function tellVersion(
-  trail: ServiceParts["trail"],
+  trail: ServiceDeps["trail"],
   name: VersionEventName,
   { arn, versionId }: { readonly arn: string; readonly versionId: VersionId },
 ): void {
@@ -47,7 +47,7 @@ function tellVersion(
 
 /** `found`: the secret before the change. */
 export function auditAbandoned(
-  { group, trail }: Pick<ServiceParts, "group" | "trail">,
+  { group, trail }: Pick<ServiceDeps, "group" | "trail">,
   { name, arn, rotation }: SecretRecord,
 ): void {
   const run = group.view.secret(name)?.rotation?.run;

@@ -16,7 +16,7 @@ import { planChange, type Change, type PlannedChange } from "./batch-steps.ts";
 export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => {
   const token = requireToken(request.clientRequestToken);
   const { changes = [], dryRun = false } = request;
-  const { group, trail } = call.parts;
+  const { group, trail } = call.deps;
   await group.readBarrier(call.caller);
   if (changes.length === 0) return { results: [] };
   if (featureLevel(group.view) < batchFeatureLevel) throw refuseCall("upgrade_under_way", {});
@@ -60,7 +60,7 @@ async function planAll(
   changes: readonly Change[],
   token: string,
 ): Promise<readonly PlannedChange[]> {
-  const slices = new WorkSlices(call.parts.clock, call.caller.deadlineMs);
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
   const planned = new Map<string, PlannedChange>();
   let added = 0;
   for (const change of changes) {

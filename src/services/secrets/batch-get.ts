@@ -23,12 +23,12 @@ const mostValues = 20;
 
 /** AWS: BatchGetSecretValue. Fewer values than were asked for come with a token for the rest. */
 export const batchGetSecretValue: Handler<"BatchGetSecretValue"> = async (call, request) => {
-  await call.parts.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
+  await call.deps.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
   requireAllowed(call, "BatchGetSecretValue", undefined);
   const isSearch = (request.filters ?? []).length > 0;
   if (isSearch) requireAllowed(call, "ListSecrets", undefined);
 
-  const { clock } = call.parts;
+  const { clock } = call.deps;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const selection = isSearch
     ? await searched(call, request, slices)
@@ -96,7 +96,7 @@ async function searched(
   const listing = { operation: "BatchGetSecretValue", query: { search } } as const;
   // Sealed by this very module, for this very search.
   const after = openPosition(call, listing, nextToken) as SecretPosition | undefined;
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   const all = await searchSecrets({ view, slices }, search, { after, limit: maxResults });
   const page = visiblePage(call, all);
   const items = page.secrets.map(({ name, arn }, at) => ({
@@ -144,9 +144,9 @@ function read(call: OperationCall, { secretId, find }: SelectedItem): BatchRespo
   try {
     const secret = find();
     if (secret === undefined) return {};
-    call.parts.callCounts.count(call.caller.principal, secret.tags);
+    call.deps.callCounts.count(call.caller.principal, secret.tags);
     const choice = { versionId: undefined, label: undefined };
-    const caller = addressedCaller(call.parts, call.caller, secretId);
+    const caller = addressedCaller(call.deps, call.caller, secretId);
     return { secretValues: [readVersion(callWith(call, { caller }), secret, choice)] };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;

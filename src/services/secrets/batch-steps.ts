@@ -15,7 +15,7 @@ import { isHiddenTombstone } from "../../secrets/placement.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../secrets/secret.ts";
 import { withKeyArn } from "../keys/find-key.ts";
 import { callWith, requireAllowed, type OperationCall } from "../operation-call.ts";
-import type { NodeTrail } from "../parts.ts";
+import type { NodeTrail } from "../deps.ts";
 import {
   deleteSecret,
   restoreSecret,
@@ -146,7 +146,7 @@ async function create(staged: StagedSecret, change: Change): Promise<number> {
   if (arnSuffix === undefined) {
     await staged.run({ operation: "CreateSecret", versionId }, createSecret, request);
   } else {
-    const arn = unmintedArn(staged.call.parts.identity, name).replace(/\?+$/, arnSuffix);
+    const arn = unmintedArn(staged.call.deps.identity, name).replace(/\?+$/, arnSuffix);
     const step = { operation: "RecreateSecret", versionId } as const;
     await staged.run(step, createWithChosenArn, { ...request, arn });
   }
@@ -275,14 +275,15 @@ class StagedSecret {
   readonly #added: number;
 
   constructor(call: OperationCall, name: string, { token, added }: BatchSoFar) {
-    const { group, trail } = call.parts;
+    const { group, trail } = call.deps;
     this.name = name;
     this.token = token;
     this.secret = group.view.secret(name);
     this.#group = group;
     this.#added = added;
     const index = logIndex(0);
-    const secret = (asked: string) => (asked === name ? this.secret : group.view.secret(asked));
+    const secret = (context: string) =>
+      context === name ? this.secret : group.view.secret(context);
     const staging = overriding(group, {
       view: overriding(group.view, { secret }),
       // The batch has passed the barrier.
@@ -290,7 +291,7 @@ class StagedSecret {
       propose: (command) => Promise.resolve({ ...this.stage(command as Step), index } as never),
     });
     const deferred = overriding(trail, { tell: (...event) => void this.events.push(event) });
-    this.call = callWith(call, { parts: { ...call.parts, group: staging, trail: deferred } });
+    this.call = callWith(call, { deps: { ...call.deps, group: staging, trail: deferred } });
   }
 
   get exists(): boolean {
@@ -299,7 +300,7 @@ class StagedSecret {
 
   /** Policy conditions see the single operation's request, not the batch. */
   callFor(request: Readonly<Record<string, unknown>>): OperationCall {
-    return callWith(this.call, { asked: withKeyArn(this.call.parts, request) });
+    return callWith(this.call, { context: withKeyArn(this.call.deps, request) });
   }
 
   async run<Request extends Readonly<Record<string, unknown>>, Response>(

@@ -35,7 +35,7 @@ async function walkPage(
   { prefix = "", nextToken }: RequestOf<Walk["operation"]>,
   { operation, lookup, visit }: Walk,
 ): Promise<string | undefined> {
-  const { group, clock } = call.parts;
+  const { group, clock } = call.deps;
   await group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
   requireAllowed(call, operation, undefined);
   const listing = { operation, query: prefix };
@@ -56,7 +56,7 @@ async function walkPage(
 
 /** The reader advances `cursor` to each entry, or beyond it to skip others. */
 async function* entriesAfter(
-  { parts: { group } }: OperationCall,
+  { deps: { group } }: OperationCall,
   lookup: IndexLookup,
   cursor: { readonly after: IndexPlace | undefined },
 ): AsyncGenerator<IndexPlace & { readonly name: string }> {
@@ -83,7 +83,7 @@ export const listFolder: Handler<"ListFolder"> = async (call, request) => {
       folders.push(folder);
       return { skipTo: folder + pastNames };
     }
-    const entry = listed(call.parts.accessNotes.shown(secret));
+    const entry = listed(call.deps.accessNotes.shown(secret));
     if (!room.takes({ secretList: [entry] })) return "full";
     secretList.push(entry);
     return {};

@@ -38,9 +38,9 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
     label: versionStage,
     removeFrom: removeFromVersionId,
     moveTo: moveToVersionId,
-    limits: call.parts.limits.secret,
+    limits: call.deps.limits.secret,
   });
-  auditAbandoned(call.parts, secret);
+  auditAbandoned(call.deps, secret);
   return reply;
 };
 
@@ -66,7 +66,7 @@ export const tagResource: Handler<"TagResource"> = async (call, request) => {
   const secret = await findOwnSecret(call, "TagResource", request.secretId);
   requireDistinctKeys(tags);
   const { name, arn, changedAt } = secret;
-  const { secret: limits } = call.parts.limits;
+  const { secret: limits } = call.deps.limits;
   const command = { kind: "tag_resource", name, arn, tags, limits } as const;
   requireAllowedAfter(call, "TagResource", request, tagged(secret, command, changedAt));
   await propose(call, command);
@@ -106,7 +106,7 @@ export const restoreSecret: Handler<"RestoreSecret"> = async (call, request) => 
   const secret = await findSecret(call, "RestoreSecret", request.secretId);
   const { name, arn, deletion } = secret;
   const reply = await propose(call, { kind: "restore_secret", name, arn });
-  if (deletion !== undefined) tellVersions(call.parts, "CancelSecretVersionDelete", secret);
+  if (deletion !== undefined) tellVersions(call.deps, "CancelSecretVersionDelete", secret);
   return reply;
 };
 
@@ -122,10 +122,10 @@ export const deleteSecret: Handler<"DeleteSecret"> = async (call, request) => {
   if (secret === undefined) return nothingToDelete(call, reference);
   const { name, arn } = secret;
   const command = { kind: "delete_secret", name, arn, recoveryWindowDays: days } as const;
-  const outcome = await call.parts.group.propose(command, call.caller);
+  const outcome = await call.deps.group.propose(command, call.caller);
   if (outcome.ok) {
     const event = days === 0 ? "EndSecretVersionDelete" : "StartSecretVersionDelete";
-    tellVersions(call.parts, event, secret);
+    tellVersions(call.deps, event, secret);
     return outcome.reply;
   }
   // Somebody else deleted it between the look and the proposal.
@@ -165,10 +165,10 @@ function recoveryWindow(request: RequestOf<"DeleteSecret">): number {
 
 /** Nothing is proposed. An ARN of another region or account is still none of ours. */
 function nothingToDelete(
-  { parts }: OperationCall,
+  { deps }: OperationCall,
   reference: SecretReference,
 ): ResponseOf<"DeleteSecret"> {
-  const { identity, entropy, clock } = parts;
+  const { identity, entropy, clock } = deps;
   if (reference.kind === "elsewhere") throw refuseCall("secret_not_found", {});
   const { name } = reference;
   const arn =

@@ -13,9 +13,9 @@ import { isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { requireAllowed, type OperationCall } from "../operation-call.ts";
 import type { Resource } from "../authorization/authorization.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 import { operationKind, type OperationName } from "../../contract/operations.ts";
-import { addressedRegion } from "../authorization/question.ts";
+import { addressedRegion } from "../authorization/evaluation.ts";
 import { requireMayWrite } from "./ownership.ts";
 import { isVisible } from "../stand-in.ts";
 
@@ -42,7 +42,7 @@ export async function findSecret(
   secretId: string,
 ): Promise<SecretRecord> {
   requireAllowedSecretId(secretId);
-  await call.parts.group.readBarrier(call.caller);
+  await call.deps.group.readBarrier(call.caller);
   return findBehindBarrier(call, action, secretId);
 }
 
@@ -94,7 +94,7 @@ export async function lookUpSecret(
   secretId: string,
 ): Promise<LookedUpSecret> {
   requireAllowedSecretId(secretId);
-  await call.parts.group.readBarrier(call.caller);
+  await call.deps.group.readBarrier(call.caller);
   return lookUpBehindBarrier(call, action, secretId);
 }
 
@@ -105,11 +105,7 @@ export function lookUpBehindBarrier(
   secretId: string,
 ): LookedUpSecret {
   requireAllowedSecretId(secretId);
-  const { resource, reference, secret } = resourceNamed(
-    call.parts,
-    secretId,
-    call.caller.principal,
-  );
+  const { resource, reference, secret } = resourceNamed(call.deps, secretId, call.caller.principal);
   requireAllowed(call, action, resource);
   if (secret !== undefined && operationKind(action) === "write") {
     requireMayWrite(call, action, secret);
@@ -119,7 +115,7 @@ export function lookUpBehindBarrier(
 
 /** What a decision is about when a caller names a secret so. */
 export function resourceNamed(
-  { group, identity, access }: Pick<ServiceParts, "group" | "identity" | "access">,
+  { group, identity, access }: Pick<ServiceDeps, "group" | "identity" | "access">,
   secretId: string,
   principal: Pick<Principal, "signedFor"> = {},
 ): LookedUpSecret & { readonly resource: Resource } {

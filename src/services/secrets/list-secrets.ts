@@ -29,13 +29,13 @@ const defaultKeyShown = "DefaultEncryptionKey";
 
 /** AWS: ListSecrets. A page may be empty and still have a token: the search goes on from there. */
 export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
-  await call.parts.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
+  await call.deps.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
   requireAllowed(call, "ListSecrets", undefined);
   const search = searchOf(request);
 
   const listing = { operation: "ListSecrets", query: search } as const;
   const after = openPosition(call, listing, request.nextToken);
-  const { group, clock, accessNotes } = call.parts;
+  const { group, clock, accessNotes } = call.deps;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const page = await searchSecrets({ view: group.view, slices }, search, {
     // The token was encrypted by this function, for this search.
@@ -54,7 +54,7 @@ export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
 /** AWS: ListSecretVersionIds. Works on a secret marked for deletion. */
 export const listSecretVersionIds: Handler<"ListSecretVersionIds"> = async (call, request) => {
   const found = await findSecret(call, "ListSecretVersionIds", request.secretId);
-  const secret = call.parts.accessNotes.shown(found);
+  const secret = call.deps.accessNotes.shown(found);
   const includeDeprecated = request.includeDeprecated ?? false;
   const listing = {
     operation: "ListSecretVersionIds",
@@ -82,14 +82,14 @@ export const listSecretVersionIds: Handler<"ListSecretVersionIds"> = async (call
 
 /** A version that waits for its value will have the key that was chosen for the secret. */
 function shownKeyOf(
-  { keyring, parts }: OperationCall,
+  { keyring, deps }: OperationCall,
   { versions, kmsKeyId }: SecretRecord,
   versionId: VersionId,
 ): string {
   const keyRef = versions.get(versionId)?.keyRef;
   if (keyRef === undefined) return kmsKeyId ?? defaultKeyShown;
   const keyId = keyIdOf(keyRef);
-  return keyId === keyring.defaultKeyId ? defaultKeyShown : keyArn(parts.identity, keyId);
+  return keyId === keyring.defaultKeyId ? defaultKeyShown : keyArn(deps.identity, keyId);
 }
 
 /** As many as fit into the response. */

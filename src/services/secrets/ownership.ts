@@ -10,20 +10,20 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { callWith, type OperationCall } from "../operation-call.ts";
 
-type Call = Pick<OperationCall, "parts" | "caller">;
+type Call = Pick<OperationCall, "deps" | "caller">;
 
 const serviceNameForm = /^([a-z][a-z0-9-]{0,63})!/;
 
-function registered({ parts }: Call, name: string): ManagingService | undefined {
-  return readRecord(parts.group.view, recordTables.managingService, name);
+function registered({ deps }: Call, name: string): ManagingService | undefined {
+  return readRecord(deps.group.view, recordTables.managingService, name);
 }
 
 /** Nothing once the principal is deleted or disabled. A namesake is not the service. */
 export function principalOfService(
-  { parts }: Call,
+  { deps }: Call,
   service: ManagingService | undefined,
 ): PrincipalRecord | undefined {
-  const record = service && parts.access.known.principal(service.principal)?.record;
+  const record = service && deps.access.known.principal(service.principal)?.record;
   return record?.uniqueId === service?.uniqueId && record?.disabled === false ? record : undefined;
 }
 
@@ -74,7 +74,7 @@ export function ownerOfNew(call: Call, secretName: string): string | undefined {
   if (!isService(call.caller.principal, service)) {
     throw refuseCall("secret_name_reserved", { service: service.name });
   }
-  if (featureLevel(call.parts.group.view) >= ownershipFeatureLevel) return service.name;
+  if (featureLevel(call.deps.group.view) >= ownershipFeatureLevel) return service.name;
   throw refuseCall("upgrade_under_way", {});
 }
 
@@ -94,7 +94,7 @@ export function rotatorOf(call: OperationCall, secret: SecretRecord): Rotator {
   if (isService(call.caller.principal, service)) return { call, functionName };
   const record = principalOfService(call, service);
   if (record === undefined) throw refuseCall("secret_managed", { service: name, isGone: true });
-  const { account } = call.parts.identity;
+  const { account } = call.deps.identity;
   const principal = { arn: record.arn, account, kind: "user", userId: record.uniqueId } as const;
   const { requestId, deadlineMs, signal, onDenied } = call.caller;
   const caller = { principal, requestId, deadlineMs, signal, onDenied };

@@ -13,11 +13,11 @@ const attemptsMost = 20;
  * the names of those that were changed.
  */
 export async function placeSecrets(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   names: readonly string[],
   plan: (secret: SecretRecord) => PlacementChange | undefined,
 ): Promise<readonly string[]> {
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   const placed: string[] = [];
   let left = names;
   for (let attempt = 1; attempt <= attemptsMost; attempt += 1) {

@@ -20,7 +20,7 @@ import type { ResponseOf } from "../../contract/operations.ts";
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
   const { secretId, versionId, versionStage: label } = request;
   requireAllowedSecretId(secretId);
-  await call.parts.group.readBarrier(call.caller);
+  await call.deps.group.readBarrier(call.caller);
   const secret = findBehindBarrier(call, "GetSecretValue", secretId);
   return readVersion(call, secret, { versionId, label });
 };
@@ -28,7 +28,7 @@ export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) =
 /** AWS: DescribeSecret. Works on a secret marked for deletion. */
 export const describeSecret: Handler<"DescribeSecret"> = async (call, request) => {
   const secret = await findSecret(call, "DescribeSecret", request.secretId);
-  const description = describe(call.parts.accessNotes.shown(secret));
+  const description = describe(call.deps.accessNotes.shown(secret));
   return {
     ...describedMembers(description),
     versionIdsToStages: stagesByVersion(description),
@@ -40,7 +40,7 @@ export const describeSecret: Handler<"DescribeSecret"> = async (call, request) =
 export const getRandomPassword: Handler<"GetRandomPassword"> = async (call, request) => {
   requireAllowed(call, "GetRandomPassword", undefined);
   const defaults = defaultPasswordRequest;
-  const { entropy } = call.parts;
+  const { entropy } = call.deps;
   const outcome = randomPassword(
     {
       length: request.passwordLength ?? defaults.length,
@@ -78,10 +78,10 @@ export function readVersion(
   if (!chosen.ok) throw new RefusedError(chosen.refusal);
 
   const { versionId, version, labels } = chosen.reply;
-  const stored = call.parts.group.view.sealedValue(secret.name, versionId);
+  const stored = call.deps.group.view.sealedValue(secret.name, versionId);
   assert(stored !== undefined, "a version has a value");
   using plaintext = openStored(call, { secret, versionId, stored });
-  call.parts.accessNotes.note(secret, versionId);
+  call.deps.accessNotes.note(secret, versionId);
   const { arn, name } = secret;
   const versionStages = labels.length === 0 ? undefined : labels;
   const createdDate = version.createdAt;

@@ -35,15 +35,15 @@ type ReplicationStatus = NonNullable<ResponseOf<"DescribeSecret">["replicationSt
 
 /** Throws `invalid_replica_region` for the region itself, one that is not known, and none. */
 export function requireReplicaRegions(
-  { parts }: Pick<OperationCall, "parts">,
+  { deps }: Pick<OperationCall, "deps">,
   regions: ReplicaRegions,
 ): readonly WantedCopy[] {
   const { region: table } = recordTables;
   return regions.map(({ region, kmsKeyId }) => {
     const isKnown =
       region !== undefined &&
-      region !== parts.identity.region &&
-      parts.group.view.record({ table: table.name, id: region }) !== undefined;
+      region !== deps.identity.region &&
+      deps.group.view.record({ table: table.name, id: region }) !== undefined;
     if (!isKnown) throw refuseCall("invalid_replica_region", {});
     return { region, kmsKeyId: kmsKeyId === "" ? undefined : kmsKeyId };
   });
@@ -73,7 +73,7 @@ export async function addCopies(
   name: string,
   { wanted, isForced }: { readonly wanted: readonly WantedCopy[]; readonly isForced: boolean },
 ): Promise<ReplicationStatus> {
-  const at = call.parts.clock.now();
+  const at = call.deps.clock.now();
   await placeSecrets(call, [name], ({ arn, placement: known }) => {
     const placement = known ?? firstPlacementOf(call, arn);
     const fresh = wanted.filter(
@@ -88,7 +88,7 @@ export async function addCopies(
       ...owedCopy(copy, "copy", at),
       ...(isForced && overwriting(call)),
     }));
-    const { region: here } = call.parts.identity;
+    const { region: here } = call.deps.identity;
     const explicit = fresh.reduce(
       (each, { region }) => madeExplicit(each, here, region),
       placement,
@@ -100,10 +100,10 @@ export async function addCopies(
 
 /** The other region decides whether this caller may replace what it has under the name. */
 function overwriting({
-  parts,
+  deps,
   caller,
-}: Pick<OperationCall, "parts" | "caller">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
-  if (featureLevel(parts.group.view) < overwriterFeatureLevel) return { overwrites: true };
+}: Pick<OperationCall, "deps" | "caller">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
+  if (featureLevel(deps.group.view) < overwriterFeatureLevel) return { overwrites: true };
   const principal = encodePrincipal(storedPrincipal(caller.principal), caller);
   return { overwrites: true, overwrittenBy: textOf(principal) ?? "" };
 }
@@ -137,7 +137,7 @@ export const removeRegionsFromReplication: Handler<"RemoveRegionsFromReplication
   { secretId, removeReplicaRegions },
 ) => {
   const { name, arn } = await findOwnSecret(call, "RemoveRegionsFromReplication", secretId);
-  const at = call.parts.clock.now();
+  const at = call.deps.clock.now();
   await placeSecrets(call, [name], (secret) => {
     const { placement } = secret;
     const isLeaving = ({ region, task }: RegionCopy): boolean =>
@@ -160,8 +160,8 @@ export const stopReplicationToReplica: Handler<"StopReplicationToReplica"> = asy
   { secretId },
 ) => {
   const found = await findLiveSecret(call, "StopReplicationToReplica", secretId);
-  const { region } = call.parts.identity;
-  const at = call.parts.clock.now();
+  const { region } = call.deps.identity;
+  const at = call.deps.clock.now();
   const placed = await placeSecrets(call, [found.name], (secret) => {
     const { placement } = secret;
     if (placement === undefined || !isReplica(secret)) return undefined;
@@ -174,8 +174,8 @@ export const stopReplicationToReplica: Handler<"StopReplicationToReplica"> = asy
   return { arn: found.arn };
 };
 
-function statusNow({ parts }: OperationCall, name: string): ReplicationStatus {
-  const secret = parts.group.view.secret(name);
+function statusNow({ deps }: OperationCall, name: string): ReplicationStatus {
+  const secret = deps.group.view.secret(name);
   return secret === undefined ? [] : replicationStatus(secret);
 }
 

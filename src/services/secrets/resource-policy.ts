@@ -26,7 +26,7 @@ export const putResourcePolicy: Handler<"PutResourcePolicy"> = async (call, requ
   if (blockPublicPolicy && broadStatements(parsing.policy).length > 0) {
     throw refuseCall("policy_too_broad", {});
   }
-  const { view } = call.parts.group;
+  const { view } = call.deps.group;
   const principals = principalsNamedIn(
     new PlannedRecords(view),
     resourcePolicy,
@@ -39,7 +39,7 @@ export const putResourcePolicy: Handler<"PutResourcePolicy"> = async (call, requ
 /** AWS: GetResourcePolicy. Byte for byte what was put; absent when there is none. */
 export const getResourcePolicy: Handler<"GetResourcePolicy"> = async (call, request) => {
   const { name, arn } = await findLiveSecret(call, "GetResourcePolicy", request.secretId);
-  return { arn, name, resourcePolicy: call.parts.group.view.resourcePolicy(name) };
+  return { arn, name, resourcePolicy: call.deps.group.view.resourcePolicy(name) };
 };
 
 /** AWS: DeleteResourcePolicy. Succeeds too when there is none. */
@@ -74,12 +74,12 @@ async function findValidated(
   secretId: string | undefined,
 ): Promise<SecretRecord | undefined> {
   if (secretId !== undefined) requireAllowedSecretId(secretId);
-  await call.parts.group.readBarrier(call.caller);
+  await call.deps.group.readBarrier(call.caller);
   if (secretId === undefined) {
     for (const action of neededActions) requireAllowed(call, action, undefined);
     return undefined;
   }
-  const { resource, secret } = resourceNamed(call.parts, secretId, call.caller.principal);
+  const { resource, secret } = resourceNamed(call.deps, secretId, call.caller.principal);
   for (const action of neededActions) requireAllowed(call, action, resource);
   if (secret === undefined) throw refuseCall("secret_not_found", {});
   if (secret.deletion !== undefined) throw refuseCall("secret_deleted", {});

@@ -20,7 +20,7 @@ type History = ReturnType<typeof historyOf>;
 export const getSecretHistory: Handler<"GetSecretHistory"> = async (call, { secretId, at }) => {
   await findSecret(call, "GetSecretHistory", secretId);
   const secret = findBehindBarrier(call, "ListSecretVersionIds", secretId);
-  const history = historyOf(call.parts.group.view, secret);
+  const history = historyOf(call.deps.group.view, secret);
   const entries = [...unrecordedVersions(secret, history), ...history.entries];
   return {
     arn: secret.arn,
@@ -114,7 +114,7 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
   const { prefix = "", nextToken } = request;
   const listing = { operation: "ListPurgedSecrets", query: prefix } as const;
   const after = openPosition(call, listing, nextToken) as string | undefined;
-  const found = await call.parts.group.view.records({
+  const found = await call.deps.group.view.records({
     table: purgedTable,
     prefix,
     after,

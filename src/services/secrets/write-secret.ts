@@ -35,7 +35,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
  * once the secret exists, so a retry requests those that are missing.
  */
 export const createSecret: Handler<"CreateSecret"> = (call, request) => {
-  const { identity, entropy } = call.parts;
+  const { identity, entropy } = call.deps;
   const arn = mintSecretArn(identity, request.name, (limit) => entropy.below(limit));
   return createSecretWithArn(call, request, arn);
 };
@@ -50,7 +50,7 @@ async function createSecretWithArn(
   requireAllowedName(name);
   const tags = request.tags === undefined ? undefined : completeTags(request.tags);
 
-  const { group, identity, limits } = call.parts;
+  const { group, identity, limits } = call.deps;
   await group.readBarrier(call.caller);
   const existing = group.view.secret(name);
   // Authorized as if no secret had the name, so that the result does not reveal one.
@@ -109,11 +109,11 @@ export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) =
       arn,
       version: sealFor(call, { name, arn, kmsKeyId, versionId }, value),
       stages: request.versionStages,
-      limits: call.parts.limits.secret,
+      limits: call.deps.limits.secret,
     });
   });
-  auditPruned(call.parts, found);
-  auditAbandoned(call.parts, found);
+  auditPruned(call.deps, found);
+  auditAbandoned(call.deps, found);
   return {
     arn: reply.arn,
     name: reply.name,
@@ -152,12 +152,12 @@ export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
       type,
       kmsKeyId: chosen,
       version: value && sealFor(call, { name, arn, kmsKeyId, versionId }, value),
-      limits: call.parts.limits.secret,
+      limits: call.deps.limits.secret,
       ...(dataKeys.length === 0 ? {} : { dataKeys }),
     });
   });
-  auditPruned(call.parts, found);
-  auditAbandoned(call.parts, found);
+  auditPruned(call.deps, found);
+  auditAbandoned(call.deps, found);
   return { arn: reply.arn, name: reply.name, versionId: reply.versionId };
 };
 
@@ -186,8 +186,8 @@ function requirePossibleRetry(call: OperationCall, existing: SecretRecord, token
 }
 
 /** The secret may have changed since a failed attempt. If it is gone, apply reports that. */
-function asItIs({ parts }: OperationCall, found: SecretRecord): SecretRecord {
-  const secret = parts.group.view.secret(found.name);
+function asItIs({ deps }: OperationCall, found: SecretRecord): SecretRecord {
+  const secret = deps.group.view.secret(found.name);
   return secret?.arn === found.arn ? secret : found;
 }
 
@@ -212,7 +212,7 @@ export async function createWithChosenArn(
 ): Promise<ResponseOf<"CreateSecret">> {
   await requireAllowedNow(call, "RecreateSecret", undefined);
   const { name, tags } = request;
-  const reference = parseSecretId(call.parts.identity, request.arn);
+  const reference = parseSecretId(call.deps.identity, request.arn);
   if (reference.kind !== "arn" || reference.name !== name) {
     throw refuseCall("secret_arn_mismatch", {});
   }
@@ -220,7 +220,7 @@ export async function createWithChosenArn(
   const resource = { named: name, arn, isNew: true } as const;
   requireAllowed(call, "CreateSecret", resource);
   if (tags !== undefined) requireAllowed(call, "TagResource", resource);
-  if (await hasOrphans(call.parts.group.view, name, arn)) {
+  if (await hasOrphans(call.deps.group.view, name, arn)) {
     throw refuseCall("secret_has_orphans", {});
   }
   return createSecretWithArn(call, request, arn);

@@ -16,7 +16,7 @@ import { createKeyring, openKeyring } from "../../crypto/open-keyring.ts";
 import type { SecretKey } from "../../crypto/secret-key.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
-import type { KeyringHolder, KeyStatus } from "../parts.ts";
+import type { KeyringHolder, KeyStatus } from "../deps.ts";
 
 export interface KeyringServiceParts {
   readonly group: RaftGroup;

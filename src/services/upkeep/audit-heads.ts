@@ -20,7 +20,7 @@ const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, has
   // A chain is named after its node.
   const nodeId = chainId.slice(0, chainId.indexOf("/"));
   requireOwner(call, "NoteAuditHead", { owner: nodeId, resource: chainId });
-  const notedAt = call.parts.clock.now();
+  const notedAt = call.deps.clock.now();
   await changeRecords(call, (records) => {
     if ((records.get(heads, chainId)?.seq ?? 0) >= seq) return;
     records.put(heads, chainId, { nodeId, chainId, seq, hash, notedAt });
@@ -31,7 +31,7 @@ const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, has
 const listAuditHeads: Handler<"ListAuditHeads"> = async (call) => {
   await requireAllowedNow(call, "ListAuditHeads", undefined);
   const range = { table: heads.name, prefix: "", after: undefined, limit: maxHeads };
-  const found = await call.parts.group.view.records(range);
+  const found = await call.deps.group.view.records(range);
   return {
     publicKey: hex(call.keyring.auditSigner.publicKey),
     heads: found.map(({ content }) => {
@@ -82,7 +82,7 @@ const timeoutMs = 2_000;
 const lastPatienceMs = 500;
 
 export class AuditHeadReport {
-  readonly #parts: AuditHeadReportDeps;
+  readonly #deps: AuditHeadReportDeps;
   #toldSeq = 0;
   #toldAtMs = -Infinity;
   #isRecalled = false;
@@ -90,8 +90,8 @@ export class AuditHeadReport {
   #stopWaiting: () => void = () => undefined;
   #underWay: Promise<void> = Promise.resolve();
 
-  constructor(parts: AuditHeadReportDeps) {
-    this.#parts = parts;
+  constructor(deps: AuditHeadReportDeps) {
+    this.#deps = deps;
     this.#wait();
   }
 
@@ -104,7 +104,7 @@ export class AuditHeadReport {
   }
 
   #wait(): void {
-    this.#stopWaiting = this.#parts.later(lookMs, () => {
+    this.#stopWaiting = this.#deps.later(lookMs, () => {
       this.#underWay = this.#look().then(() => {
         if (!this.#isClosed) this.#wait();
       });
@@ -112,13 +112,13 @@ export class AuditHeadReport {
   }
 
   async #look(): Promise<void> {
-    const fresh = (this.#parts.head()?.seq ?? 0) - this.#toldSeq;
-    const isRested = this.#parts.clock.monotonicMs() - this.#toldAtMs >= restMs;
+    const fresh = (this.#deps.head()?.seq ?? 0) - this.#toldSeq;
+    const isRested = this.#deps.clock.monotonicMs() - this.#toldAtMs >= restMs;
     if (fresh >= manyRecords || isRested) await this.#tell(timeoutMs);
   }
 
   async #tell(waitMs: number): Promise<void> {
-    const { head, sign, tell, clock, onFatal } = this.#parts;
+    const { head, sign, tell, clock, onFatal } = this.#deps;
     const before = head();
     if (before === undefined || before.seq <= this.#toldSeq) return;
     try {
@@ -137,8 +137,8 @@ export class AuditHeadReport {
   /** Before the node signs the files that it found, which may have been modified. */
   async #recallOnce(chainId: string, options: WaitOptions): Promise<void> {
     if (this.#isRecalled) return;
-    const committed = await this.#parts.committed(chainId, options);
-    if (committed !== undefined) await this.#parts.recall(committed);
+    const committed = await this.#deps.committed(chainId, options);
+    if (committed !== undefined) await this.#deps.recall(committed);
     this.#isRecalled = true;
   }
 }

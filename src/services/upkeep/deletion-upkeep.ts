@@ -8,7 +8,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Caller } from "../authorization/caller.ts";
 import { LeaderRounds, lookMs, restMs } from "../leader-rounds.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 import {
   RecoveryWindows,
   type IsWindowOver,
@@ -18,7 +18,7 @@ import { placeSecrets } from "../secrets/place-secrets.ts";
 import { tellVersions } from "../secrets/audit-events.ts";
 
 export interface DeletionUpkeepParts extends RecoveryWindowsDeps {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   /** The node itself, for one call. */
   readonly caller: (options: WaitOptions) => Caller;
   /** Calls back after so many milliseconds; returns how to stop it. */
@@ -32,20 +32,20 @@ const patienceMs = 10_000;
 const scanned = { secrets: 200, restMs: 100 } as const;
 
 export class DeletionUpkeep {
-  readonly #parts: DeletionUpkeepParts;
+  readonly #deps: DeletionUpkeepParts;
   readonly #rounds: LeaderRounds;
   readonly #windows: RecoveryWindows;
   /** Where the scan has come to that goes on while there is no index, by the order of creation. */
   #scannedUpTo: number | undefined;
 
-  constructor(parts: DeletionUpkeepParts) {
-    this.#parts = parts;
-    this.#windows = new RecoveryWindows(parts);
+  constructor(deps: DeletionUpkeepParts) {
+    this.#deps = deps;
+    this.#windows = new RecoveryWindows(deps);
     const round = (): Promise<number> => {
-      const { view } = parts.services.group;
+      const { view } = deps.services.group;
       return view.isIndexComplete() ? this.#purgeByIndex() : this.#purgeByScan();
     };
-    this.#rounds = new LeaderRounds({ ...parts, round });
+    this.#rounds = new LeaderRounds({ ...deps, round });
   }
 
   /** Called when leadership may have changed: a new leader looks soon. Cheap. */
@@ -59,7 +59,7 @@ export class DeletionUpkeep {
   }
 
   async #purgeByIndex(): Promise<number> {
-    const { view } = this.#parts.services.group;
+    const { view } = this.#deps.services.group;
     const page = {
       index: "deletion",
       prefix: "",
@@ -69,7 +69,7 @@ export class DeletionUpkeep {
     let after: { readonly term: string; readonly order: number } | undefined;
     for (;;) {
       const entries = await view.indexed({ ...page, after });
-      const now = this.#parts.services.group.stateTime();
+      const now = this.#deps.services.group.stateTime();
       const due = entries.filter(({ term }) => Number(term) <= now);
       // Time is accounted for while any secret waits, not only when one is due.
       if (!(await this.#purge(entries.slice(0, Math.max(due.length, 1))))) return lookMs;
@@ -82,7 +82,7 @@ export class DeletionUpkeep {
   }
 
   async #purgeByScan(): Promise<number> {
-    const { view } = this.#parts.services.group;
+    const { view } = this.#deps.services.group;
     const after = this.#scannedUpTo;
     const limit = scanned.secrets;
     const names = await view.namesByOrder({ direction: "ascending", after, limit });
@@ -95,7 +95,7 @@ export class DeletionUpkeep {
 
   /** Removes those of them that are due. Whether this node may go on. */
   async #purge(names: readonly { readonly name: string }[]): Promise<boolean> {
-    const { services, caller } = this.#parts;
+    const { services, caller } = this.#deps;
     const { view } = services.group;
     const deleted = names.flatMap(({ name }): SecretRecord[] => {
       const secret = view.secret(name);
@@ -104,7 +104,7 @@ export class DeletionUpkeep {
     if (!this.#rounds.mayGoOn()) return false;
     if (deleted.length === 0) return true;
     const options = { deadlineMs: services.clock.monotonicMs() + patienceMs };
-    const call = { parts: services, caller: caller(options) };
+    const call = { deps: services, caller: caller(options) };
     const isOver = await this.#windows.update(call);
     const due = deleted.filter((secret) => isEmptied(secret) || isOver(secret));
     if (due.length === 0) return true;
@@ -125,7 +125,7 @@ export class DeletionUpkeep {
  * names. One that is restored meanwhile is another document, and left alone.
  */
 async function emptyUnheard(
-  call: Pick<OperationCall, "parts" | "caller">,
+  call: Pick<OperationCall, "deps" | "caller">,
   due: readonly SecretRecord[],
   isOver: IsWindowOver,
 ): Promise<readonly string[]> {
@@ -133,7 +133,7 @@ async function emptyUnheard(
     secret.placement !== undefined && !isReplica(secret) && !isEmptied(secret);
   const names = due.filter(isUnheard).map(({ name }) => name);
   return placeSecrets(call, names, (secret) => {
-    const now = call.parts.group.stateTime();
+    const now = call.deps.group.stateTime();
     if (!isOver(secret) || !isUnheard(secret)) return undefined;
     return { kind: "document", secret: emptied(secret, now), values: [], policy: undefined };
   });

@@ -10,7 +10,7 @@ import { propose, requireAllowed, type Handler, type Handlers } from "../operati
 const noteAccesses: Handler<"NoteAccesses"> = async (call, request) => {
   requireAllowed(call, "NoteAccesses", undefined);
   // A day in the state never goes back: a node whose clock is ahead must not set one to come.
-  const today = Math.floor(call.parts.clock.now() / dayMs);
+  const today = Math.floor(call.deps.clock.now() / dayMs);
   const day = Math.min(request.day, today);
   // Whoever read a secret had its ARN from the state.
   const reads = request.reads.map(({ name, arn, versionIds }) => ({

@@ -16,11 +16,11 @@ import { DeletionUpkeep } from "./deletion-upkeep.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import { KeyUpkeep } from "../keys/key-upkeep.ts";
 import { nodeCaller } from "../node-caller.ts";
-import type { ServiceParts } from "../parts.ts";
+import type { ServiceDeps } from "../deps.ts";
 import type { RecoveryWindowsDeps } from "./recovery-windows.ts";
 
 export interface NodeUpkeepParts extends RecoveryWindowsDeps {
-  readonly services: ServiceParts;
+  readonly services: ServiceDeps;
   readonly dispatcher: Dispatcher;
   readonly nodeId: NodeId;
   /** What a new region takes up; asked only then. */

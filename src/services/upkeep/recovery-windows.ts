@@ -17,7 +17,7 @@ export interface RecoveryWindowsDeps {
 
 export type IsWindowOver = (secret: Pick<SecretRecord, "deletion">) => boolean;
 
-type Call = Pick<OperationCall, "parts" | "caller">;
+type Call = Pick<OperationCall, "deps" | "caller">;
 type Gaps = readonly TimeGap[];
 
 interface Span {
@@ -46,8 +46,8 @@ export class RecoveryWindows {
 
   /** Accounts for the time up to now, on the leader. The result judges by that moment. */
   async update(call: Call): Promise<IsWindowOver> {
-    const { view } = call.parts.group;
-    const now = call.parts.group.stateTime();
+    const { view } = call.deps.group;
+    const now = call.deps.group.stateTime();
     const isConfirmed = this.#deps.isTimeConfirmed();
     const isAlone = !isConfirmed && view.configuration().voters.size === 1;
     const { accountedUntil, gaps: before } = readRecord(view, table, recordId) ?? noGaps;
@@ -64,7 +64,7 @@ export class RecoveryWindows {
 
   /** Stores as a gap whatever of the span this process has not seen pass. Returns all gaps. */
   async #account(call: Call, before: Gaps, { from, now, isConfirmed }: Span): Promise<Gaps> {
-    const monotonicMs = call.parts.clock.monotonicMs();
+    const monotonicMs = call.deps.clock.monotonicMs();
     const isOwn = this.#written.at === from;
     const countedMs = isOwn ? monotonicMs - this.#written.monotonicMs : 0;
     const lengthMs = Math.round(now - from - countedMs);

@@ -4,9 +4,9 @@ import { logIndex, type LogIndex } from "../../base/ids.ts";
 import type { WatchRequest, WatchResponse } from "../../generated/public-contract.ts";
 import type { EventPage } from "../../machine/state-view.ts";
 import type { SecretEvent } from "../../secrets/secret-event.ts";
-import type { Asker, Authorize } from "../authorization/authorization.ts";
+import type { Requester, Authorize } from "../authorization/authorization.ts";
 import type { Caller } from "../authorization/caller.ts";
-import { requireKeyring, type KeyringHolder } from "../parts.ts";
+import { requireKeyring, type KeyringHolder } from "../deps.ts";
 import {
   heartbeat,
   LiveWatch,
@@ -57,15 +57,15 @@ interface Stream {
 const pageEvents = 200;
 
 export class WatchService {
-  readonly #parts: WatchParts;
+  readonly #deps: WatchParts;
   readonly #feed: WatchFeed;
   readonly #streamsOf = new Map<string, number>();
   #streams = 0;
   #isClosed = false;
 
-  constructor(parts: WatchParts) {
-    this.#parts = parts;
-    this.#feed = new WatchFeed({ ...parts, heartbeatMs: parts.limits.heartbeatMs });
+  constructor(deps: WatchParts) {
+    this.#deps = deps;
+    this.#feed = new WatchFeed({ ...deps, heartbeatMs: deps.limits.heartbeatMs });
   }
 
   /**
@@ -77,19 +77,17 @@ export class WatchService {
   async *watch(caller: Caller, request: WatchRequest): AsyncGenerator<WatchResponse> {
     const filter = watchFilter(request);
     const given =
-      request.position === undefined
-        ? undefined
-        : parsePosition(this.#parts.home, request.position);
+      request.position === undefined ? undefined : parsePosition(this.#deps.home, request.position);
     const { arn } = caller.principal;
     this.#admit(arn);
     try {
       for await (const response of this.#stream(caller, filter, given)) {
         // The node may have been sealed since the stream began.
-        requireKeyring(this.#parts.keys);
+        requireKeyring(this.#deps.keys);
         yield response;
       }
     } catch (error) {
-      if (!(error instanceof RefusedError)) this.#parts.onBroken(error);
+      if (!(error instanceof RefusedError)) this.#deps.onBroken(error);
       throw error;
     } finally {
       this.#release(arn);
@@ -107,8 +105,8 @@ export class WatchService {
     filter: WatchFilter,
     given: WatchPosition | undefined,
   ): AsyncGenerator<WatchResponse> {
-    const atMs = this.#parts.clock.monotonicMs();
-    const index = await this.#parts.group.readBarrier(caller);
+    const atMs = this.#deps.clock.monotonicMs();
+    const index = await this.#deps.group.readBarrier(caller);
     this.#requireListing(caller);
     if (given !== undefined && given.index > index) throw refuseCall("position_in_future", {});
     const stream = { caller, filter, begun: { index, atMs } };
@@ -121,12 +119,12 @@ export class WatchService {
     stream: Stream,
     start: WatchPosition,
   ): AsyncGenerator<WatchResponse, LiveWatch | undefined> {
-    const { clock, limits } = this.#parts;
+    const { clock, limits } = this.#deps;
     let at = start;
     let beatMs = -Infinity;
     while (stream.caller.signal?.aborted !== true) {
       if (this.#isClosed) throw refuseCall("watch_ended", {});
-      const page = await this.#parts.group.view.eventsAfter(before(at), pageEvents);
+      const page = await this.#deps.group.view.eventsAfter(before(at), pageEvents);
       // Before anything is told: whoever hears of a position that is too old can rely on nothing.
       if (page === "too_old") throw refuseCall("position_too_old", {});
       if (clock.monotonicMs() - beatMs >= limits.heartbeatMs) {
@@ -147,7 +145,7 @@ export class WatchService {
     page: EventPage,
     after: WatchPosition,
   ): Generator<WatchResponse> {
-    for (const shown of shownEvents(this.#parts.home, page)) {
+    for (const shown of shownEvents(this.#deps.home, page)) {
       const isMeant = isAfter(shown, after) && filter(shown.event);
       if (isMeant && this.#mayKnow(caller, shown.event)) yield shown.item.response;
     }
@@ -174,16 +172,16 @@ export class WatchService {
 
   #attach({ filter, begun }: Stream, cursor: LogIndex): LiveWatch | undefined {
     if (this.#isClosed) return undefined;
-    const { home, limits } = this.#parts;
+    const { home, limits } = this.#deps;
     const queue = new WatchQueue(limits.queueBytes);
-    const parts = { home, filter, queue, heartbeatMs: limits.heartbeatMs };
-    const live = new LiveWatch(parts, cursor, begun);
+    const deps = { home, filter, queue, heartbeatMs: limits.heartbeatMs };
+    const live = new LiveWatch(deps, cursor, begun);
     return this.#feed.attach(live) === "attached" ? live : undefined;
   }
 
   /** Before the watcher is up to date it can only be told where it is. */
   #beatOf({ begun }: Stream, at: WatchPosition): WatchResponse {
-    const { home, clock, limits } = this.#parts;
+    const { home, clock, limits } = this.#deps;
     return heartbeat({
       position: positionText(home, at),
       intervalMs: limits.heartbeatMs,
@@ -195,7 +193,7 @@ export class WatchService {
 
   #admit(principal: string): void {
     if (this.#isClosed) throw refuseCall("watch_ended", {});
-    const { streams, streamsPerPrincipal } = this.#parts.limits;
+    const { streams, streamsPerPrincipal } = this.#deps.limits;
     if (this.#streams >= streams) {
       throw refuseCall("too_many_watches", { limit: streams, per: "node" });
     }
@@ -214,20 +212,20 @@ export class WatchService {
     else this.#streamsOf.set(principal, own);
   }
 
-  #requireListing(caller: Asker): void {
-    const refusal = this.#parts.authorize(caller, "secretsmanager:ListSecrets", undefined);
+  #requireListing(caller: Requester): void {
+    const refusal = this.#deps.authorize(caller, "secretsmanager:ListSecrets", undefined);
     if (refusal !== undefined) throw new RefusedError(refusal);
   }
 
   /** Asked when an event is about to be told, not when it happened. */
-  #mayKnow(caller: Asker, { name, arn, tags }: SecretEvent): boolean {
-    const found = this.#parts.group.view.secret(name);
+  #mayKnow(caller: Requester, { name, arn, tags }: SecretEvent): boolean {
+    const found = this.#deps.group.view.secret(name);
     const secret = found?.arn === arn ? found : undefined;
     const action = "secretsmanager:DescribeSecret";
     const asker = { ...caller, isUntold: true } as const;
     const keptTags = secret === undefined ? tags : undefined;
     const resource = { named: name, arn, secret, keptTags };
-    return this.#parts.authorize(asker, action, resource) === undefined;
+    return this.#deps.authorize(asker, action, resource) === undefined;
   }
 }
 

@@ -11,7 +11,7 @@ import {
   sessionCredentials,
   type SessionCredentials,
 } from "../../../src/services/access/session-credentials.ts";
-import { requireKeyring } from "../../../src/services/parts.ts";
+import { requireKeyring } from "../../../src/services/deps.ts";
 import { actingAs, addRole } from "../../services/access/known-role.ts";
 import {
   refusalOf,

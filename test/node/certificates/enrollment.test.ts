@@ -37,7 +37,7 @@ describe("enrollment", () => {
   beforeEach(async () => {
     node = await serviceNode();
     const caller = nodeCaller(node.parts, nodeId("n1"), { deadlineMs: Infinity });
-    await createRegionAuthority({ parts: node.parts, caller });
+    await createRegionAuthority({ deps: node.parts, caller });
     const token = {
       digest: tokenDigest(credential),
       lifetimeMs: 60_000,

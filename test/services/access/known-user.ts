@@ -63,5 +63,5 @@ export async function changeUser(
 }
 
 export function callOn({ parts, clock }: NodeOfUsers) {
-  return { parts, caller: callerOf(clock) };
+  return { deps: parts, caller: callerOf(clock) };
 }

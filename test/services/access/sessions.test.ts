@@ -5,7 +5,7 @@ import type { Principal } from "../../../src/access/principal.ts";
 import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
 import { openSession, sessionPrincipal } from "../../../src/services/access/session-credentials.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
-import { requireKeyring } from "../../../src/services/parts.ts";
+import { requireKeyring } from "../../../src/services/deps.ts";
 import { policyText } from "../../access/example-policy.ts";
 import {
   administrator,

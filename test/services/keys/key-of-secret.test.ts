@@ -278,7 +278,7 @@ describe("who may use a key", () => {
     node = await serviceNode({
       authorize: (asker, action, resource) => {
         if (action.startsWith("kms:")) {
-          asked.push([action, resource, asker.asked?.keyUse]);
+          asked.push([action, resource, asker.context?.keyUse]);
         }
         if (action !== denied) return undefined;
         return refuse("access_denied", { principal: "p", action, resource: "r" }).refusal;

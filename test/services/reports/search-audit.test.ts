@@ -10,7 +10,7 @@ import { epochMs, nodeId } from "../../../src/base/ids.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
-import type { ServiceParts } from "../../../src/services/parts.ts";
+import type { ServiceDeps } from "../../../src/services/deps.ts";
 import { MemberQueries } from "../../../src/services/reports/member-queries.ts";
 import { anEvent, openTrail } from "../../audit/example-trail.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
@@ -60,7 +60,7 @@ describe("SearchAudit", () => {
   });
   after(() => folder[Symbol.asyncDispose]());
 
-  const sendToMember: ServiceParts["sendToMember"] = async (member, request) => {
+  const sendToMember: ServiceDeps["sendToMember"] = async (member, request) => {
     const response = new MemberQueries(member, folder.path, node.parts.callCounts).serve({
       ...request,
       from: member,

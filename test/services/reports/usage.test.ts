@@ -7,7 +7,7 @@ import { UsageTally, type CallBatch } from "../../../src/services/access-notes.t
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
-import type { ServiceParts } from "../../../src/services/parts.ts";
+import type { ServiceDeps } from "../../../src/services/deps.ts";
 import { startCensus } from "../../../src/services/reports/count-secrets.ts";
 import { MemberQueries } from "../../../src/services/reports/member-queries.ts";
 import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
@@ -48,7 +48,7 @@ describe("usage", () => {
 
   function usage(month?: string, principal = administrator) {
     const queries = new MemberQueries(n1, undefined, node.parts.callCounts);
-    const sendToMember: ServiceParts["sendToMember"] = (from, request) =>
+    const sendToMember: ServiceDeps["sendToMember"] = (from, request) =>
       queries.serve({ ...request, from }) ?? assert.fail("it is a query");
     const dispatcher = new Dispatcher({ ...node.parts, sendToMember }, serviceHandlers);
     return dispatcher.call("GetUsage", callerOf(node.clock, principal), { month });

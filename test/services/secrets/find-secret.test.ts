@@ -100,7 +100,7 @@ describe("a SecretId", () => {
     };
     const caller = { principal: stranger, requestId: "r", deadlineMs: 1 };
 
-    await describeSecret({ parts, caller, keyring }, { secretId: "db" });
+    await describeSecret({ deps: parts, caller, keyring }, { secretId: "db" });
 
     assert.deepEqual(asked, [["db", arn]]);
   });

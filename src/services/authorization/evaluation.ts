@@ -22,57 +22,61 @@ import {
   hasSameKeyIn,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Asker, Resource } from "./authorization.ts";
-import type { KnownPrincipals, Standing } from "./known-principals.ts";
+import type { Requester, Resource } from "./authorization.ts";
+import type { KnownPrincipals, EffectivePolicies } from "./known-principals.ts";
 
-export interface Asking {
-  readonly asker: Asker;
+export interface PermissionRequest {
+  readonly requester: Requester;
   readonly action: string;
   readonly resource: Resource | undefined;
 }
 
-interface Grounds {
+interface EvaluationState {
   readonly known: KnownPrincipals;
-  readonly standing: Standing;
+  readonly effective: EffectivePolicies;
   readonly region: string;
   readonly now: EpochMs;
 }
 
-export interface Question {
+export interface Evaluation {
   readonly request: AccessRequest;
   readonly policies: AccessPolicies;
 }
 
 /** The question as `region` would ask it. `deciding-region.ts` chooses the region. */
-function questionIn(asking: Asking, grounds: Grounds, region: string): Question {
-  const { standing, known, now } = grounds;
-  const { asker, action, resource } = seenFrom(asking, grounds.region, region);
-  const { principal, sourceIp, userAgent, asked = {} } = asker;
-  const context = contextKeysOf(action, {
-    caller: callerFactsOf(principal, standing),
+function evaluationIn(
+  permission: PermissionRequest,
+  state: EvaluationState,
+  region: string,
+): Evaluation {
+  const { effective, known, now } = state;
+  const { requester, action, resource } = seenFrom(permission, state.region, region);
+  const { principal, sourceIp, userAgent, context = {} } = requester;
+  const keys = contextKeysOf(action, {
+    caller: callerFactsOf(principal, effective),
     connection: { region, time: now, isSecure: true, sourceIp, userAgent },
-    request: asked,
-    secret: resource && secretFactsOf(resource, asked, { here: grounds.region, region }),
+    request: context,
+    secret: resource && secretFactsOf(resource, context, { here: state.region, region }),
   });
-  const attached = isRepair(asker, action) ? undefined : policyOf(known, resource);
+  const attached = isRepair(requester, action) ? undefined : policyOf(known, resource);
   return {
     request: {
       caller: principal,
       action,
       resource: resource?.arn ?? "*",
-      context,
+      context: keys,
       needsResourcePolicy: isLetInByPolicy(resource, attached),
     },
     policies: {
-      identity: standing.identity,
-      boundary: standing.boundary,
-      session: standing.session,
+      identity: effective.identity,
+      boundary: effective.boundary,
+      session: effective.session,
       resource: attached,
     },
   };
 }
 
-function callerFactsOf(principal: Principal, { tags, roleArn }: Standing): CallerFacts {
+function callerFactsOf(principal: Principal, { tags, roleArn }: EffectivePolicies): CallerFacts {
   const { arn, account, userId, session, token } = principal;
   // As in AWS, a token's keys do not pass on to chained sessions.
   const isFirst = session?.begunBy?.length === 0;
@@ -91,13 +95,13 @@ function callerFactsOf(principal: Principal, { tags, roleArn }: Standing): Calle
 }
 
 /** The same request with the ARNs and service names of another region. */
-function seenFrom(asking: Asking, here: string, region: string): Asking {
-  if (region === here) return asking;
-  const { asker, action, resource } = asking;
+function seenFrom(permission: PermissionRequest, here: string, region: string): PermissionRequest {
+  if (region === here) return permission;
+  const { requester, action, resource } = permission;
   const there = (arn: string): string => arnIn(arn, here, region);
-  const { kmsKeyId, kmsKeyArn, rotationLambdaArn, keyUse } = asker.asked ?? {};
-  const asked = {
-    ...asker.asked,
+  const { kmsKeyId, kmsKeyArn, rotationLambdaArn, keyUse } = requester.context ?? {};
+  const context = {
+    ...requester.context,
     kmsKeyId: kmsKeyId && there(kmsKeyId),
     kmsKeyArn: kmsKeyArn && there(kmsKeyArn),
     rotationLambdaArn: rotationLambdaArn && there(rotationLambdaArn),
@@ -108,7 +112,7 @@ function seenFrom(asking: Asking, here: string, region: string): Asking {
     },
   };
   return {
-    asker: { ...asker, asked },
+    requester: { ...requester, context },
     action,
     resource: resource && { ...resource, arn: there(resource.arn) },
   };
@@ -131,7 +135,7 @@ interface Regions {
   readonly region: string;
 }
 
-function secretFactsOf(resource: Resource, asked: RequestFacts, regions: Regions): SecretFacts {
+function secretFactsOf(resource: Resource, context: RequestFacts, regions: Regions): SecretFacts {
   const { arn, secret, key } = resource;
   const functionArn = secret?.rotation?.functionArn;
   return {
@@ -139,7 +143,7 @@ function secretFactsOf(resource: Resource, asked: RequestFacts, regions: Regions
     type: secret?.type,
     rotationLambdaArn: functionArn && arnIn(functionArn, regions.here, regions.region),
     primaryRegion: secret && primaryRegionIn(secret, regions),
-    tags: tagsOf(resource, asked),
+    tags: tagsOf(resource, context),
     aliases: key?.aliases,
   };
 }
@@ -172,10 +176,10 @@ function policyOf(
 
 /** What is about to be made has the tags that it is asked with. */
 function tagsOf(
-  { secret, key, role, changed, keptTags, isNew }: Resource,
+  { secret, key, role, entity, keptTags, isNew }: Resource,
   { tags }: RequestFacts,
 ): RequestFacts["tags"] {
-  return isNew === true ? tags : ((secret ?? key ?? role ?? changed)?.tags ?? keptTags);
+  return isNew === true ? tags : ((secret ?? key ?? role ?? entity)?.tags ?? keptTags);
 }
 
 const userNameOf = remembering((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1]);
@@ -192,7 +196,7 @@ const repairs: ReadonlySet<string> = new Set([
  * A policy may lock out everybody, its author too. The administrator of the configuration file can
  * put it right, and nothing else: the policy denies that one too whatever it denies.
  */
-function isRepair({ principal }: Asker, action: string): boolean {
+function isRepair({ principal }: Requester, action: string): boolean {
   return principal.kind === "administrator" && repairs.has(action);
 }
 
@@ -203,16 +207,16 @@ function isRepair({ principal }: Asker, action: string): boolean {
 //   a stand-in          authorizes what is addressed to the lost region as that region would
 
 /** The question whose answer is the decision. */
-export function questionOf(asking: Asking, grounds: Grounds): Question {
-  const { known, region: here } = grounds;
-  const { asker, resource } = asking;
-  const secret = secretOf(asking, grounds);
-  const ask = (region: string): Question => questionIn(asking, grounds, region);
-  const addressed = addressedRegion(known, asker.principal, resource?.named);
+export function evaluationOf(permission: PermissionRequest, state: EvaluationState): Evaluation {
+  const { known, region: here } = state;
+  const { requester, resource } = permission;
+  const secret = secretOf(permission, state);
+  const ask = (region: string): Evaluation => evaluationIn(permission, state, region);
+  const addressed = addressedRegion(known, requester.principal, resource?.named);
   if (secret === undefined) return ask(addressed ?? here);
   if (secret.placement === undefined) return ask(here);
   if (addressed === undefined || !isHolder(secret, addressed)) {
-    return askedHere(secret, grounds, ask);
+    return askedHere(secret, state, ask);
   }
   // Under another key, the lost region's policies alone no longer keep out whom its key did.
   const own = hasSameKeyIn(secret, addressed) ? undefined : askedIn(secret, here, ask);
@@ -220,35 +224,38 @@ export function questionOf(asking: Asking, grounds: Grounds): Question {
 }
 
 /** The use of a key is decided in the same region as the secret that it is used for. */
-function secretOf({ asker, resource }: Asking, { known }: Grounds): SecretRecord | undefined {
-  const keyUse = asker.asked?.keyUse;
+function secretOf(
+  { requester, resource }: PermissionRequest,
+  { known }: EvaluationState,
+): SecretRecord | undefined {
+  const keyUse = requester.context?.keyUse;
   if (keyUse !== undefined) return known.secretWithArn(keyUse.secretArn);
   return resource?.secret ?? resource?.placed;
 }
 
-type Ask = (region: string) => Question;
+type Ask = (region: string) => Evaluation;
 
 /** gRPC callers sign for no region: what they may do in the lost region, they may do here. */
-function askedHere(secret: SecretRecord, { known, region }: Grounds, ask: Ask): Question {
+function askedHere(secret: SecretRecord, { known, region }: EvaluationState, ask: Ask): Evaluation {
   const own = askedIn(secret, region, ask);
   const lost = known.standsInFor().filter((each) => hasSameKeyIn(secret, each));
   if (lost.length === 0 || outcomeOf(own) !== "no_allow") return own;
   return lost.map((each) => askedIn(secret, each, ask)).find(isAllowed) ?? own;
 }
 
-function askedIn({ placement }: SecretRecord, region: string, ask: Ask): Question {
-  const question = ask(region);
+function askedIn({ placement }: SecretRecord, region: string, ask: Ask): Evaluation {
+  const evaluation = ask(region);
   const origin = ruleOrigin(placement, region);
-  if (origin === undefined) return question;
-  const outcome = outcomeOf(question);
-  return outcome === "allowed" || outcome === "no_allow" ? ask(origin) : question;
+  if (origin === undefined) return evaluation;
+  const outcome = outcomeOf(evaluation);
+  return outcome === "allowed" || outcome === "no_allow" ? ask(origin) : evaluation;
 }
 
-function isAllowed(question: Question): boolean {
-  return outcomeOf(question) === "allowed";
+function isAllowed(evaluation: Evaluation): boolean {
+  return outcomeOf(evaluation) === "allowed";
 }
 
-function outcomeOf({ request, policies }: Question) {
+function outcomeOf({ request, policies }: Evaluation) {
   const decision = decide(request, policies);
   return decision.allowed ? "allowed" : decision.reason;
 }

@@ -11,11 +11,11 @@ import type { DraftOf, PublicOperationName, ResponseOf } from "../contract/opera
 import type { Keyring } from "../crypto/keyring.ts";
 import type { SecretLimits } from "../secrets/secret.ts";
 import type { AccessNotes, CallCounts } from "./access-notes.ts";
-import type { AuthorizationParts, Authorize } from "./authorization/authorization.ts";
+import type { AuthorizationDeps, Authorize } from "./authorization/authorization.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { FunctionRules } from "./function-address.ts";
 
-export interface ServiceParts {
+export interface ServiceDeps {
   readonly group: RaftGroup;
   readonly membership: RegionMembership;
   /** Sends a request to one member, which may be this node. Throws `RefusedError`. */
@@ -30,7 +30,7 @@ export interface ServiceParts {
   readonly limits: ServiceLimits;
   readonly authorize: Authorize;
   /** The state that `authorize` decides on. */
-  readonly access: AuthorizationParts;
+  readonly access: AuthorizationDeps;
   /** Which rotation functions are allowed. */
   readonly functionRules: FunctionRules;
 }
