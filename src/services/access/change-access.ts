@@ -11,14 +11,14 @@ import {
   refuse,
 } from "../../contract/errors/errors.ts";
 import type { AccessOperationName } from "../../contract/operations.ts";
-import { entityArn, entityId, type EntityName } from "./names.ts";
+import { entityArn, entityId, type EntityName, parseEntity } from "./names.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
 import { recordRevocations } from "./revocations.ts";
 import type { Resource } from "../authorization/authorization.ts";
 import { administratorReplaced } from "../authorization/known-principals.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../identity-home.ts";
-import { requireAllowed, type OperationCall } from "../operation-call.ts";
+import { requireAllowed, type OperationCall, callWith } from "../operation-call.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
 export interface AccessChange {
@@ -127,10 +127,8 @@ export function requireUnlimited(call: OperationCall, records: PlannedRecords): 
 
 /** Throws `access_denied` unless the caller may give itself policies. */
 function requireOwnPolicies(call: OperationCall): void {
-  const id = callerId(call);
-  const own = call.deps.access.known.principal(id)?.record.arn;
-  const arn = own ?? `arn:aws:iam::${call.caller.principal.account}:${id}`;
-  requireAllowed(call, "PutPolicy", { named: arn, arn });
+  const self = parseEntity(call.caller.principal.account, "principal", callerId(call));
+  requireAllowed(callWith(call, { context: {} }), "PutPolicy", entityResource(call.deps, self));
 }
 
 /** `unlimited`: a user who could give itself any policy. */

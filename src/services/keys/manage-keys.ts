@@ -206,7 +206,7 @@ const action = "kms:PutKeyPolicy";
  * Throws `policy_malformed`. The caller's own policies do not count, because they may change. The
  * configuration file's administrator can always repair a policy.
  */
-function requireRepairable({ deps, caller, context }: OperationCall, key: Key): void {
+function requireRepairable({ deps, caller }: OperationCall, key: Key): void {
   const { known, region, clock } = deps.access;
   const now = clock.now();
   const effective = effectivePolicies(caller.principal, known, now);
@@ -220,10 +220,7 @@ function requireRepairable({ deps, caller, context }: OperationCall, key: Key): 
     effective: { tags, roleArn, identity: [allowingAll()], boundary: undefined },
   };
   const resource = keyResource(deps.identity, key.id, key);
-  const { request, policies } = evaluationOf(
-    { requester: { ...caller, context }, action, resource },
-    grounds,
-  );
+  const { request, policies } = evaluationOf({ requester: caller, action, resource }, grounds);
   if (decide(request, policies).allowed) return;
   // AWS's message for MalformedPolicyDocumentException.
   const problem = "The new key policy will not allow you to update the key policy in the future.";
