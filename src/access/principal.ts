@@ -83,6 +83,17 @@ export interface Session {
    * starters. Disabling or removing any of them ends it.
    */
   readonly begunBy?: readonly SessionRole[] | undefined;
+  /** The sign-in that started the chain. Revoking it ends the session; its expiry does not. */
+  readonly signIn?: SignIn | undefined;
+}
+
+export interface SignIn {
+  /** The binding of an identity provider that authenticated the caller. */
+  readonly binding?: { readonly provider: string; readonly id: string } | undefined;
+  /** The console credentials that the caller presented, and whose revocations list them. */
+  readonly console?:
+    | { readonly share: string; readonly grants: readonly Pick<ConsoleGrant, "id" | "issuedAt">[] }
+    | undefined;
 }
 
 /** A managed policy. A later one of the same name is another. */

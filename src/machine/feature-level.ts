@@ -4,7 +4,7 @@ import { members } from "../raft/configuration.ts";
 import type { StateView } from "./state-view.ts";
 
 /** What this release knows. */
-export const ownFeatureLevel = 13;
+export const ownFeatureLevel = 14;
 
 /** The level of the first release, 0.1.0. Every member supports it, announced or not. */
 export const firstFeatureLevel = 12;
@@ -35,6 +35,12 @@ export const federationFeatureLevel = 13;
 
 /** The first level whose nodes create and protect secrets that a service manages. */
 export const ownershipFeatureLevel = 13;
+
+/**
+ * The first level whose nodes record persons, the creators of join tokens, deactivations of tokens,
+ * and the policies of purged secrets.
+ */
+export const accountabilityFeatureLevel = 14;
 
 /** The level every member is known to have reached: the least that any has announced. */
 export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {

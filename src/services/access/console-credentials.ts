@@ -167,8 +167,11 @@ export function consoleHandlers(credentials: ConsoleCredentials): Handlers {
 
 /** Of one user or role. Beyond it, revoking one credential also revokes the oldest ones. */
 const maxRevocations = 1_000;
-/** A node whose clock is behind must still find the revocation. */
-const clockSkewMs = 300_000;
+/**
+ * How long a revocation outlasts its credential: a session that the credential started lives up to
+ * 12 hours, each of five chained ones another hour, and a node's clock may be behind.
+ */
+const retentionMs = 18 * 3_600_000;
 
 /** Revokes the console credential that the caller authenticated with, if it has one. */
 function revoke(call: OperationCall): Promise<"revoked" | "revoked before"> {
@@ -181,7 +184,7 @@ function revoke(call: OperationCall): Promise<"revoked" | "revoked before"> {
     const now = call.deps.clock.now();
     const { id, issuedAt, expiresAt } = grant;
     const all = [...(before?.revoked ?? []), { id, issuedAt, expiresAt }]
-      .filter((each) => each.expiresAt + clockSkewMs > now)
+      .filter((each) => each.expiresAt + retentionMs > now)
       .sort((one, other) => other.issuedAt - one.issuedAt);
     const after: ConsoleRevocations = {
       revoked: all.slice(0, maxRevocations),

@@ -12,6 +12,7 @@ import { addAccessKey, addToken, removeCredential, needPrincipal } from "./plan-
 import { PlannedRecords, changeRecords } from "../change-records.ts";
 import { type Handler, type OperationCall, requireAllowed } from "../operation-call.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import { accountabilityFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
 
 export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
@@ -76,7 +77,14 @@ export const updateToken: Handler<"UpdateToken"> = async (call, request) => {
     action: "UpdateToken",
     table: recordTables.accessToken,
     id: request.tokenId,
-    change: (token) => ({ ...token, active: request.active }),
+    change: (token) => ({
+      ...token,
+      active: request.active,
+      ...(token.active !== request.active &&
+        featureLevel(call.deps.group.view) >= accountabilityFeatureLevel && {
+          deactivations: (token.deactivations ?? 0) + 1,
+        }),
+    }),
   });
   return {};
 };

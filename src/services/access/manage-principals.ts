@@ -88,6 +88,8 @@ export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request)
       ...withSettings(changed, request),
       tags,
       disabled: disabled ?? changed.disabled,
+      // Also on enabling: an earlier release disabled principals without ending their sessions.
+      ...(disabled === !changed.disabled && { sessionsEnded: (changed.sessionsEnded ?? 0) + 1 }),
     });
   });
   return { principal: shownPrincipal(record, policyArns(call)) };

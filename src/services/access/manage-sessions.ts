@@ -1,7 +1,14 @@
 // The operations on sessions: somebody becomes a role for a while, and all such are ended at once.
 import type { FactTag } from "../../access/access-facts.ts";
 import { recordNamed } from "../../access/policy-principal.ts";
-import type { Principal, Session, SessionPolicy, SessionRole } from "../../access/principal.ts";
+import {
+  type Principal,
+  type Session,
+  type SessionPolicy,
+  type SessionRole,
+  shareOf,
+  type SignIn,
+} from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -23,6 +30,7 @@ import { entityArn, entityId, entityNamed, parseEntity, type EntityName } from "
 import { needPrincipal } from "./plan-entities.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
+import { bindingIn } from "../authorization/outside-identity.ts";
 
 const usualSeconds = 3_600;
 /** Of a session that was begun in another one (AWS: role chaining). */
@@ -98,7 +106,20 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
     transitiveTagKeys: unlessEmpty(transitiveKeysOf(request)),
     sourceIdentity,
     webIdentity: principal.token?.identity ?? principal.session?.webIdentity,
+    signIn: signInOf(principal),
   };
+}
+
+/** A chained session inherits the first sign-in of its chain. */
+function signInOf(principal: Principal): SignIn | undefined {
+  const inherited = principal.session?.signIn;
+  const binding = bindingIn(principal.credential) ?? inherited?.binding;
+  const grants = [principal.console, principal.console?.parent].flatMap((grant) =>
+    grant === undefined ? [] : [{ id: grant.id, issuedAt: grant.issuedAt }],
+  );
+  const own = grants.length === 0 ? undefined : { share: shareOf(principal), grants };
+  const console = inherited?.console ?? own;
+  return (binding ?? console) && { binding, console };
 }
 
 function unlessEmpty<Item>(items: readonly Item[] | undefined): readonly Item[] | undefined {

@@ -30,6 +30,7 @@ import {
   type Session,
   type SessionPolicy,
   type SessionRole,
+  type SignIn,
 } from "../../access/principal.ts";
 import type { WebIdentity } from "../../access/web-identity.ts";
 
@@ -106,8 +107,8 @@ export class KnownPrincipals {
     );
   }
 
-  consoleRevocations(principal: Principal): ConsoleRevocations | undefined {
-    const id = shareOf(principal);
+  /** By the principal's `shareOf`. */
+  consoleRevocations(id: string): ConsoleRevocations | undefined {
     return this.#remembered(this.#revocations, id, (view) =>
       readRecord(view, recordTables.consoleRevocations, id),
     );
@@ -293,7 +294,7 @@ function endOfGrant(
   now: EpochMs,
 ): "expired" | "revoked" | undefined {
   if (grant.expiresAt <= now) return "expired";
-  if (isRevoked(grant, known.consoleRevocations(principal))) return "revoked";
+  if (isRevoked(grant, known.consoleRevocations(shareOf(principal)))) return "revoked";
   if (grant.sessionsEnded !== sessionsEndedOf(principal, known)) return "revoked";
   // A role session from single sign-on ends with its binding.
   const { credential = "" } = principal;
@@ -303,7 +304,7 @@ function endOfGrant(
 }
 
 export function isRevoked(
-  grant: ConsoleGrant,
+  grant: Pick<ConsoleGrant, "id" | "issuedAt">,
   revocations: ConsoleRevocations | undefined,
 ): boolean {
   if (revocations === undefined) return false;
@@ -311,9 +312,13 @@ export function isRevoked(
   return grant.issuedAt <= issuedThrough || revoked.some(({ id }) => id === grant.id);
 }
 
-/** Zero for a role session, which carries its own count. */
-export function sessionsEndedOf({ arn }: Principal, known: KnownPrincipals): number {
-  return known.principal(idOf(arn))?.record.sessionsEnded ?? 0;
+/**
+ * A count that rises whenever the principal's console credentials end: with its sessions, or with a
+ * deactivation of the token that signed in. Zero for a role session, which carries its own count.
+ */
+export function sessionsEndedOf({ arn, credential }: Principal, known: KnownPrincipals): number {
+  const token = credential === undefined ? undefined : known.accessToken(credential);
+  return (known.principal(idOf(arn))?.record.sessionsEnded ?? 0) + (token?.deactivations ?? 0);
 }
 
 function asUser(
@@ -384,19 +389,34 @@ function mergedTags(ofRole: readonly AccessTag[], given: readonly FactTag[]): re
   return [...ofRole.filter(({ key }) => !replaced.has(key.toLowerCase())), ...given];
 }
 
-/** Whether its time is over, or it was ended before, with its role's others or who began it. */
 export function endOf(
-  { expiresAt, role, begunBy = [], webIdentity }: Session,
+  session: Session,
   known: KnownPrincipals,
   now: EpochMs,
 ): "expired" | "revoked" | undefined {
-  const isAsThen = (then: SessionRole): boolean => {
+  if (session.expiresAt <= now) return "expired";
+  return isSessionRevoked(session, known) ? "revoked" : undefined;
+}
+
+/** Whether the session was ended early: with its role, or with anything that started it. */
+export function isSessionRevoked(
+  { role, begunBy = [], webIdentity, signIn }: Session,
+  known: KnownPrincipals,
+): boolean {
+  const isUnchanged = (then: SessionRole): boolean => {
     const found = stillThere(then, known);
     return found !== undefined && (found.record.sessionsEnded ?? 0) === then.sessionsEnded;
   };
-  if (expiresAt <= now) return "expired";
-  if (webIdentity !== undefined && !isTrusted(webIdentity, known)) return "revoked";
-  return [role, ...begunBy].every(isAsThen) ? undefined : "revoked";
+  if (webIdentity !== undefined && !isTrusted(webIdentity, known)) return true;
+  if (signIn !== undefined && isSignInRevoked(signIn, known)) return true;
+  return !isUnchanged(role) || !begunBy.every(isUnchanged);
+}
+
+function isSignInRevoked({ binding, console }: SignIn, known: KnownPrincipals): boolean {
+  const bindings = binding && known.identityProvider(binding.provider)?.identities;
+  if (binding !== undefined && bindings?.some(({ id }) => id === binding.id) !== true) return true;
+  const revocations = console && known.consoleRevocations(console.share);
+  return console?.grants.some((grant) => isRevoked(grant, revocations)) === true;
 }
 
 function stillThere(

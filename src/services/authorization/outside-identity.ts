@@ -2,7 +2,7 @@
 // certificate. An identity provider proves who it is, and the region's records say who that is
 // here.
 import { createHash } from "node:crypto";
-import type { Principal } from "../../access/principal.ts";
+import type { Principal, SignIn } from "../../access/principal.ts";
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
@@ -92,4 +92,10 @@ export function holderOfIdentity(
   const provider = providerNamed(name);
   if (provider?.changedAt !== Number(changedAt)) return undefined;
   return provider.identities.find(({ id }) => id === identity)?.principal;
+}
+
+/** The binding that a credential ID names, if an identity provider authenticated the caller. */
+export function bindingIn(credential = ""): SignIn["binding"] {
+  const [, provider, id] = credentialForm.exec(credential) ?? [];
+  return provider === undefined || id === undefined ? undefined : { provider, id };
 }
