@@ -2,6 +2,8 @@
 import type { FactTag } from "./access-facts.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { Claims, WebIdentity } from "./web-identity.ts";
+import { remembering } from "../base/lru-cache.ts";
+import { recordNamed } from "./policy-principal.ts";
 
 export interface Principal {
   /** Such as `arn:aws:iam::000000000000:user/administrator`. */
@@ -30,7 +32,49 @@ export interface Principal {
   readonly token?: { readonly identity: WebIdentity; readonly claims: Claims } | undefined;
   /** Set if the web console issued what the caller presented. Absent for a stored principal. */
   readonly console?: ConsoleGrant | undefined;
+  /** Of a user or role to which an identity provider's caller is bound. A session has its own. */
+  readonly person?: FederatedPerson | undefined;
 }
+
+/** A person or workload as an identity provider knows it. */
+export interface FederatedPerson {
+  /** Without its scheme. */
+  readonly issuer: string;
+  readonly subject: string;
+  /** From single sign-on, such as an email address. */
+  readonly name?: string | undefined;
+  /** How often this person's sessions had been ended at authentication. */
+  readonly sessionsEnded: number;
+}
+
+/** Who began the chain of a request, if an identity provider authenticated them. */
+export function federatedPersonOf({ person, session }: Principal): FederatedPerson | undefined {
+  return session === undefined ? person : personOfSession(session);
+}
+
+export function personOfSession({ person, webIdentity }: Session): FederatedPerson | undefined {
+  // A session of release 0.2.0 has only the token's identity.
+  if (person !== undefined || webIdentity === undefined) return person;
+  return { issuer: webIdentity.issuer, subject: webIdentity.subject, sessionsEnded: 0 };
+}
+
+/**
+ * Who began the chain of a request: `ISSUER#SUBJECT`, or the ID of the principal whose own
+ * credential it was, such as `user/alice`. No part of it is the caller's choice.
+ */
+export function personOf(principal: Principal): string {
+  const federated = federatedPersonOf(principal);
+  if (federated !== undefined) return personId(federated);
+  const { arn, session } = principal;
+  return session === undefined ? recordIdOf(arn) : (session.begunBy?.at(-1) ?? session.role).id;
+}
+
+export function personId({ issuer, subject }: Pick<FederatedPerson, "issuer" | "subject">): string {
+  return `${issuer}#${subject}`;
+}
+
+/** The ID of the record that an ARN names, such as `user/alice`. */
+export const recordIdOf = remembering(recordNamed);
 
 /** It only narrows: `credential` is still that of the original authentication. */
 export interface ConsoleGrant {
@@ -85,6 +129,8 @@ export interface Session {
   readonly begunBy?: readonly SessionRole[] | undefined;
   /** The sign-in that started the chain. Revoking it ends the session; its expiry does not. */
   readonly signIn?: SignIn | undefined;
+  /** Who began the chain, if an identity provider authenticated them. */
+  readonly person?: FederatedPerson | undefined;
 }
 
 export interface SignIn {

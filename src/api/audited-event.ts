@@ -6,7 +6,13 @@ import type {
   SessionContext,
   UserIdentity,
 } from "../audit/audit-event.ts";
-import type { Principal, Session } from "../access/principal.ts";
+import {
+  type Principal,
+  type Session,
+  federatedPersonOf,
+  personId,
+  personOf,
+} from "../access/principal.ts";
 import { oidcProviderArn } from "../access/web-identity.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
@@ -123,7 +129,13 @@ function identityOf({ principal, accessKeyId, invokedBy }: AuditedRequest): User
     const { audience, subject } = token.identity;
     const userName = fittingText(subject);
     const principalId = `${arn}:${audience}:${userName}`;
-    return { type: "WebIdentityUser", principalId, userName, identityProvider: arn };
+    return {
+      type: "WebIdentityUser",
+      principalId,
+      userName,
+      identityProvider: arn,
+      person: fittingText(personId(token.identity)),
+    };
   }
   return {
     type: identityTypeOf(principal),
@@ -135,6 +147,8 @@ function identityOf({ principal, accessKeyId, invokedBy }: AuditedRequest): User
     accessKeyId: accessKeyId ?? credential,
     invokedBy,
     signedForRegion: principal.signedFor,
+    person: principal.kind === "node" ? undefined : personOf(principal),
+    personName: federatedPersonOf(principal)?.name,
     sessionContext: session && contextOf(session, accountId),
   };
 }
@@ -148,6 +162,7 @@ function contextOf(session: Session, accountId: string): SessionContext {
     sessionIssuer: { type: "Role", principalId, arn, accountId, userName },
     attributes: { creationDate: new Date(issuedAt).toISOString(), mfaAuthenticated: "false" },
     sourceIdentity,
+    startedBy: session.begunBy?.[0] && session.begunBy.map((each) => each.id),
     webIdFederationData: webIdentity && {
       federatedProvider: oidcProviderArn(accountId, webIdentity.issuer),
       attributes: { sub: fittingText(webIdentity.subject), aud: webIdentity.audience },

@@ -47,6 +47,10 @@ export interface UserIdentity {
   /** The region that the request was signed for, if this one only stands in for it. */
   readonly signedForRegion?: string | undefined;
   readonly invokedBy?: string | undefined;
+  /** Who began the chain of sessions: a principal such as `user/alice`, or `ISSUER#SUBJECT`. */
+  readonly person?: string | undefined;
+  /** The person's name from single sign-on. */
+  readonly personName?: string | undefined;
   readonly sessionContext?: SessionContext | undefined;
   /** Of a `WebIdentityUser`: the token's subject, and its provider's ARN. */
   readonly userName?: string | undefined;
@@ -64,6 +68,8 @@ export interface SessionContext {
   };
   readonly attributes: { readonly creationDate: string; readonly mfaAuthenticated: "false" };
   readonly sourceIdentity?: string | undefined;
+  /** The principals through which the session was started, the nearest first. */
+  readonly startedBy?: readonly string[] | undefined;
   /** The token that started the session, or the first of its chain. */
   readonly webIdFederationData?:
     | { readonly federatedProvider: string; readonly attributes: AuditFields }

@@ -7,6 +7,7 @@ import type { Command, CommandOutcome, Reply, ReplyTo } from "../machine/command
 import type { QueryView } from "../machine/state-view.ts";
 import type { RaftState } from "../raft/state.ts";
 import type { Space } from "../storage/disk-space.ts";
+import type { Principal } from "../access/principal.ts";
 
 export interface RaftGroup {
   /** The replicated state as this node has applied it. Read it only behind `readBarrier`. */
@@ -62,7 +63,7 @@ export interface ProposalOptions extends WaitOptions {
   /** Refused as `no_leader` if this node has lost the lead since, though it may have it again. */
   readonly inTerm?: Term | undefined;
   /** Who asked for the command, for the history of the secrets that it changes. */
-  readonly principal?: { readonly arn: string } | undefined;
+  readonly principal?: Principal | undefined;
 }
 
 export interface BarrierOptions extends WaitOptions {

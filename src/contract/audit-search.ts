@@ -10,6 +10,9 @@ export interface SearchedEvent {
     readonly type: string;
     readonly arn?: string | undefined;
     readonly accessKeyId?: string | undefined;
+    readonly person?: string | undefined;
+    readonly personName?: string | undefined;
+    readonly sessionContext?: { readonly startedBy?: readonly string[] | undefined } | undefined;
   };
   readonly requestParameters: Readonly<Record<string, unknown>> | null;
   readonly additionalEventData?: Readonly<Record<string, unknown>> | undefined;
@@ -36,13 +39,31 @@ export function auditMatcher(filter: AuditFilter): (event: SearchedEvent) => boo
   const conditions: readonly ((event: SearchedEvent) => boolean)[] = [
     ({ eventTime }) => eventTime >= since && eventTime < until,
     ({ eventName }) => action === undefined || eventName.toLowerCase() === plainAction(action),
-    ({ userIdentity: { arn = "", accessKeyId = "" } }) =>
-      arn.includes(principal) || accessKeyId.includes(principal),
+    ({ userIdentity }) =>
+      principal === "" || namesOf(userIdentity).some((name) => name?.includes(principal)),
     (event) => outcome === undefined || outcomeOf(event) === outcome,
     (event) => secret === undefined || secretsOf(event).some((id) => id.includes(secret)),
     (event) => secretName === undefined || secretsOf(event).map(secretNameIn).includes(secretName),
   ];
   return (event) => conditions.every((holds) => holds(event));
+}
+
+/** The caller, its credential, and everyone in its chain of sessions, also by ARN. */
+function namesOf(identity: SearchedEvent["userIdentity"]): readonly (string | undefined)[] {
+  const { arn, accessKeyId, person, personName, sessionContext } = identity;
+  const prefix = `arn:aws:iam::${arn?.split(":")[4] ?? ""}:`;
+  const starters = sessionContext?.startedBy?.map((id) => prefix + id) ?? [];
+  return [arn, accessKeyId, person, personName, ...starters];
+}
+
+/** Nothing if the caller's ARN names the person already. */
+function otherPersonOf({
+  arn,
+  person,
+  personName,
+}: SearchedEvent["userIdentity"]): string | undefined {
+  const isCaller = arn?.startsWith("arn:aws:iam:") === true && person?.includes("#") === false;
+  return isCaller ? undefined : (personName ?? person);
 }
 
 /** Policies write an action with its service, and in any letter case. */
@@ -77,6 +98,7 @@ function outcomeOf({ errorCode, additionalEventData }: SearchedEvent): AuditOutc
 export interface EventSummary {
   readonly eventName: string;
   readonly principal: string;
+  readonly person: string | undefined;
   readonly secret: string | undefined;
   readonly sourceAddress: string;
   readonly outcome: AuditOutcome;
@@ -90,6 +112,7 @@ export function summarizeEvent(event: SearchedEvent): EventSummary {
   return {
     eventName,
     principal: userIdentity.arn ?? userIdentity.type,
+    person: otherPersonOf(userIdentity),
     secret: secretsOf(event)[0],
     sourceAddress: sourceIPAddress,
     outcome: outcomeOf(event),
@@ -102,7 +125,8 @@ export function summarizeEvent(event: SearchedEvent): EventSummary {
 export function eventLine(event: SearchedEvent): string {
   const summary = summarizeEvent(event);
   const { eventName, principal, secret = "-", errorCode = "", decisionId = "" } = summary;
-  const why = `${errorCode} ${decisionId}`.trimEnd();
+  const by = summary.person === undefined ? "" : `by ${summary.person}`;
+  const why = [errorCode, decisionId, by].filter((text) => text !== "").join(" ");
   return [event.eventTime, eventName, principal, secret, summary.sourceAddress, why]
     .map((text) => text.replace(/[^\x20-\x7e]/g, "?"))
     .join("  ")

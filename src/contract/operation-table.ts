@@ -46,10 +46,11 @@ export interface Row<Input extends string = string, Output extends string = stri
    */
   readonly nearOnly?: true;
   /**
-   * The operation, or these request fields, need feature level 13. The node that receives the
-   * request checks, because a 0.1.0 leader would ignore a field that it does not know.
+   * The operation, or only its `newFields`, need this feature level. The node that receives the
+   * request checks, because an older leader would ignore a field that it does not know.
    */
-  readonly sinceLevel13?: true | readonly Input[];
+  readonly since?: number;
+  readonly newFields?: readonly Input[];
 }
 
 /** One action covers every write to a managed policy, so that a Deny of it cannot be avoided. */
@@ -57,7 +58,7 @@ const policyChange = {
   kind: "write",
   on: "arn",
   action: "holdfast:PutPolicy",
-  sinceLevel13: true,
+  since: 13,
 } as const;
 
 /** The defaults of each gRPC service's rows. */
@@ -434,7 +435,8 @@ export const publicRows: {
     kind: "write",
     on: "arn",
     audit: ["principal", "permissionsBoundary", "tags", "path", "maxSessionSeconds"],
-    sinceLevel13: ["path", "description", "maxSessionSeconds"],
+    since: 13,
+    newFields: ["path", "description", "maxSessionSeconds"],
   },
   DescribePrincipal: { kind: "read", on: "arn", audit: ["principal"] },
   ListPrincipals: { kind: "read", on: "*", audit: ["maxResults", "kind", "pathPrefix"] },
@@ -449,15 +451,23 @@ export const publicRows: {
       "removeTags",
       "maxSessionSeconds",
     ],
-    sinceLevel13: ["description", "maxSessionSeconds"],
+    since: 13,
+    newFields: ["description", "maxSessionSeconds"],
   },
   DeletePrincipal: {
     kind: "write",
     on: "arn",
     audit: ["principal"],
-    sinceLevel13: ["onlyIfEmpty"],
+    since: 13,
+    newFields: ["onlyIfEmpty"],
   },
-  CreateGroup: { kind: "write", on: "arn", audit: ["group", "path"], sinceLevel13: ["path"] },
+  CreateGroup: {
+    kind: "write",
+    on: "arn",
+    audit: ["group", "path"],
+    since: 13,
+    newFields: ["path"],
+  },
   DescribeGroup: { kind: "read", on: "arn", audit: ["group"] },
   ListGroups: {
     kind: "read",
@@ -465,7 +475,13 @@ export const publicRows: {
     audit: ["maxResults", "pathPrefix", "member"],
     also: { "holdfast:DescribePrincipal": "sometimes" },
   },
-  DeleteGroup: { kind: "write", on: "arn", audit: ["group"], sinceLevel13: ["onlyIfEmpty"] },
+  DeleteGroup: {
+    kind: "write",
+    on: "arn",
+    audit: ["group"],
+    since: 13,
+    newFields: ["onlyIfEmpty"],
+  },
   AddToGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
   RemoveFromGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
   PutPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
@@ -517,7 +533,13 @@ export const publicRows: {
     action: "sts:AssumeRoleWithWebIdentity",
     also: { "sts:TagSession": "sometimes", "sts:SetSourceIdentity": "sometimes" },
   },
-  EndSessions: { kind: "write", on: "arn", audit: ["principal"] },
+  EndSessions: {
+    kind: "write",
+    on: "arn",
+    audit: ["principal", "subject"],
+    since: 14,
+    newFields: ["subject"],
+  },
   CreateConsoleLink: { kind: "read", on: "anyone", audit: [] },
   RedeemConsoleLink: { kind: "write", on: "anyone", audit: [] },
   EndConsoleSession: { kind: "write", on: "anyone", audit: [] },
@@ -525,14 +547,15 @@ export const publicRows: {
     kind: "write",
     on: "arn",
     audit: ["provider", "issuer", "audience", "audiences", "keysUrl", "thumbprints", "tags"],
-    sinceLevel13: ["audiences", "thumbprints", "tags"],
+    since: 13,
+    newFields: ["audiences", "thumbprints", "tags"],
   },
   DescribeIdentityProvider: { kind: "read", on: "arn", audit: ["provider"] },
   UpdateIdentityProvider: {
     kind: "write",
     on: "arn",
     audit: ["provider", "addAudiences", "removeAudiences", "thumbprints", "tags", "removeTags"],
-    sinceLevel13: true,
+    since: 13,
   },
   ListIdentityProviders: { kind: "read", on: "*", audit: ["maxResults"] },
   DeleteIdentityProvider: { kind: "write", on: "arn", audit: ["provider"] },
@@ -542,16 +565,16 @@ export const publicRows: {
     kind: "write",
     on: "*",
     audit: ["name", "principal", "rotationFunction"],
-    sinceLevel13: true,
+    since: 13,
   },
   ListManagingServices: { kind: "read", on: "*", audit: ["maxResults"] },
-  DeregisterManagingService: { kind: "write", on: "*", audit: ["name"], sinceLevel13: true },
+  DeregisterManagingService: { kind: "write", on: "*", audit: ["name"], since: 13 },
   ReleaseSecret: {
     kind: "write",
     on: "secret",
     audit: ["secretId"],
     also: { "secretsmanager:UntagResource": "sometimes" },
-    sinceLevel13: true,
+    since: 13,
   },
   ExplainDecision: { kind: "local", on: "*", audit: ["decisionId"] },
   CheckPermissions: { kind: "read", on: "anyone", audit: [] },

@@ -11,17 +11,22 @@ import { isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import { addedVersions } from "../secrets/versions.ts";
 import type { Command } from "./command.ts";
-import { batchFeatureLevel, dataFeatureLevel } from "./feature-level.ts";
+import {
+  batchFeatureLevel,
+  dataFeatureLevel,
+  accountabilityFeatureLevel,
+} from "./feature-level.ts";
 import { enqueue, journalRow, type QueuedRecord } from "./journal.ts";
 import type { FoundRecord, RecordPlace } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
+import { personOf, type Principal } from "../access/principal.ts";
 
 /** The empty string stands for no version. */
 type LabelChange = readonly [label: string, from: string, to: string];
 
 export interface HistoryEntry {
   readonly at: number;
-  /** A principal's ARN; empty if unknown. */
+  /** As `authorOf` writes it; empty if unknown. */
   readonly by: string;
   /** The words that changes.proto lists for `HistoryEntry.changes`. */
   readonly changes: readonly string[];
@@ -69,11 +74,23 @@ const onManySecrets: ReadonlySet<Command["kind"]> = new Set([
 export function authorOf(
   view: Pick<StateView, "configuration" | "member">,
   command: Command,
-  principal: { readonly arn: string } | undefined,
+  principal: Principal | undefined,
 ): string | undefined {
   const changesSecrets = "arn" in command || onManySecrets.has(command.kind);
   if (!changesSecrets || dataFeatureLevel(view) < batchFeatureLevel) return undefined;
-  return principal?.arn ?? "";
+  if (principal === undefined) return "";
+  const isDirect = (principal.session ?? principal.person) === undefined;
+  if (isDirect || dataFeatureLevel(view) < accountabilityFeatureLevel) return principal.arn;
+  return `${principal.arn} ${personOf(principal)}`;
+}
+
+/** An author is an ARN, which has no space, and then the person if that is not the caller itself. */
+export function parseAuthor(
+  by: string,
+): Readonly<Record<"principal" | "person", string | undefined>> {
+  const space = by.indexOf(" ");
+  if (space === -1) return { principal: by === "" ? undefined : by, person: undefined };
+  return { principal: by.slice(0, space), person: by.slice(space + 1) };
 }
 
 /** The rows that record `changes`, which are not in `view` yet. */
@@ -171,7 +188,7 @@ export function creatorIn({ id, content }: FoundRecord): [name: string, by: stri
   const lines = id.includes(" ") ? content : decodeHead(content).lines;
   const [first] = parseLines(lines) as HistoryEntry[];
   if (first?.changes[0] !== "created" || first.by === "") return undefined;
-  return [id.replace(/ \d+$/, ""), first.by];
+  return [id.replace(/ \d+$/, ""), parseAuthor(first.by).principal ?? ""];
 }
 
 interface Transition {

@@ -30,8 +30,12 @@ export function decodePrincipal(bytes: Uint8Array): Principal {
 export function principalIn(bytes: Uint8Array): Principal | undefined {
   const principal = parsed(bytes);
   if (!isPrincipal(principal)) return undefined;
-  const { arn, account, kind, userId, credential, session, signedFor, console } = principal;
-  const optional = { ...(signedFor && { signedFor }), ...(console && { console }) };
+  const { arn, account, kind, userId, credential, session, signedFor, console, person } = principal;
+  const optional = {
+    ...(signedFor && { signedFor }),
+    ...(console && { console }),
+    ...(person && { person }),
+  };
   return { arn, account, kind, userId, credential, session, ...optional };
 }
 

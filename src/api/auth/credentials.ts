@@ -9,8 +9,8 @@ import {
   oneTimeCredential,
   endOf,
   isSpent,
-  type KnownPrincipals,
-} from "../../services/authorization/known-principals.ts";
+} from "../../services/authorization/effective-policies.ts";
+import type { KnownPrincipals } from "../../services/authorization/known-principals.ts";
 import { scopeText, signingKey, UsedSignatures, type Scope } from "./signature.ts";
 import type { Clock } from "../../base/clock.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";

@@ -16,6 +16,7 @@ import {
   bestBindings,
   principalFor,
   type OutsideIdentity,
+  federatedPerson,
 } from "../../services/authorization/outside-identity.ts";
 import type { FunctionRules } from "../../services/function-address.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
@@ -146,14 +147,16 @@ export class SingleSignOn {
     if (second !== undefined) throw ssoFailure("ambiguous", [...candidates.keys()].join(" "));
     const [id, principal] = first;
     const record = access.known.principal(id)?.record;
-    if (record === undefined || !id.startsWith("role/")) return principal;
-    const { uniqueId, sessionsEnded = 0 } = record;
     const name = sessionName(claims, client.nameClaim);
+    const person = principal.person && federatedPerson(access.known, { ...principal.person, name });
+    if (record === undefined || !id.startsWith("role/")) return { ...principal, person };
+    const { uniqueId, sessionsEnded = 0 } = record;
     const session = {
       name,
       role: { id, uniqueId, sessionsEnded },
       issuedAt: clock.now(),
       expiresAt,
+      person,
     };
     return sessionPrincipal(account, session, principal.credential ?? "");
   }

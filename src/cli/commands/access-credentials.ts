@@ -234,6 +234,20 @@ export const credentialCommands = [
     }),
 
   command(
+    "access provider end-sessions",
+    "revoke the sessions that one person began, in every role",
+    "corp dana@example.com",
+  )
+    .argument(...providerArgument)
+    .argument("<subject>", 'the subject or single sign-on name, as "audit search" shows it')
+    .call(async (client, name: string, subject: string) => {
+      const principal = idOf("provider", name);
+      const message = await client.endSessions({ principal, subject });
+      const text = `Revoked any sessions that ${principal} started for exactly this subject or name. New ones may start.`;
+      return reply("EndSessionsResponse", message, text);
+    }),
+
+  command(
     "access provider bind",
     "authenticate callers that have all these claims as a principal",
     "github role/deployer --claim repository=acme/shop --claim ref=refs/heads/main",

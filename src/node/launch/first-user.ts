@@ -7,7 +7,7 @@ import { writeDurableFile } from "../../base/whole-file.ts";
 import type { LaunchOrder } from "../../contract/local/launch-order.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
 import { takeUp } from "../../services/access/first-start.ts";
-import { neverImplied } from "../../services/authorization/known-principals.ts";
+import { neverImplied } from "../../services/authorization/effective-policies.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { connectionVariables, credentialVariables, trustVariables } from "../config/admin-env.ts";
 import type { Configuration } from "../config/config.ts";

@@ -13,7 +13,7 @@ import {
   isRevoked,
   sessionsEndedOf,
   effectivePolicies,
-} from "../authorization/known-principals.ts";
+} from "../authorization/effective-policies.ts";
 import { changeRecords } from "../change-records.ts";
 import type { Handlers, OperationCall } from "../operation-call.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";

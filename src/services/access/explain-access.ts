@@ -14,7 +14,7 @@ import { WorkSlices } from "../search/work-slices.ts";
 import { requireAccess } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { evaluationOf } from "../authorization/evaluation.ts";
-import { effectivePolicies } from "../authorization/known-principals.ts";
+import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { memberIds, queryMember } from "../reports/member-queries.ts";
 import { supposedQuestions, type SupposedQuestion } from "./supposed-request.ts";
 

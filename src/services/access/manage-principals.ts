@@ -19,11 +19,12 @@ import {
   withBoundary,
   withTrust,
 } from "./plan-entities.ts";
+import { personOf } from "../../access/principal.ts";
 
 /** Whoever is taken for somebody may know for whom. */
 export const whoAmI: Handler<"WhoAmI"> = async ({ caller }) => {
   const { arn, account, userId, credential } = caller.principal;
-  return { arn, account, userId, credential };
+  return { arn, account, userId, credential, person: personOf(caller.principal) };
 };
 
 export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request) => {

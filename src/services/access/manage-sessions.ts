@@ -8,6 +8,8 @@ import {
   type SessionRole,
   shareOf,
   type SignIn,
+  federatedPersonOf,
+  personId,
 } from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -30,7 +32,8 @@ import { entityArn, entityId, entityNamed, parseEntity, type EntityName } from "
 import { needPrincipal } from "./plan-entities.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
-import { bindingIn } from "../authorization/outside-identity.ts";
+import { bindingIn, federatedPerson, issuerOf } from "../authorization/outside-identity.ts";
+import { endPersonSessions } from "./revocations.ts";
 
 const usualSeconds = 3_600;
 /** Of a session that was begun in another one (AWS: role chaining). */
@@ -107,6 +110,10 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
     sourceIdentity,
     webIdentity: principal.token?.identity ?? principal.session?.webIdentity,
     signIn: signInOf(principal),
+    person:
+      principal.token === undefined
+        ? federatedPersonOf(principal)
+        : federatedPerson(call.deps.access.known, principal.token.identity),
   };
 }
 
@@ -200,11 +207,18 @@ function usableRole(known: KnownPrincipals, target: EntityName): PrincipalRecord
   return record?.disabled === false ? record : undefined;
 }
 
-/** Of a role, all sessions; of a user, those that it has begun. */
-export const endSessions: Handler<"EndSessions"> = async (call, request) => {
-  const target = parseEntity(call.deps.identity.account, "principal", request.principal);
+/** Of a role, all sessions; of a user, or of a provider's subject, those that it has begun. */
+export const endSessions: Handler<"EndSessions"> = async (call, { principal, subject }) => {
+  const member = subject === undefined ? "principal" : "provider";
+  const target = parseEntity(call.deps.identity.account, member, principal);
   const change = { action: "EndSessions", target, effect: "takes" } as const;
-  await changeAccess(call, change, (records) => {
+  await changeAccess(call, change, (records, { now }) => {
+    if (subject !== undefined) {
+      const provider = records.get(recordTables.identityProvider, target.name);
+      if (provider === undefined) throw refuseCall("entity_not_found", target);
+      endPersonSessions(records, personId({ issuer: issuerOf(provider), subject }), now);
+      return;
+    }
     const record = needPrincipal(records, entityId(target));
     const sessionsEnded = (record.sessionsEnded ?? 0) + 1;
     records.put(recordTables.principal, entityId(target), { ...record, sessionsEnded });

@@ -8,6 +8,7 @@ import { recordTables, type RecordTable, readRecord } from "../../storage/codecs
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../identity-home.ts";
 import { removeCredential, removePrincipal } from "./plan-entities.ts";
+import { personRevocation } from "../authorization/known-principals.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
 const { revocation: table } = recordTables;
@@ -71,6 +72,16 @@ export function recordRevocations(
   }
   // The fence: a transfer that was prepared without these revocations is rejected.
   if (changes.length > 0) records.put(identityHome, identityHomeId, home);
+}
+
+/** Recorded in every region: a person has no other record that could hold the count. */
+export function endPersonSessions(records: PlannedRecords, person: string, at: EpochMs): void {
+  const { id, kind, subject } = personRevocation(person);
+  const count = (records.get(table, id)?.count ?? 0) + 1;
+  records.put(table, id, { kind, subject, holder: "", count, at });
+  // The same fence as in `recordRevocations`.
+  const home = records.get(identityHome, identityHomeId);
+  if (home !== undefined) records.put(identityHome, identityHomeId, home);
 }
 
 /** Applies what another region has recorded, unless it is known here. */

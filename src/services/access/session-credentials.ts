@@ -29,6 +29,8 @@ interface TokenContent {
 
 /** It travels in a header of each request, beside what SDKs and proxies put there. */
 const contentBytes = 3_500;
+/** The caller does not choose who began the session, so that has an allowance of its own. */
+const maxOriginBytes = 500;
 
 /**
  * Makes credentials that prove the session for as long as it lasts. Whether somebody may have them
@@ -45,7 +47,9 @@ export function sessionCredentials(
   const { secretAccessKey } = minted;
   const content: TokenContent = { secretAccessKey, session };
   using bytes = Plaintext.take(utf8(JSON.stringify(content)));
-  if (bytes.reveal().length > contentBytes) {
+  const { signIn, person } = session;
+  const originBytes = Buffer.byteLength(JSON.stringify({ signIn, person }));
+  if (bytes.reveal().length > contentBytes + Math.min(originBytes, maxOriginBytes)) {
     throw refuseCall("access_limit", { what: "session_bytes", limit: contentBytes });
   }
   const sessionToken = keyring.sealSession(minted.accessKeyId, bytes);

@@ -10,7 +10,8 @@ import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { CredentialUses } from "./credential-uses.ts";
 import { Decisions, whyRefused } from "./decisions.ts";
-import { KnownPrincipals, effectivePolicies } from "./known-principals.ts";
+import { effectivePolicies } from "./effective-policies.ts";
+import { KnownPrincipals } from "./known-principals.ts";
 import { evaluationOf, type PermissionRequest, type Evaluation } from "./evaluation.ts";
 import type { Caller } from "./caller.ts";
 

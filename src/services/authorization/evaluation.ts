@@ -23,7 +23,8 @@ import {
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Requester, Resource } from "./authorization.ts";
-import type { KnownPrincipals, EffectivePolicies } from "./known-principals.ts";
+import type { EffectivePolicies } from "./effective-policies.ts";
+import type { KnownPrincipals } from "./known-principals.ts";
 
 export interface PermissionRequest {
   readonly requester: Requester;

@@ -2,7 +2,7 @@
 // certificate. An identity provider proves who it is, and the region's records say who that is
 // here.
 import { createHash } from "node:crypto";
-import type { Principal, SignIn } from "../../access/principal.ts";
+import type { Principal, SignIn, FederatedPerson } from "../../access/principal.ts";
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
@@ -40,7 +40,23 @@ export function principalFor(
   const record = known.principal(best.principal)?.record;
   if (record?.uniqueId !== best.uniqueId || record.disabled) return undefined;
   const credential = credentialOf({ provider, identity: best.id, expiresAt });
-  return { arn: record.arn, kind: "user", userId: record.uniqueId, account, credential };
+  // A certificate has no subject claim: it is known by the one name that its binding requires.
+  const subject = identity.claims.get("sub")?.[0] ?? best.claims[0]?.value ?? "";
+  const person = federatedPerson(known, { issuer: issuerOf(provider), subject });
+  return { arn: record.arn, kind: "user", userId: record.uniqueId, account, credential, person };
+}
+
+/** As a person's ID has it. A CA's name has a line for each attribute. */
+export function issuerOf({ issuer }: IdentityProvider): string {
+  return withoutScheme(issuer).replaceAll("\n", ",");
+}
+
+export function federatedPerson(
+  known: KnownPrincipals,
+  { issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">,
+): FederatedPerson {
+  const sessionsEnded = known.sessionsEndedOfPerson({ issuer, subject, name });
+  return { issuer, subject, ...(name !== undefined && { name }), sessionsEnded };
 }
 
 export function audiencesOf({ audience, moreAudiences }: IdentityProvider): string[] {

@@ -202,9 +202,9 @@ class CallInHand implements OperationCall {
 
 /** Throws `upgrade_under_way`. */
 function requireFeatureLevel({ view }: RaftGroup, operation: OperationName, draft: object): void {
-  const { sinceLevel13: fields } = operations[operation];
-  if (fields === undefined || featureLevel(view) >= 13) return;
-  const isNew = fields === true || fields.some((field) => Reflect.get(draft, field) !== undefined);
+  const { since, newFields } = operations[operation];
+  if (since === undefined || featureLevel(view) >= since) return;
+  const isNew = newFields?.some((field) => Reflect.get(draft, field) !== undefined) ?? true;
   if (isNew) throw refuseCall("upgrade_under_way", {});
 }
 

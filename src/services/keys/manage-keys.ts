@@ -12,7 +12,7 @@ import { keyArn } from "../../keys/key-name.ts";
 import { nextRotationAt } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { mergeTags } from "../../secrets/tags.ts";
-import { effectivePolicies } from "../authorization/known-principals.ts";
+import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { evaluationOf } from "../authorization/evaluation.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import {

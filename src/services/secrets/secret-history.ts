@@ -8,6 +8,7 @@ import {
   purgedTable,
   type HistoryEntry,
   type PurgedSecret,
+  parseAuthor,
 } from "../../machine/history.ts";
 import { currentLabel, pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
 import { requireAllowedNow, type Handler } from "../operation-call.ts";
@@ -47,7 +48,7 @@ function shown(entry: HistoryEntry): NonNullable<Response["entries"]>[number] {
   const present = (text: string): string | undefined => (text === "" ? undefined : text);
   return {
     date: epochMs(entry.at),
-    principal: present(entry.by),
+    ...parseAuthor(entry.by),
     changes: entry.changes,
     versionIds: entry.versions,
     labels: entry.labels?.map(([label, from, to]) => ({
@@ -126,7 +127,7 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
       const { name, arn, createdAt, deletedAt, by } = JSON.parse(
         textOf(content) ?? "",
       ) as PurgedSecret;
-      const principal = by === "" ? undefined : by;
+      const { principal } = parseAuthor(by);
       return {
         name,
         arn,

@@ -212,7 +212,7 @@ describe("the console's credentials", () => {
   it("store a bounded number of revocations, and forget none that matters", async () => {
     const oldest = issue("session");
     await call("EndConsoleSession", oldest.principal);
-    const stored = () => node.parts.access.known.consoleRevocations(alice)?.revoked.length;
+    const stored = () => node.parts.access.known.consoleRevocations(alice.arn)?.revoked.length;
     await changeRecords(callOn(node), (records) => {
       const table = recordTables.consoleRevocations;
       const { revoked = [] } = records.get(table, alice.arn) ?? {};

@@ -1,0 +1,260 @@
+// The policies that apply to a principal now, or why its credential is no longer valid.
+import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
+import type { AttachedPolicy } from "../../access/decide.ts";
+import { assert } from "../../base/assert.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import type { ConsoleRevocations, AccessTag } from "../../generated/record-types.ts";
+import type { FactTag } from "../../access/access-facts.ts";
+import {
+  shareOf,
+  type ConsoleGrant,
+  type Principal,
+  type Session,
+  type SessionPolicy,
+  type SessionRole,
+  type SignIn,
+  personOfSession,
+  recordIdOf,
+  type FederatedPerson,
+} from "../../access/principal.ts";
+import type { WebIdentity } from "../../access/web-identity.ts";
+import type { KnownPrincipal, KnownPrincipals } from "./known-principals.ts";
+
+export interface EffectivePolicies {
+  readonly identity: readonly AttachedPolicy[];
+  readonly boundary: AttachedPolicy | undefined;
+  readonly tags: readonly FactTag[];
+  /** What a session was limited to when it was begun. */
+  readonly session?: readonly AttachedPolicy[] | undefined;
+  /** Of a session, its role's. */
+  readonly roleArn?: string | undefined;
+}
+
+/**
+ * `revoked`: it lost what it signed in with. `expired`: that was good for a while only. `unknown`:
+ * of a kind that only a newer release has.
+ */
+type InvalidPrincipal = "expired" | "revoked" | "unknown";
+
+/** By which a value would leave the region, or somebody would be somebody else. */
+export const neverImplied = [
+  "secretsmanager:GetSecretValue",
+  "secretsmanager:BatchGetSecretValue",
+  "holdfast:GetOrphan",
+  "sts:AssumeRole",
+];
+
+/**
+ * The administrator of the configuration file has one policy, which allows everything but to read
+ * values. As with anybody else, a policy of a secret may still deny.
+ */
+const administrator = { name: "Administrator", policy: allowingAllBut(neverImplied) };
+
+export function effectivePolicies(
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): EffectivePolicies | InvalidPrincipal {
+  const end = principal.console && endOfGrant(principal.console, principal, known, now);
+  return end ?? policiesByKind(principal, known, now);
+}
+
+function policiesByKind(
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): EffectivePolicies | InvalidPrincipal {
+  switch (principal.kind) {
+    case "administrator":
+      return isSpent(principal, known, now) ? "revoked" : asAdministrator(principal, known);
+    case "session":
+      return inSession(principal, known, now);
+    case "user":
+      return asUser(principal, known, now);
+    case "web_identity":
+      return principal.token && isTrusted(principal.token.identity, known) ? noPolicies : "revoked";
+    // What a node may is asked before, and a newer release has kinds that are not known here.
+    case "node":
+    default:
+      return "unknown";
+  }
+}
+
+const noPolicies: EffectivePolicies = { identity: [], boundary: undefined, tags: [] };
+
+function isTrusted({ provider, providerCreatedAt }: WebIdentity, known: KnownPrincipals): boolean {
+  return known.identityProvider(provider)?.createdAt === providerCreatedAt;
+}
+
+function endOfGrant(
+  grant: ConsoleGrant,
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): "expired" | "revoked" | undefined {
+  if (grant.expiresAt <= now) return "expired";
+  if (isRevoked(grant, known.consoleRevocations(shareOf(principal)))) return "revoked";
+  if (grant.sessionsEnded !== sessionsEndedOf(principal, known)) return "revoked";
+  if (isPersonRevoked(principal.person, known)) return "revoked";
+  // A role session from single sign-on ends with its binding.
+  const { credential = "" } = principal;
+  const isIdentity = credential.startsWith("identity:");
+  if (isIdentity && known.holderOf(credential, now) === undefined) return "revoked";
+  return grant.parent && endOfGrant(grant.parent, principal, known, now);
+}
+
+export function isRevoked(
+  grant: Pick<ConsoleGrant, "id" | "issuedAt">,
+  revocations: ConsoleRevocations | undefined,
+): boolean {
+  if (revocations === undefined) return false;
+  const { revoked, issuedThrough } = revocations;
+  return grant.issuedAt <= issuedThrough || revoked.some(({ id }) => id === grant.id);
+}
+
+/**
+ * A count that rises whenever the principal's console credentials end: with its sessions, or with a
+ * deactivation of the token that signed in. Zero for a role session, which carries its own count.
+ */
+export function sessionsEndedOf({ arn, credential }: Principal, known: KnownPrincipals): number {
+  const token = credential === undefined ? undefined : known.accessToken(credential);
+  return (
+    (known.principal(recordIdOf(arn))?.record.sessionsEnded ?? 0) + (token?.deactivations ?? 0)
+  );
+}
+
+function asUser(
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): EffectivePolicies | InvalidPrincipal {
+  const { credential, userId } = principal;
+  const id = credential === undefined ? recordIdOf(principal.arn) : known.holderOf(credential, now);
+  const found = id === undefined ? undefined : known.principal(id);
+  if (found === undefined || found.record.uniqueId !== userId) return "revoked";
+  if (found.record.disabled) return "revoked";
+  const { identity, boundary, record } = found;
+  return { identity, boundary, tags: record.tags };
+}
+
+/**
+ * Whoever shall read values with these credentials is granted it as a user of the same name: the
+ * policies of that user count too. One under a permissions boundary grants nothing.
+ */
+function asAdministrator(principal: Principal, known: KnownPrincipals): EffectivePolicies {
+  const granted = known.principal(recordIdOf(principal.arn));
+  const isNamesake = granted?.record.arn === principal.arn;
+  const counts = isNamesake && !granted.record.disabled && granted.boundary === undefined;
+  const identity = [administrator, ...(counts ? granted.identity : [])];
+  return { identity, boundary: undefined, tags: [] };
+}
+
+/**
+ * Of a session, what its role is now. What a record names for later outlives the session, as long
+ * as there is the role: it may still no more than the session did.
+ */
+function inSession(
+  { credential, session }: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): EffectivePolicies | InvalidPrincipal {
+  const role = session && stillThere(session.role, known);
+  if (session === undefined || role === undefined) return "revoked";
+  const end = credential === undefined ? undefined : endOf(session, known, now);
+  if (end !== undefined) return end;
+  const { tags = [] } = session;
+  return {
+    identity: role.identity,
+    boundary: role.boundary,
+    tags: mergedTags(role.record.tags, tags),
+    session: sessionPolicies(session, known),
+    roleArn: role.record.arn,
+  };
+}
+
+/** A managed policy that has been deleted denies everything: it may have had a Deny. */
+function sessionPolicies(
+  { policy, managedPolicies = [] }: Session,
+  known: KnownPrincipals,
+): readonly AttachedPolicy[] {
+  const managed = managedPolicies.map(({ name, createdAt }: SessionPolicy) => {
+    const found = known.managedPolicy(name);
+    return known.compiled(name, found?.createdAt === createdAt ? found.document : "", "identity");
+  });
+  if (policy === undefined) return managed;
+  return [known.compiled("session policy", policy, "session"), ...managed];
+}
+
+/** Those of the session take the place of those of the role with the same key. */
+function mergedTags(ofRole: readonly AccessTag[], given: readonly FactTag[]): readonly FactTag[] {
+  const replaced = new Set(given.map(({ key }) => key?.toLowerCase()));
+  return [...ofRole.filter(({ key }) => !replaced.has(key.toLowerCase())), ...given];
+}
+
+export function endOf(
+  session: Session,
+  known: KnownPrincipals,
+  now: EpochMs,
+): "expired" | "revoked" | undefined {
+  if (session.expiresAt <= now) return "expired";
+  return isSessionRevoked(session, known) ? "revoked" : undefined;
+}
+
+/** Whether the session was ended early: with its role, or with anything that started it. */
+export function isSessionRevoked(session: Session, known: KnownPrincipals): boolean {
+  const { role, begunBy = [], webIdentity, signIn } = session;
+  const isUnchanged = (then: SessionRole): boolean => {
+    const found = stillThere(then, known);
+    return found !== undefined && (found.record.sessionsEnded ?? 0) === then.sessionsEnded;
+  };
+  if (webIdentity !== undefined && !isTrusted(webIdentity, known)) return true;
+  if (signIn !== undefined && isSignInRevoked(signIn, known)) return true;
+  if (isPersonRevoked(personOfSession(session), known)) return true;
+  return !isUnchanged(role) || !begunBy.every(isUnchanged);
+}
+
+export function isPersonRevoked(
+  person: FederatedPerson | undefined,
+  known: KnownPrincipals,
+): boolean {
+  return person !== undefined && known.sessionsEndedOfPerson(person) > person.sessionsEnded;
+}
+
+function isSignInRevoked({ binding, console }: SignIn, known: KnownPrincipals): boolean {
+  const bindings = binding && known.identityProvider(binding.provider)?.identities;
+  if (binding !== undefined && bindings?.some(({ id }) => id === binding.id) !== true) return true;
+  const revocations = console && known.consoleRevocations(console.share);
+  return console?.grants.some((grant) => isRevoked(grant, revocations)) === true;
+}
+
+function stillThere(
+  { id, uniqueId }: Pick<SessionRole, "id" | "uniqueId">,
+  known: KnownPrincipals,
+): KnownPrincipal | undefined {
+  const found = known.principal(id);
+  const isSame = found?.record.uniqueId === uniqueId && !found.record.disabled;
+  return isSame ? found : undefined;
+}
+
+/**
+ * What the administrator of the configuration file signs in with, if only for the start: until
+ * somebody else has taken over, or the time that is said in ISO 8601.
+ */
+export function oneTimeCredential(until: string | undefined): string {
+  return until === undefined ? "one-time" : `one-time until ${until}`;
+}
+
+/** Whether it was for the start only, and that is over. */
+export function isSpent({ credential }: Principal, known: KnownPrincipals, now: EpochMs): boolean {
+  if (credential === undefined) return false;
+  const [isOneTime, until] = /^one-time(?: until (.+))?$/.exec(credential) ?? [];
+  if (isOneTime === undefined) return false;
+  return known.isAdministratorReplaced() || (until !== undefined && Date.parse(until) <= now);
+}
+
+function allowingAllBut(actions: readonly string[]): CompiledPolicy {
+  const statement = { Effect: "Allow", NotAction: actions, Resource: "*" };
+  const compilation = compilePolicy(JSON.stringify({ Statement: statement }), "identity");
+  assert(compilation.ok, "the administrator's policy is one");
+  return compilation.policy;
+}
