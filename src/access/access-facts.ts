@@ -77,6 +77,14 @@ export interface RequestFacts {
   readonly externalId?: string | undefined;
   /** Only where a KMS key is used for a secret: the caller did not ask for it in these words. */
   readonly keyUse?: KeyUseFacts | undefined;
+  /** Of a call on a KMS key. */
+  readonly keyId?: string | undefined;
+  readonly pendingWindowInDays?: number | undefined;
+  readonly rotationPeriodInDays?: number | undefined;
+  /** The managed policy to attach or detach. */
+  readonly policyArn?: string | undefined;
+  /** The permissions boundary that the request sets, or else the one that its target has. */
+  readonly boundaryArn?: string | undefined;
   readonly [member: string]: unknown;
 }
 

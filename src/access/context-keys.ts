@@ -13,6 +13,7 @@ import {
   type KeyReader,
   type KeyValue,
   type TagReader,
+  iamReaders,
 } from "./secret-actions.ts";
 import { claimValues, isClaimKey, oidcProviderArn } from "./web-identity.ts";
 
@@ -99,8 +100,8 @@ interface ActionKeys {
 const keysOfAnyAction = keysOf([]);
 const tagKeys = ["aws:RequestTag", "aws:ResourceTag", "aws:TagKeys"];
 const keysOfKms = keysOf(tagKeys, kmsReaders);
-const keysOfSts = keysOf(tagKeys, roleKeyReaders);
-const keysOfOurs = keysOf([...keysOfSecret, ...tagKeys]);
+const keysOfSts = keysOf([...tagKeys, "iam:ResourceTag"], roleKeyReaders);
+const keysOfOurs = keysOf([...keysOfSecret, ...tagKeys, "iam:ResourceTag"], iamReaders);
 const keysByAction: ReadonlyMap<string, ActionKeys> = new Map(
   Object.entries(secretActions).map(([name, { keys }]) => [`secretsmanager:${name}`, keysOf(keys)]),
 );
@@ -113,7 +114,9 @@ const keysByService: ReadonlyMap<string, ActionKeys> = new Map([
 
 /** Every condition key that some request has; those of tags without the tag's name. */
 export const knownConditionKeys: readonly string[] = [
-  ...[globalKeyReaders, secretKeyReaders, kmsReaders, roleKeyReaders].flatMap(Object.keys),
+  ...[globalKeyReaders, secretKeyReaders, kmsReaders, roleKeyReaders, iamReaders].flatMap(
+    Object.keys,
+  ),
   ...["aws:PrincipalTag", ...Object.keys(secretTagReaders)].map((key) => `${key}/`),
 ];
 

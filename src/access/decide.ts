@@ -31,6 +31,10 @@ export interface AccessRequest {
   readonly context: ContextKeys;
   /** The resource's policy must allow the caller, as with AWS KMS keys. */
   readonly needsResourcePolicy?: boolean | undefined;
+  /** Other names of the action, in lower case. They only restrict: see `matchesAction`. */
+  readonly otherActions?: readonly string[] | undefined;
+  /** A second ARN of the resource, which policies may use as well. */
+  readonly otherResource?: string | undefined;
 }
 
 /** Every policy that applies. An absent policy does not limit access; an empty one does. */
@@ -75,7 +79,8 @@ export interface DecidingStatement {
 const matchingBudget = 250_000;
 
 /** A request, prepared for matching against statements. */
-export interface StatementQuestion extends AccessQuestion {
+export interface StatementQuestion
+  extends AccessQuestion, Pick<AccessRequest, "otherActions" | "otherResource"> {
   readonly caller: PolicyCaller;
   /** In lower case. */
   readonly action: string;
@@ -83,9 +88,17 @@ export interface StatementQuestion extends AccessQuestion {
 }
 
 export function questionOf(request: AccessRequest): StatementQuestion {
-  const { caller, action, resource, context } = request;
+  const { caller, action, resource, context, otherActions, otherResource } = request;
   const allowance = { left: matchingBudget };
-  return { caller, action: action.toLowerCase(), resource, context, allowance };
+  return {
+    caller,
+    action: action.toLowerCase(),
+    resource,
+    context,
+    allowance,
+    otherActions,
+    otherResource,
+  };
 }
 
 export function decide(request: AccessRequest, policies: AccessPolicies): Decision {
@@ -186,10 +199,27 @@ function findGrant(
 /** Whether a statement matches the request, ignoring the principal. */
 function covers(statement: CompiledStatement, question: StatementQuestion): boolean {
   return (
-    statement.coversAction(question.action, question) &&
-    statement.coversResource(question.resource, question) &&
+    matchesAction(statement, question) &&
+    matchesResource(statement, question) &&
     statement.conditions.every(({ holds }) => holds(question))
   );
+}
+
+/** Listing another name of the action makes a Deny match, and keeps an Allow from matching. */
+export function matchesAction(compiled: CompiledStatement, question: StatementQuestion): boolean {
+  const matches = compiled.coversAction(question.action, question);
+  if (question.otherActions === undefined) return matches;
+  const { effect, actions } = compiled.statement;
+  const others = question.otherActions.map((action) => compiled.coversAction(action, question));
+  if (actions.sense === "these") return matches || (effect === "deny" && others.includes(true));
+  return matches && (effect === "deny" || !others.includes(false));
+}
+
+export function matchesResource(compiled: CompiledStatement, question: StatementQuestion): boolean {
+  const matches = compiled.coversResource(question.resource, question);
+  if (question.otherResource === undefined) return matches;
+  const other = compiled.coversResource(question.otherResource, question);
+  return compiled.statement.resources.sense === "these" ? matches || other : matches && other;
 }
 
 export const policySources: readonly PolicySource[] = [

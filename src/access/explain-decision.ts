@@ -14,6 +14,8 @@ import {
   type StatementQuestion,
   isDenied,
   reachOf,
+  matchesAction,
+  matchesResource,
 } from "./decide.ts";
 import { type PolicyCondition, isNegated } from "./policy-condition.ts";
 import type { PolicyStatement, Clause } from "./policy-document.ts";
@@ -65,16 +67,17 @@ export function explainDecision(request: AccessRequest, policies: AccessPolicies
 }
 
 function missesOf(
-  { statement, coversAction, coversResource, conditions }: CompiledStatement,
+  compiled: CompiledStatement,
   question: StatementQuestion,
   { source, attached }: { readonly source: PolicySource; readonly attached: AttachedPolicy },
 ): readonly Miss[] {
+  const { statement, conditions } = compiled;
   const isAbout = source !== "resource" || isReached(statement, question, attached.named);
   const isNamesake = !isAbout && isReached(statement, question, undefined);
   const elements = {
     principal: isAbout || isNamesake,
-    action: coversAction(question.action, question),
-    resource: coversResource(question.resource, question),
+    action: matchesAction(compiled, question),
+    resource: matchesResource(compiled, question),
   };
   const kinds = (["principal", "action", "resource"] as const).filter((kind) => !elements[kind]);
   const unmet = conditions.filter(({ holds }) => !holds(question));

@@ -110,16 +110,28 @@ export const secretKeyReaders = {
   "secretsmanager:Name": ({ request }) => request.name,
   "secretsmanager:RecoveryWindowInDays": ({ request }) => request.recoveryWindowInDays,
   "secretsmanager:RotateImmediately": ({ request }) => request.rotateImmediately,
-  "secretsmanager:RotationLambdaARN": ({ request }) => request.rotationLambdaArn,
+  "secretsmanager:RotationLambdaARN": ({ request }) => unqualified(request.rotationLambdaArn),
   // Independent of how the caller named it: two names must not give two decisions.
   "secretsmanager:SecretId": ({ secret }) => secret?.arn,
   "secretsmanager:SecretPrimaryRegion": ({ secret }) => secret?.primaryRegion,
   "secretsmanager:Type": ({ request }) => request.type,
   "secretsmanager:VersionId": ({ request }) => request.versionId,
   "secretsmanager:VersionStage": ({ request }) => request.versionStage,
-  "secretsmanager:resource/AllowRotationLambdaArn": ({ secret }) => secret?.rotationLambdaArn,
+  "secretsmanager:resource/AllowRotationLambdaArn": ({ secret }) =>
+    unqualified(secret?.rotationLambdaArn),
   "secretsmanager:resource/Type": ({ secret }) => secret?.type,
 } as const satisfies Readonly<Record<string, KeyReader>>;
+
+/** A function has no versions or aliases here, so a qualifier must not change a decision. */
+export function unqualified<Arn extends string | undefined>(functionArn: Arn): Arn {
+  return functionArn?.replace(/(:function:[^:]+):.*$/s, "$1") as Arn;
+}
+
+/** The condition keys of AWS IAM, for Holdfast's actions on principals and policies. */
+export const iamReaders: Readonly<Record<string, KeyReader>> = {
+  "iam:PermissionsBoundary": ({ request }) => request.boundaryArn,
+  "iam:PolicyARN": ({ request }) => request.policyArn,
+};
 
 /** The condition keys of AWS KMS; most are there only when a key is used for a secret. */
 export const kmsReaders: Readonly<Record<string, KeyReader>> = {
@@ -127,6 +139,14 @@ export const kmsReaders: Readonly<Record<string, KeyReader>> = {
   "kms:EncryptionContextKeys": ({ request }) => request.keyUse && ["SecretARN", "SecretVersionId"],
   "kms:EncryptionContext:SecretARN": ({ request }) => request.keyUse?.secretArn,
   "kms:EncryptionContext:SecretVersionId": ({ request }) => request.keyUse?.secretVersionId,
+  "kms:EncryptionAlgorithm": ({ request }) => request.keyUse && "SYMMETRIC_DEFAULT",
+  "kms:KeyOrigin": () => "AWS_KMS",
+  "kms:KeySpec": () => "SYMMETRIC_DEFAULT",
+  "kms:KeyUsage": () => "ENCRYPT_DECRYPT",
+  "kms:MultiRegion": () => false,
+  "kms:RequestAlias": ({ request }) => /(?:^|:)(alias\/.*)$/s.exec(request.keyId ?? "")?.[1],
+  "kms:RotationPeriodInDays": ({ request }) => request.rotationPeriodInDays,
+  "kms:ScheduleKeyDeletionPendingWindowInDays": ({ request }) => request.pendingWindowInDays,
   "kms:ResourceAliases": ({ secret }) => secret?.aliases,
   "kms:ViaService": ({ request }) => request.keyUse?.viaService,
 };
@@ -145,6 +165,8 @@ export type TagReader = (facts: AccessFacts) => readonly FactTag[] | undefined;
 export const secretTagReaders = {
   "aws:RequestTag": ({ request }) => request.tags,
   "aws:ResourceTag": ({ secret }) => secret?.tags,
+  "iam:ResourceTag": ({ secret }) =>
+    secret?.arn.startsWith("arn:aws:iam:") === true ? secret.tags : undefined,
   "secretsmanager:ResourceTag": ({ secret }) => secret?.tags,
 } as const satisfies Readonly<Record<string, TagReader>>;
 

@@ -23,6 +23,7 @@ import {
   type AuditedRequest,
   type EventDeps,
   type RequestOutcome,
+  attemptsOf,
 } from "./audited-event.ts";
 import { callerNetwork } from "./auth/client-address.ts";
 
@@ -148,7 +149,13 @@ export class AuditGate {
   /** For `CallRecord`. */
   async recordFailure(request: AuditedRequest, error: unknown): Promise<void> {
     const event = this.#failureEvent(request, error);
-    if (event !== undefined) await this.#recordIfWritable([event]);
+    if (event === undefined) return;
+    const isRateLimited = error instanceof RefusedError && error.refusal.code === "rate_exceeded";
+    const attempts = isRateLimited ? [] : attemptsOf(request);
+    await this.#recordIfWritable([
+      event,
+      ...attempts.map((each) => requestEvent(this.#deps, each, { error })),
+    ]);
   }
 
   #requireTrail(): void {
@@ -208,10 +215,15 @@ class PendingRecord implements CallRecord {
     this.#gate = gate;
     this.#operation = operation;
     this.#request = request;
-    this.caller = callerOf(caller, caller, (action, by) => {
-      // An operation may need further actions; the record names the statement for its own.
-      if (action === policyAction(operation)) this.#allowedBy ??= by;
-    });
+    this.caller = callerOf(
+      caller,
+      caller,
+      (action, by) => {
+        // An operation may need further actions; the record names the statement for its own.
+        if (action === policyAction(operation)) this.#allowedBy ??= by;
+      },
+      request.subject,
+    );
   }
 
   succeeded(response: object): Promise<void> {

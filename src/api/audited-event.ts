@@ -1,4 +1,5 @@
 // Builds the audit record of a request and its outcome, in CloudTrail's format.
+import { hash } from "node:crypto";
 import type {
   AuditedResource,
   AuditEvent,
@@ -18,7 +19,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import type { DraftChange } from "../contract/batch.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
-import type { Origin, Caller } from "../services/authorization/caller.ts";
+import type { Origin, Caller, RequestSubject } from "../services/authorization/caller.ts";
 import { decisionIn } from "./auth/authenticator.ts";
 import { internalError, wireStatus } from "./wire-status.ts";
 import { beginningOf, wellFormed } from "../base/bytes.ts";
@@ -52,7 +53,9 @@ export interface AuditedRequest extends Origin {
   readonly source: EventSource;
   /** The part of this program that asked, for itself or in the name of `principal`. */
   readonly invokedBy?: EventSource | undefined;
-  /** Of a batch that is not a dry run. Only fields that `audit` columns list are recorded. */
+  /** What its requirements were about. It is filled in while the request runs. */
+  readonly subject?: RequestSubject | undefined;
+  /** Of a batch. Only fields that `audit` columns list are recorded. */
   readonly changes?: readonly DraftChange[] | undefined;
 }
 
@@ -99,7 +102,7 @@ export function requestEvent(
     errorMessage,
     requestID: asked.requestId,
     eventID: entropy.uuid(),
-    resources: resourcesOf(secrets, account),
+    resources: resourcesOf(secrets?.[0] ?? asked.subject?.secret, account),
     readOnly: asked.readOnly,
     tlsDetails: clientCertificate === undefined ? undefined : { clientCertificate },
   };
@@ -114,9 +117,15 @@ function timeText(ms: number): string {
 }
 
 function additionalDataOf(
-  { allowedBy }: AuditedRequest,
-  { additionalEventData, error }: RequestOutcome,
+  { allowedBy, subject }: AuditedRequest,
+  outcome: RequestOutcome,
 ): AuditFields | undefined {
+  const { error } = outcome;
+  const grantsAccessTo = subject?.grantsAccessTo;
+  const additionalEventData =
+    grantsAccessTo === undefined
+      ? outcome.additionalEventData
+      : { grantsAccessTo, ...outcome.additionalEventData };
   if (allowedBy !== undefined) return { allowedBy, ...additionalEventData };
   const decisionId = decisionIn(error);
   return decisionId === undefined ? additionalEventData : { decisionId, ...additionalEventData };
@@ -187,11 +196,10 @@ function errorMembers(error: unknown): Pick<AuditEvent, "errorCode" | "errorMess
 }
 
 function resourcesOf(
-  secrets: readonly string[] = [],
+  ARN: string | undefined,
   accountId: string,
 ): readonly AuditedResource[] | undefined {
-  if (secrets.length === 0) return undefined;
-  return secrets.map((ARN) => ({ ARN, accountId, type: "AWS::SecretsManager::Secret" }));
+  return ARN === undefined ? undefined : [{ ARN, accountId, type: "AWS::SecretsManager::Secret" }];
 }
 
 // What the audit log records of a request and its response. The `audit` column of the operation's
@@ -216,13 +224,10 @@ export function askedBy<Name extends PublicOperationName>(
     clientCertificate,
     allowedBy: undefined,
     invokedBy: undefined,
+    subject: { secret: undefined, grantsAccessTo: undefined },
     changes:
-      operation === "ChangeSecrets" ? changesOf(draft as DraftOf<"ChangeSecrets">) : undefined,
+      operation === "ChangeSecrets" ? (draft as DraftOf<"ChangeSecrets">).changes : undefined,
   };
-}
-
-function changesOf({ changes, dryRun }: DraftOf<"ChangeSecrets">): AuditedRequest["changes"] {
-  return dryRun === true ? undefined : changes;
 }
 
 const awsSources: readonly EventSource[] = [
@@ -252,6 +257,8 @@ interface Answer {
   readonly keyId?: string | undefined;
   /** Which credentials somebody has from now on. */
   readonly accessKeyId?: string | undefined;
+  readonly tokenId?: string | undefined;
+  readonly identityId?: string | undefined;
   readonly keyMetadata?: { readonly keyId?: string | undefined } | undefined;
   readonly errors?: readonly BatchError[] | undefined;
 }
@@ -269,7 +276,13 @@ export function answeredWith(
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {
   const answer: Answer = response;
   const own = [asked, toldOf(asked, answer)] as const;
-  if (asked.changes !== undefined) return [own, ...stepsOf(asked, response)];
+  if (asked.changes !== undefined) {
+    const { replayed }: ResponseOf<"ChangeSecrets"> = response;
+    if (replayed !== true && asked.parameters?.["dryRun"] !== true)
+      return [own, ...stepsOf(asked, response)];
+    const outcome = { additionalEventData: replayed === true ? { replayed } : undefined };
+    return [own, ...attemptsOf(asked).map((each) => [each, outcome] as const)];
+  }
   const operation = publicOperationNamed(asked.eventName ?? "");
   const each = operation && operations[operation].auditEach;
   if (each === undefined) return [own];
@@ -287,6 +300,15 @@ export function answeredWith(
         ] as const,
     ),
   ];
+}
+
+/** For a batch that changed nothing: one record for each secret that it names. */
+export function attemptsOf(batch: AuditedRequest): readonly AuditedRequest[] {
+  const names = new Set(batch.changes?.slice(0, maxBatchChanges).map(({ name = "" }) => name));
+  return [...names].map((name) => ({
+    ...batch,
+    parameters: { ...batch.parameters, ...idOf(name) },
+  }));
 }
 
 /** Each step of a batch is recorded as the single operation is, with the batch's request ID. */
@@ -328,7 +350,7 @@ function idOf(secretId: string | undefined): AuditFields {
 
 function toldOf({ readOnly }: AuditedRequest, answer: Answer): RequestOutcome {
   const { arn, name, versionId, deletionDate, keyMetadata, keyId = keyMetadata?.keyId } = answer;
-  const { accessKeyId } = answer;
+  const { accessKeyId, tokenId, identityId } = answer;
   // Some answers say who somebody is.
   const secrets = arn?.startsWith("arn:aws:secretsmanager:") === true ? [arn] : [];
   // CloudTrail tells no answer of a read; which version left, whoever reads this wants to know.
@@ -337,7 +359,16 @@ function toldOf({ readOnly }: AuditedRequest, answer: Answer): RequestOutcome {
     return { secrets, additionalEventData: isTold ? { versionId, accessKeyId } : undefined };
   }
   const date = deletionDate === undefined ? undefined : new Date(deletionDate).toISOString();
-  const told = { arn, name, versionId, keyId, deletionDate: date };
+  const told = {
+    arn,
+    name,
+    versionId,
+    keyId,
+    deletionDate: date,
+    accessKeyId,
+    tokenId,
+    identityId,
+  };
   const isEmpty = Object.values(told).every((member) => member === undefined);
   return { secrets, responseElements: isEmpty ? undefined : told };
 }
@@ -345,6 +376,30 @@ function toldOf({ readOnly }: AuditedRequest, answer: Answer): RequestOutcome {
 /** A request may be too long to be taken, and is recorded none the less: the beginning of it. */
 const textBytes = 2_048;
 const listItems = 20;
+const changesShape = operations.ChangeSecrets.input["changes"]?.shape;
+const maxBatchChanges = changesShape?.kind === "list" ? changesShape.max : 0;
+
+/** The fields that are recorded in another form than the request has them. */
+const reductions: ReadonlyMap<string, (field: unknown) => unknown> = new Map([
+  ["tags", tagKeys],
+  ...["url", "keysUrl"].map((name) => [name, withoutQuery] as const),
+  ...["authorities", "keys", "policy", "policyDocument", "resourcePolicy", "trustPolicy"].map(
+    (name) => [name, digestOfText] as const,
+  ),
+]);
+
+/** A query or user name may be a credential. */
+function withoutQuery(url: unknown): unknown {
+  if (typeof url !== "string" || !URL.canParse(url)) return null;
+  const { protocol, host, pathname } = new URL(url);
+  return fittingText(`${protocol}//${host}${pathname}`);
+}
+
+/** It identifies the document, which may be too long to record. The empty string removes one. */
+function digestOfText(text: unknown): unknown {
+  if (typeof text !== "string") return null;
+  return text === "" ? "" : `sha256:${hash("sha256", text)}`;
+}
 
 /** What is recorded of a request as it came in, before anybody has checked it. */
 function auditedRequest(operation: PublicOperationName, draft: object): AuditFields {
@@ -352,7 +407,7 @@ function auditedRequest(operation: PublicOperationName, draft: object): AuditFie
   for (const name of operations[operation].audit) {
     const member: unknown = Object.hasOwn(draft, name) ? Reflect.get(draft, name) : undefined;
     if (member === undefined) continue;
-    told[name] = name === "tags" ? tagKeys(member) : fitting(member);
+    told[name] = (reductions.get(name) ?? fitting)(member);
   }
   return told;
 }

@@ -100,7 +100,13 @@ export interface ReceivedRequest extends ForwardedRequest {
   readonly from: NodeId;
 }
 
-export type ForwardedAnswer =
+export type ForwardedAnswer = {
+  /** What the leader found the request to be about, for the audit trail of the first node. */
+  readonly subject?: {
+    readonly secret?: string | undefined;
+    readonly grantsAccessTo?: string | undefined;
+  };
+} & (
   | {
       readonly ok: true;
       readonly body: Uint8Array;
@@ -109,7 +115,8 @@ export type ForwardedAnswer =
       /** What has allowed the caller to ask for it, for the audit trail of the first node. */
       readonly allowedBy?: string | undefined;
     }
-  | { readonly ok: false; readonly refusal: Refusal };
+  | { readonly ok: false; readonly refusal: Refusal }
+);
 
 export interface NodeStatus {
   readonly role: RaftState["role"]["kind"];

@@ -19,18 +19,15 @@ export interface Row<Input extends string = string, Output extends string = stri
   readonly on: "secret" | "arn" | "*" | "anyone";
   /**
    * The request fields that the audit log records. Never list a value, a credential or free text.
-   * Tags are recorded without their values.
+   * Tags are recorded without their values, policies as a digest, and URLs without their query.
    */
   readonly audit: readonly Input[];
   /** For a batch: each item of the response's list `of`, and of its `errors`, gets a record too. */
   readonly auditEach?: { readonly of: Output; readonly as: keyof CallFields };
   /** The policy action. Default: the service's prefix and the operation's name. */
   readonly action?: `${string}:${string}`;
-  /**
-   * Further actions that the handler requires. `always`, and `tags` (if the request has tags), are
-   * on the same resource, and TestAccess evaluates them. `sometimes` is every other case.
-   */
-  readonly also?: Readonly<Record<`${string}:${string}`, "always" | "tags" | "sometimes">>;
+  /** It reads a page of secrets, so fewer such calls leave the read barrier in one turn. */
+  readonly isPage?: true;
   /** Default: the service's group. */
   readonly rate?: RateGroup;
   /**
@@ -76,8 +73,15 @@ export const serviceDefaults = {
   Watch: { prefix: "holdfast", rate: "watch" },
 } as const;
 
-/** What a secret under a customer managed key needs to store a value. */
-const encrypts = { "kms:GenerateDataKey": "sometimes", "kms:Decrypt": "sometimes" } as const;
+/** The actions that some request requires and that no operation has as its own. */
+export const furtherActions = [
+  "kms:Decrypt",
+  "kms:Encrypt",
+  "kms:GenerateDataKey",
+  "lambda:InvokeFunction",
+  "sts:SetSourceIdentity",
+  "sts:TagSession",
+] as const;
 
 export const publicRows: {
   readonly [Name in keyof CallFields]: Row<
@@ -101,25 +105,18 @@ export const publicRows: {
     ],
     retry: "token",
     nearOnly: true,
-    also: {
-      "secretsmanager:TagResource": "tags",
-      "secretsmanager:ReplicateSecretToRegions": "sometimes",
-      ...encrypts,
-    },
   },
   PutSecretValue: {
     kind: "write",
     on: "secret",
     audit: ["secretId", "clientRequestToken", "versionStages"],
     retry: "token",
-    also: encrypts,
   },
   UpdateSecret: {
     kind: "write",
     on: "secret",
     audit: ["secretId", "clientRequestToken", "kmsKeyId", "type"],
     retry: "token_with_value",
-    also: { ...encrypts, "kms:Encrypt": "sometimes" },
   },
   UpdateSecretVersionStage: {
     kind: "write",
@@ -131,18 +128,14 @@ export const publicRows: {
     on: "secret",
     rate: "getSecretValue",
     audit: ["secretId", "versionId", "versionStage"],
-    also: { "kms:Decrypt": "sometimes" },
   },
   BatchGetSecretValue: {
     kind: "read",
+    isPage: true,
     on: "*",
     rate: "batchGetSecretValue",
     audit: ["secretIdList", "filters", "maxResults"],
     auditEach: { of: "secretValues", as: "GetSecretValue" },
-    also: {
-      "secretsmanager:GetSecretValue": "sometimes",
-      "secretsmanager:ListSecrets": "sometimes",
-    },
   },
   GetRandomPassword: {
     kind: "local",
@@ -161,6 +154,7 @@ export const publicRows: {
   DescribeSecret: { kind: "read", on: "secret", rate: "describeSecret", audit: ["secretId"] },
   ListSecrets: {
     kind: "read",
+    isPage: true,
     on: "*",
     rate: "listSecrets",
     audit: ["includePlannedDeletion", "maxResults", "filters", "sortOrder", "sortBy"],
@@ -199,14 +193,13 @@ export const publicRows: {
       "rotateImmediately",
     ],
     retry: "token",
-    also: { "lambda:InvokeFunction": "sometimes" },
   },
   CancelRotateSecret: { kind: "write", on: "secret", rate: "rotateSecret", audit: ["secretId"] },
   PutResourcePolicy: {
     kind: "write",
     on: "secret",
     rate: "resourcePolicy",
-    audit: ["secretId", "blockPublicPolicy"],
+    audit: ["secretId", "blockPublicPolicy", "resourcePolicy"],
   },
   GetResourcePolicy: { kind: "read", on: "secret", rate: "resourcePolicy", audit: ["secretId"] },
   DeleteResourcePolicy: {
@@ -220,13 +213,11 @@ export const publicRows: {
     on: "secret",
     rate: "resourcePolicy",
     audit: ["secretId"],
-    also: { "secretsmanager:PutResourcePolicy": "always" },
   },
   ReplicateSecretToRegions: {
     kind: "write",
     on: "secret",
     audit: ["secretId", "addReplicaRegions", "forceOverwriteReplicaSecret"],
-    also: { "kms:Decrypt": "sometimes" },
   },
   RemoveRegionsFromReplication: {
     kind: "write",
@@ -239,7 +230,7 @@ export const publicRows: {
   // Each step of a batch is authorized and audited as the operation that it stands for.
   ChangeSecrets: {
     kind: "write",
-    on: "anyone",
+    on: "arn",
     audit: ["clientRequestToken", "dryRun"],
     retry: "token",
   },
@@ -249,7 +240,6 @@ export const publicRows: {
     rate: "describeSecret",
     audit: ["secretId"],
     action: "secretsmanager:DescribeSecret",
-    also: { "secretsmanager:ListSecretVersionIds": "always" },
   },
   ListPurgedSecrets: {
     kind: "read",
@@ -260,6 +250,7 @@ export const publicRows: {
   },
   ListDeletedSecrets: {
     kind: "read",
+    isPage: true,
     on: "*",
     rate: "listSecrets",
     audit: ["prefix", "maxResults"],
@@ -267,6 +258,7 @@ export const publicRows: {
   },
   ListFolder: {
     kind: "read",
+    isPage: true,
     on: "*",
     rate: "listSecrets",
     audit: ["prefix", "maxResults"],
@@ -277,8 +269,7 @@ export const publicRows: {
   CreateKey: {
     kind: "write",
     on: "*",
-    audit: ["aliasName", "tags"],
-    also: { "kms:CreateAlias": "sometimes" },
+    audit: ["aliasName", "tags", "policy"],
   },
   DescribeKey: { kind: "read", on: "arn", audit: ["keyId"] },
   ListKeys: { kind: "read", on: "*", audit: ["limit"] },
@@ -290,7 +281,7 @@ export const publicRows: {
   DeleteAlias: { kind: "write", on: "arn", audit: ["aliasName"] },
   ListAliases: { kind: "read", on: "*", audit: ["keyId", "limit"] },
   GetKeyPolicy: { kind: "read", on: "arn", audit: ["keyId"] },
-  PutKeyPolicy: { kind: "write", on: "arn", audit: ["keyId"] },
+  PutKeyPolicy: { kind: "write", on: "arn", audit: ["keyId", "policy"] },
   EnableKey: { kind: "write", on: "arn", audit: ["keyId"] },
   DisableKey: { kind: "write", on: "arn", audit: ["keyId"] },
   ScheduleKeyDeletion: {
@@ -307,6 +298,8 @@ export const publicRows: {
   Status: { kind: "local", on: "anyone", rate: "status", audit: [] },
   ListMembers: { kind: "lead", on: "*", audit: [] },
   InviteMember: { kind: "write", on: "*", audit: ["nodeId", "lifetimeSeconds", "learner"] },
+  ListJoinTokens: { kind: "read", on: "*", audit: [] },
+  RevokeJoinToken: { kind: "write", on: "*", audit: ["tokenId"], since: 14 },
   PromoteMember: { kind: "write", on: "*", audit: ["nodeId"] },
   ReplaceMember: { kind: "write", on: "*", audit: ["nodeId", "replacementId"] },
   RemoveMember: { kind: "write", on: "*", audit: ["nodeId", "force"] },
@@ -324,10 +317,10 @@ export const publicRows: {
     kind: "read",
     on: "*",
     audit: ["month"],
-    also: { "secretsmanager:ListSecrets": "sometimes" },
   },
   ListUnusedSecrets: {
     kind: "read",
+    isPage: true,
     on: "*",
     audit: ["days"],
     action: "secretsmanager:ListSecrets",
@@ -340,7 +333,6 @@ export const publicRows: {
     on: "*",
     audit: ["name", "arn", "clientRequestToken", "kmsKeyId", "tags", "type"],
     retry: "token",
-    also: { "secretsmanager:CreateSecret": "sometimes", "secretsmanager:TagResource": "sometimes" },
   },
 
   // Regions
@@ -352,7 +344,6 @@ export const publicRows: {
     kind: "write",
     on: "*",
     audit: ["region", "decide"],
-    also: { "holdfast:FailOver": "sometimes" },
   },
   ShareIdentities: { kind: "write", on: "*", audit: ["region"] },
   FollowIdentities: { kind: "write", on: "*", audit: ["region", "force"] },
@@ -364,7 +355,6 @@ export const publicRows: {
     on: "*",
     audit: ["to"],
     retry: "once",
-    also: { "secretsmanager:ListSecrets": "always" },
   },
   SetStandIn: { kind: "write", on: "*", audit: ["region", "enabled"] },
   SwitchOver: { kind: "write", on: "*", audit: ["to", "prefix", "dryRun", "name"] },
@@ -375,26 +365,16 @@ export const publicRows: {
     kind: "read",
     on: "*",
     audit: ["id"],
-    also: {
-      "secretsmanager:GetSecretValue": "sometimes",
-      "secretsmanager:DescribeSecret": "sometimes",
-      "secretsmanager:GetResourcePolicy": "sometimes",
-    },
   },
   AdoptOrphan: {
     kind: "write",
     on: "*",
     audit: ["id", "label", "dryRun"],
-    also: { "secretsmanager:PutSecretValue": "sometimes", "holdfast:FailOver": "sometimes" },
   },
   DiscardOrphan: {
     kind: "write",
     on: "*",
     audit: ["id", "dryRun"],
-    also: {
-      "secretsmanager:DeleteResourcePolicy": "sometimes",
-      "secretsmanager:UntagResource": "sometimes",
-    },
   },
 
   // Rotation
@@ -430,11 +410,11 @@ export const publicRows: {
   DeleteWebhook: { kind: "write", on: "arn", audit: ["name"] },
 
   // Access
-  WhoAmI: { kind: "read", on: "anyone", audit: [] },
+  WhoAmI: { kind: "local", on: "anyone", audit: [] },
   CreatePrincipal: {
     kind: "write",
     on: "arn",
-    audit: ["principal", "permissionsBoundary", "tags", "path", "maxSessionSeconds"],
+    audit: ["principal", "permissionsBoundary", "tags", "path", "maxSessionSeconds", "trustPolicy"],
     since: 13,
     newFields: ["path", "description", "maxSessionSeconds"],
   },
@@ -450,6 +430,7 @@ export const publicRows: {
       "tags",
       "removeTags",
       "maxSessionSeconds",
+      "trustPolicy",
     ],
     since: 13,
     newFields: ["description", "maxSessionSeconds"],
@@ -473,7 +454,6 @@ export const publicRows: {
     kind: "read",
     on: "*",
     audit: ["maxResults", "pathPrefix", "member"],
-    also: { "holdfast:DescribePrincipal": "sometimes" },
   },
   DeleteGroup: {
     kind: "write",
@@ -484,13 +464,13 @@ export const publicRows: {
   },
   AddToGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
   RemoveFromGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
-  PutPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder"] },
-  CreatePolicy: { ...policyChange, audit: ["policyName", "path", "tags"] },
-  CreatePolicyVersion: { ...policyChange, audit: ["policyName", "setAsDefault"] },
+  PutPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder", "policyDocument"] },
+  CreatePolicy: { ...policyChange, audit: ["policyName", "path", "tags", "policyDocument"] },
+  CreatePolicyVersion: { ...policyChange, audit: ["policyName", "setAsDefault", "policyDocument"] },
   SetDefaultPolicyVersion: { ...policyChange, audit: ["policyName", "versionId"] },
   DeletePolicyVersion: { ...policyChange, audit: ["policyName", "versionId"] },
   TagPolicy: { ...policyChange, audit: ["policyName", "tags", "removeTags"] },
-  LintPolicy: { kind: "read", on: "anyone", audit: ["policyKind"] },
+  LintPolicy: { kind: "local", on: "anyone", audit: ["policyKind"] },
   DescribePolicy: { kind: "read", on: "arn", audit: ["policyName", "holder", "versionId"] },
   ListPolicies: { kind: "read", on: "*", audit: ["maxResults", "pathPrefix"] },
   ListPolicyHolders: { kind: "read", on: "arn", audit: ["policyName", "kind", "usage"] },
@@ -524,14 +504,12 @@ export const publicRows: {
     ],
     action: "sts:AssumeRole",
     retry: "once",
-    also: { "sts:TagSession": "tags", "sts:SetSourceIdentity": "sometimes" },
   },
   AssumeRoleWithWebIdentity: {
     kind: "read",
     on: "arn",
     audit: ["role", "sessionName", "durationSeconds", "policyArns"],
     action: "sts:AssumeRoleWithWebIdentity",
-    also: { "sts:TagSession": "sometimes", "sts:SetSourceIdentity": "sometimes" },
   },
   EndSessions: {
     kind: "write",
@@ -540,13 +518,23 @@ export const publicRows: {
     since: 14,
     newFields: ["subject"],
   },
-  CreateConsoleLink: { kind: "read", on: "anyone", audit: [] },
+  CreateConsoleLink: { kind: "read", on: "*", audit: [] },
   RedeemConsoleLink: { kind: "write", on: "anyone", audit: [] },
   EndConsoleSession: { kind: "write", on: "anyone", audit: [] },
   PutIdentityProvider: {
     kind: "write",
     on: "arn",
-    audit: ["provider", "issuer", "audience", "audiences", "keysUrl", "thumbprints", "tags"],
+    audit: [
+      "provider",
+      "issuer",
+      "audience",
+      "audiences",
+      "keysUrl",
+      "thumbprints",
+      "tags",
+      "keys",
+      "authorities",
+    ],
     since: 13,
     newFields: ["audiences", "thumbprints", "tags"],
   },
@@ -554,7 +542,15 @@ export const publicRows: {
   UpdateIdentityProvider: {
     kind: "write",
     on: "arn",
-    audit: ["provider", "addAudiences", "removeAudiences", "thumbprints", "tags", "removeTags"],
+    audit: [
+      "provider",
+      "addAudiences",
+      "removeAudiences",
+      "thumbprints",
+      "tags",
+      "removeTags",
+      "authorities",
+    ],
     since: 13,
   },
   ListIdentityProviders: { kind: "read", on: "*", audit: ["maxResults"] },
@@ -573,7 +569,6 @@ export const publicRows: {
     kind: "write",
     on: "secret",
     audit: ["secretId"],
-    also: { "secretsmanager:UntagResource": "sometimes" },
     since: 13,
   },
   ExplainDecision: { kind: "local", on: "*", audit: ["decisionId"] },
@@ -585,7 +580,6 @@ export const publicRows: {
     kind: "read",
     on: "*",
     action: "secretsmanager:ListSecrets",
-    also: { "secretsmanager:DescribeSecret": "sometimes" },
     audit: [],
   },
 };

@@ -2,7 +2,13 @@
 // rows of operation-table.ts with their defaults, joined with what the .proto files declare.
 import { callFields } from "../generated/call-fields.ts";
 import type { RateGroup } from "./errors/requests.ts";
-import { nodeRows, publicRows, serviceDefaults, type Row } from "./operation-table.ts";
+import {
+  nodeRows,
+  publicRows,
+  serviceDefaults,
+  type Row,
+  furtherActions,
+} from "./operation-table.ts";
 import { hasSensitive, type DraftStructureOf, type Members, type StructureOf } from "./shape.ts";
 
 type CallFields = typeof callFields;
@@ -139,7 +145,7 @@ export function policyAction(name: CallName | OperationName): string {
   return operations[name].action;
 }
 
-export interface PolicyAction extends Pick<Row, "also"> {
+export interface PolicyAction {
   readonly action: string;
   /** `nothing`: requests are authorized on `*`, whatever they name. */
   readonly about: "nothing" | "resource";
@@ -148,14 +154,13 @@ export interface PolicyAction extends Pick<Row, "also"> {
 /** By lower-case name: policies ignore the case of actions. */
 const actions = new Map<string, PolicyAction>();
 for (const name of callNames.filter((each) => each !== "Status")) {
-  const { action, on, also = {} } = operations[name];
+  const { action, on } = operations[name];
   const about = on === "secret" || on === "arn" ? "resource" : "nothing";
   // Watch shares the action of ListSecrets, whose row comes first.
-  if (!actionNamed(action)) actions.set(action.toLowerCase(), { action, about, also });
+  if (!actionNamed(action)) actions.set(action.toLowerCase(), { action, about });
 }
-for (const action of callNames.flatMap((name) => Object.keys(operations[name].also ?? {}))) {
-  if (!actionNamed(action)) actions.set(action.toLowerCase(), { action, about: "resource" });
-}
+for (const action of furtherActions)
+  actions.set(action.toLowerCase(), { action, about: "resource" });
 
 /** Every action that some request is authorized for. */
 export const policyActions: readonly PolicyAction[] = [...actions.values()];

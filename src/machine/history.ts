@@ -101,6 +101,7 @@ export function recordHistory(
 ): readonly RowChange[] {
   const rows: RowChange[] = [];
   const purged: QueuedRecord[] = [];
+  const lastPolicies: QueuedRecord[] = [];
   const policies = new Map(
     changes.flatMap((row) => (row.row === "policy" ? [[row.name, row.policy]] : [])),
   );
@@ -111,13 +112,17 @@ export function recordHistory(
     const before = found?.arn === after?.arn ? found : undefined;
     if (found !== undefined && before === undefined) {
       purged.push(...purgedRecord(view, found, stamp));
+      lastPolicies.push(...lastPolicyRecord(view, found));
       rows.push(...removalRows(view, name));
     }
     if (after === undefined) continue;
     const hasNewPolicy = policies.has(name) && policies.get(name) !== view.resourcePolicy(name);
     rows.push(...entryRows(view, { before, after, hasNewPolicy }, stamp));
   }
-  return rows.concat(enqueue(view, purgedTable, purged));
+  return rows.concat(
+    enqueue(view, purgedTable, purged),
+    enqueue(view, lastPolicyTable, lastPolicies),
+  );
 }
 
 /** A tombstone counts as gone. */
@@ -320,4 +325,29 @@ function purgedRecord(
       ? { name, arn, createdAt, deletedAt: at, by }
       : { name, arn, createdAt, deletedAt: deletion.requestedAt, by: scheduled?.by ?? "" };
   return [{ id: `${name} ${at} ${secret.order}`, content: utf8(JSON.stringify(purged)) }];
+}
+
+// Events about a secret may be delivered after it is purged. Its last resource policy still decides
+// who may receive them.
+
+const lastPolicyTable = "journal-last-policy";
+
+interface LastPolicy {
+  readonly policy: string;
+  readonly principals?: readonly string[] | undefined;
+}
+
+function lastPolicyRecord(view: StateView, secret: SecretRecord): readonly QueuedRecord[] {
+  if (dataFeatureLevel(view) < accountabilityFeatureLevel) return [];
+  // A secret that was recreated with its ARN replaces the record, even if it has no policy.
+  const policy = view.resourcePolicy(secret.name) ?? "";
+  if (policy === "" && lastPolicyOf(view, secret.arn) === undefined) return [];
+  const last: LastPolicy = { policy, principals: secret.policyPrincipals };
+  return [{ id: secret.arn, content: utf8(JSON.stringify(last)) }];
+}
+
+export function lastPolicyOf(view: Pick<StateView, "record">, arn: string): LastPolicy | undefined {
+  const stored = view.record({ table: lastPolicyTable, id: arn });
+  const last = stored && (JSON.parse(textOf(stored.content) ?? "") as LastPolicy);
+  return last?.policy === "" ? undefined : last;
 }

@@ -44,6 +44,7 @@ import { nodeCaller } from "../services/node-caller.ts";
 import { rotationRequestId } from "../services/secrets/audit-events.ts";
 import { WebhookDelivery, webhookFigures } from "../webhooks/delivery.ts";
 import { openStore } from "./backups/open-store.ts";
+import { requireLiveJoinToken } from "../services/cluster/join-tokens.ts";
 
 /** What every component is given. */
 export interface NodeContext {
@@ -182,6 +183,10 @@ async function startComponents(context: NodeContext): Promise<Components> {
     onFatal,
     onProgress,
     isLocked: () => running?.keys.keyring() === undefined,
+    requireLiveToken: (digest) => {
+      if (running === undefined) throw refuseCall("no_leader", {});
+      requireLiveJoinToken(running.services, digest);
+    },
     onForwarded: (request) => answerForwarded(configuration, running, request),
   });
   // The lock on the data is the lock on the trail.

@@ -112,7 +112,7 @@ async function join(
 
 type RaftCallbacks = Pick<
   Parameters<typeof RaftNode.start>[0],
-  "onFatal" | "onProgress" | "isLocked" | "onForwarded"
+  "onFatal" | "onProgress" | "isLocked" | "onForwarded" | "requireLiveToken"
 >;
 
 export async function startRaft(

@@ -1,7 +1,6 @@
 // CheckRotation: what a rotation will need, tried beforehand by the function that will do it.
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
-import { requireInvocable } from "../services/rotation/rotation.ts";
 import { findLiveSecret } from "../services/secrets/find-secret.ts";
 import { callWith, type Handler, type Handlers } from "../services/operation-call.ts";
 import {
@@ -25,14 +24,12 @@ const checksMost = 4;
 /** `functionAt`: as for a rotation itself. */
 export function checkHandlers(functionAt: FunctionAt): Handlers {
   let underWay = 0;
-  const checkRotation: Handler<"CheckRotation"> = async (...given) => {
-    const secret = await findLiveSecret(given[0], "CheckRotation", given[1].secretId);
-    const [call, request] = resolveFunctionName(...given);
+  const checkRotation: Handler<"CheckRotation"> = async (call, given) => {
+    const secret = findLiveSecret(call, given.secretId);
+    const request = { rotationLambdaArn: resolveFunctionName(call.deps, given.rotationLambdaArn) };
     const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
     if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
     requireArn(functionArn);
-    // It is called: whoever names one must be allowed to have it called, as with RotateSecret.
-    if (request.rotationLambdaArn !== undefined) requireInvocable(call, functionArn);
     const { group, identity, functionRules } = call.deps;
     const place = findRotationFunction({ view: group.view, identity, functionRules }, functionArn);
     if (place === undefined) throw refuseCall("rotation_function_denied", {});

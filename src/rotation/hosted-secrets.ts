@@ -9,9 +9,9 @@ import {
   type SecretRecord,
   type SecretTarget,
 } from "../secrets/secret.ts";
-import { requireRotatable, versionsUnderOtherKeys } from "../services/keys/key-of-secret.ts";
+import { versionsUnderOtherKeys } from "../services/keys/key-of-secret.ts";
 import { callWith, type OperationCall } from "../services/operation-call.ts";
-import { principalIn } from "../services/principal-codec.ts";
+import { principalIn, decodeOrigin } from "../services/principal-codec.ts";
 import { changeRotation } from "../services/rotation/change-rotation.ts";
 import { updateSecretVersionStage } from "../services/secrets/change-secret.ts";
 import { findSecret } from "../services/secrets/find-secret.ts";
@@ -26,6 +26,8 @@ import {
   type VersionSelection,
 } from "./functions/rotation-function.ts";
 import { afterSuccess, beforeTelling } from "./run-outcome.ts";
+import { enforce, perform } from "../services/requirements.ts";
+import { secretRequirements as table, toRotate } from "../services/secrets/requirements.ts";
 
 export interface HostedSecretsParts {
   readonly target: SecretTarget;
@@ -66,7 +68,12 @@ export class HostedSecrets implements SecretsPort {
         "GetSecretValue",
         call.caller,
         request,
-        (caller) => getSecretValue(callWith(call, { caller }), request),
+        (caller) =>
+          perform(
+            callWith(call, { caller }),
+            { name: "GetSecretValue", table, handler: getSecretValue },
+            request,
+          ),
       );
       return secretString;
     } catch (error) {
@@ -87,13 +94,17 @@ export class HostedSecrets implements SecretsPort {
     const request = { secretId: target.arn, clientRequestToken, secretString, versionStages };
     const call = ownCall();
     await call.deps.trail.recorded("PutSecretValue", call.caller, request, (caller) =>
-      putSecretValue(callWith(call, { caller }), request),
+      perform(
+        callWith(call, { caller }),
+        { name: "PutSecretValue", table, handler: putSecretValue },
+        request,
+      ),
     );
   }
 
   async describeVersions(): Promise<ReadonlyMap<string, readonly string[]>> {
     const { target, ownCall } = this.#deps;
-    const secret = await findSecret(ownCall(), "DescribeSecret", target.arn);
+    const secret = await currentSecret(ownCall(), target);
     const withValue = [...secret.versions.keys()].map(
       (versionId) => [versionId, labelsOn(secret.labels, versionId)] as const,
     );
@@ -112,18 +123,26 @@ export class HostedSecrets implements SecretsPort {
     }
     await this.confirm();
     const request = { secretId: target.arn, versionStage, moveToVersionId, removeFromVersionId };
-    await updateSecretVersionStage(ownCall(), request);
+    await perform(
+      ownCall(),
+      { name: "UpdateSecretVersionStage", table, handler: updateSecretVersionStage },
+      request,
+    );
   }
 
   async getRandomPassword(wish: PasswordWish): Promise<string> {
-    const { randomPassword = "" } = await getRandomPassword(this.#deps.ownCall(), wish);
+    const { randomPassword = "" } = await perform(
+      this.#deps.ownCall(),
+      { name: "GetRandomPassword", table, handler: getRandomPassword },
+      wish,
+    );
     return randomPassword;
   }
 
   /** Asks a quorum whether this attempt is still the one that counts. Throws `OvertakenError`. */
   async confirm(): Promise<void> {
     const { target, ownCall, attempt } = this.#deps;
-    const secret = await findSecret(ownCall(), "DescribeSecret", target.arn);
+    const secret = await currentSecret(ownCall(), target);
     if (attempt !== undefined) requireUnderWay(secret, attempt);
   }
 
@@ -149,7 +168,8 @@ export class HostedSecrets implements SecretsPort {
     const secret = own.deps.group.view.secret(target.name);
     if (secret === undefined || versionsUnderOtherKeys(own, secret).length === 0) return;
     try {
-      requireRotatable(callInName(), secret);
+      const call = callInName();
+      enforce(call, toRotate(call, secret));
     } catch (error) {
       if (!(error instanceof RefusedError || error instanceof RotationError)) throw error;
       throw misconfigured(
@@ -171,6 +191,11 @@ export class HostedSecrets implements SecretsPort {
   }
 }
 
+async function currentSecret(call: OperationCall, { arn }: SecretTarget): Promise<SecretRecord> {
+  await call.deps.group.readBarrier(call.caller);
+  return findSecret(call, arn);
+}
+
 /** As after a takeover of what the administrator of another region had set up. */
 const nobodyAnswers =
   "The rotation reads another secret, but no principal of this region configured it. Abandon " +
@@ -184,7 +209,11 @@ export function inNameOf(
   const principal = principalIn(written);
   if (principal === undefined) throw misconfigured(nobodyAnswers);
   const { requestId, deadlineMs, signal } = caller;
-  return { deps, caller: { requestId, deadlineMs, signal, principal }, keyring };
+  return {
+    deps,
+    caller: { requestId, deadlineMs, signal, principal, ...decodeOrigin(written) },
+    keyring,
+  };
 }
 
 /** Somebody else has taken the rotation on, or ended it. Nothing is to be done about it. */

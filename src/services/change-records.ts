@@ -4,7 +4,7 @@ import { RefusedError } from "../contract/errors/errors.ts";
 import type { RecordExpectation, RecordWrite } from "../machine/change-records.ts";
 import { recordKey } from "../machine/record-place.ts";
 import type { StateView } from "../machine/state-view.ts";
-import { propose, type OperationCall } from "./operation-call.ts";
+import { propose, type ProposingCall } from "./operation-call.ts";
 import type { RecordTable } from "../storage/codecs/record-table.ts";
 
 /** How often a change is planned before it is refused as `records_changed`. */
@@ -26,7 +26,10 @@ export class PlannedRecords {
     const written = this.#writes.get(key);
     if (written !== undefined) return written.content && table.decode(written.content);
     const stored = this.#view.record(place);
-    this.#expected.set(key, { table: table.name, id, revision: stored?.revision ?? 0 });
+    // The plan rests on the first read.
+    if (!this.#expected.has(key)) {
+      this.#expected.set(key, { table: table.name, id, revision: stored?.revision ?? 0 });
+    }
     return stored && table.decode(stored.content);
   }
 
@@ -60,13 +63,15 @@ export class PlannedRecords {
  * plan that came through returned. Throws what `plan` throws, and `records_changed`.
  */
 export async function changeRecords<Reply>(
-  call: Pick<OperationCall, "deps" | "caller">,
+  call: ProposingCall,
   plan: (records: PlannedRecords) => Reply,
 ): Promise<Reply> {
   const { group } = call.deps;
   await group.readBarrier(call.caller);
-  return planUntilApplied(async () => {
+  return planUntilApplied({}, async () => {
     const records = new PlannedRecords(group.view);
+    const authorizing = call.reauthorize?.(records);
+    if (authorizing !== undefined) await authorizing;
     const reply = plan(records);
     const { expected, writes } = records;
     if (writes.length > 0) await propose(call, { kind: "change_records", expected, writes });
@@ -76,14 +81,17 @@ export async function changeRecords<Reply>(
 
 /**
  * Plans a command and proposes it, anew as long as what it was planned on has changed before it is
- * applied. Throws what `planAndPropose` throws, and `records_changed` when others were faster each
+ * applied. Each further attempt is authorized again. Throws what `planAndPropose` throws, and `records_changed` when others were faster each
  * time.
  */
 export async function planUntilApplied<Reply>(
+  call: Partial<ProposingCall>,
   planAndPropose: () => Promise<Reply>,
 ): Promise<Reply> {
   for (let attempt = 1; ; attempt += 1) {
     try {
+      const authorizing = attempt === 1 ? undefined : call.reauthorize?.();
+      if (authorizing !== undefined) await authorizing;
       return await planAndPropose();
     } catch (error) {
       const isOvertaken = error instanceof RefusedError && error.refusal.code === "records_changed";

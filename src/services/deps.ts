@@ -29,6 +29,8 @@ export interface ServiceDeps {
   readonly identity: RegionIdentity;
   readonly limits: ServiceLimits;
   readonly authorize: Authorize;
+  /** Set while a request is only simulated: its denials are not kept. */
+  readonly isSimulated?: true;
   /** The state that `authorize` decides on. */
   readonly access: AuthorizationDeps;
   /** Which rotation functions are allowed. */

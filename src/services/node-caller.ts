@@ -5,9 +5,9 @@ import { refuseCall } from "../contract/errors/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { ReceivedRequest, WaitOptions } from "../consensus/raft-group.ts";
 import type { Caller } from "./authorization/caller.ts";
-import { requireAllowed, type OperationCall } from "./operation-call.ts";
 import { policyAction, type OperationName } from "../contract/operations.ts";
 import type { ServiceDeps } from "./deps.ts";
+import { own, type Requirement, type Scope } from "./requirements.ts";
 
 export function nodeCaller(
   { entropy, identity: { account } }: Pick<ServiceDeps, "entropy" | "identity">,
@@ -27,15 +27,15 @@ export function requireOwnName(
   if (kind === "node" && arn !== arnOf(account, from)) throw denied(arn, action, undefined);
 }
 
-/** Refuses `access_denied` to everybody but the node whose own the thing is that is asked for. */
-export function requireOwner(
-  call: Pick<OperationCall, "deps" | "caller">,
-  action: OperationName,
-  { owner, resource }: { readonly owner: string; readonly resource: string },
-): void {
-  requireAllowed(call, action, undefined);
-  const { arn, account } = call.caller.principal;
-  if (arn !== arnOf(account, owner)) throw denied(arn, action, resource);
+/** For an internal operation, which only the node that it is about may call. */
+export function* ownedByNode(
+  scope: Scope,
+  owner: string | undefined,
+  resource: string | undefined,
+): Generator<Requirement> {
+  yield own(scope);
+  const { arn, account } = scope.caller.principal;
+  if (arn !== arnOf(account, owner ?? "")) throw denied(arn, scope.operation, resource);
 }
 
 function arnOf(account: string, nodeId: string): string {
@@ -44,7 +44,7 @@ function arnOf(account: string, nodeId: string): string {
 
 function denied(
   principal: string,
-  operation: OperationName,
+  operation: Scope["operation"],
   resource: string | undefined,
 ): ReturnType<typeof refuseCall> {
   return refuseCall("access_denied", { principal, action: policyAction(operation), resource });

@@ -1,82 +1,55 @@
-// What a handler of an operation is given, and the steps that handlers share: ask whether the
-// caller may, propose, and turn a refusal into the error that leaves.
-import type { RequestFacts } from "../access/access-facts.ts";
+// What a handler is given, and the steps that handlers share.
 import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
-import {
-  policyAction,
-  type OperationName,
-  type RequestOf,
-  type ResponseOf,
-} from "../contract/operations.ts";
+import type { OperationName, RequestOf, ResponseOf } from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
-import type { Requester, Resource } from "./authorization/authorization.ts";
-import type { Caller } from "./authorization/caller.ts";
+import type { Caller, RequestSubject } from "./authorization/caller.ts";
 import type { ServiceDeps } from "./deps.ts";
+import type { RecordTable } from "../storage/codecs/record-table.ts";
 
 export interface OperationCall {
   readonly deps: ServiceDeps;
   readonly caller: Caller;
   /** Open: with an operation on secrets, a locked node does not come this far. */
   readonly keyring: Keyring;
-  /** What the request says that policies may ask about. */
-  readonly context?: RequestFacts | undefined;
 }
 
-/** Answers a request that meets the model. Throws `RefusedError`. */
+export interface RecordReader {
+  get<Content>(table: RecordTable<Content>, id: string): Content | undefined;
+}
+
+/** A call whose requirements are met. Only `perform` in requirements.ts makes one. */
+export interface AuthorizedCall extends OperationCall {
+  readonly subject: RequestSubject;
+  /**
+   * Evaluates the requirements again, on the current state. A plan passes its `records`, and then
+   * commits only if what they read is unchanged. Returns a promise only if it must wait.
+   */
+  reauthorize(records?: RecordReader): Promise<void> | undefined;
+}
+
+/** A request that proposes changes, or a node's own job, which has no requirements. */
+export type ProposingCall = Pick<OperationCall, "deps" | "caller"> &
+  Partial<Pick<AuthorizedCall, "reauthorize">>;
+
+/** Runs in the turn in which its valid request was authorized. Throws `RefusedError`. */
 export type Handler<Name extends OperationName> = (
-  call: OperationCall,
+  call: AuthorizedCall,
   request: RequestOf<Name>,
 ) => Promise<ResponseOf<Name>>;
 
-/** The same call with another caller, or other parts. Spread, it would lose its keyring. */
+/** The same call with another caller or other dependencies. A spread would lose its keyring. */
 export function callWith(
   call: OperationCall,
-  {
-    deps = call.deps,
-    caller = call.caller,
-    context = call.context,
-  }: Partial<Omit<OperationCall, "keyring">>,
+  { deps = call.deps, caller = call.caller }: Partial<Omit<OperationCall, "keyring">>,
 ): OperationCall {
   return {
     deps,
     caller,
-    context,
     get keyring() {
       return call.keyring;
     },
   };
-}
-
-/** Who asks for what a call needs. `asked`: what the request says of it. */
-export function requesterOf(
-  { principal, sourceIp, userAgent, onAllowed, onDenied }: Caller,
-  context: RequestFacts | undefined,
-): Requester {
-  return { principal, sourceIp, userAgent, onAllowed, onDenied, context };
-}
-
-/** Whoever calls has passed a read barrier. Throws `access_denied`. */
-export function requireAllowed(
-  { deps, caller, context }: Pick<OperationCall, "deps" | "caller" | "context">,
-  action: OperationName,
-  resource: Resource | undefined,
-): void {
-  const refusal = deps.authorize(requesterOf(caller, context), policyAction(action), resource);
-  if (refusal !== undefined) throw new RefusedError(refusal);
-}
-
-/**
- * The same, behind a read barrier: before it this node may not have heard yet what somebody was
- * denied meanwhile, or signed in with and lost. Throws `no_leader` and `timed_out` too.
- */
-export async function requireAllowedNow(
-  call: Pick<OperationCall, "deps" | "caller" | "context">,
-  action: OperationName,
-  resource: Resource | undefined,
-): Promise<void> {
-  await call.deps.group.readBarrier(call.caller);
-  requireAllowed(call, action, resource);
 }
 
 /** Proposes a command, and throws if the state machine rejects it. */

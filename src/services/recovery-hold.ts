@@ -7,9 +7,11 @@ import { refuseCall } from "../contract/errors/errors.ts";
 import type { FoundRecord } from "../machine/record-place.ts";
 import type { StateView, IndexedName, QueryView } from "../machine/state-view.ts";
 import { changeRecords } from "./change-records.ts";
-import { requireAllowedNow, type Handler } from "./operation-call.ts";
+import type { Handler, OperationCall } from "./operation-call.ts";
 import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
 import { holdPlace } from "../storage/new-cluster.ts";
+import { nameVisibleTo } from "./stand-in.ts";
+import { neverDue } from "../secrets/queries/index-entries.ts";
 
 type RecordView = Pick<StateView, "record">;
 
@@ -50,7 +52,6 @@ const maxNames = 100;
 
 /** Idempotent: a cluster that is not on hold responds with no hold and changes nothing. */
 export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) => {
-  await requireAllowedNow(call, "ResumeCluster", undefined);
   const { view } = call.deps.group;
   const hold = holdOf(view);
   if (hold === undefined) return { resumed: false };
@@ -62,8 +63,8 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
   const doomedKeys = keys.filter(({ content }) => recordTables.key.decode(content).deletion);
   const plan = {
     hold,
-    rotations: await scheduled(view, "rotation", now),
-    purges: await scheduled(view, "deletion", now),
+    rotations: await scheduled(call, "rotation", now),
+    purges: await scheduled(call, "deletion", now),
     keyDeletionCount: doomedKeys.length,
     keyDeletions: doomedKeys.slice(0, maxNames).map(({ id }) => id),
     regions: regions.map(({ id }) => id),
@@ -77,19 +78,25 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
 };
 
 /** Walks an index whose terms are due times, earliest first. */
-async function scheduled(view: QueryView, index: "rotation" | "deletion", now: number) {
+async function scheduled(call: OperationCall, index: "rotation" | "deletion", now: number) {
+  const { view } = call.deps.group;
   const first: IndexedName[] = [];
   let [count, dueCount] = [0, 0];
   let after: IndexedName | undefined;
   do {
     const range = { index, prefix: "", direction: "ascending", after, limit: pageSize } as const;
-    const page = await view.indexed(range);
+    const found = await view.indexed(range);
+    // A cancelled rotation is indexed, and never due.
+    const page = found.filter(({ term }) => term !== neverDue);
     first.push(...page.slice(0, maxNames - first.length));
     count += page.length;
     dueCount += page.filter(({ term }) => Number(term) <= now).length;
-    after = page.at(-1);
+    after = found.at(-1);
   } while (after !== undefined);
-  const secrets = first.map(({ name, term }) => ({ name, dueAt: epochMs(Number(term)) }));
+  const isVisible = nameVisibleTo(call);
+  const secrets = first
+    .filter(({ name }) => isVisible(name))
+    .map(({ name, term }) => ({ name, dueAt: epochMs(Number(term)) }));
   return { count, dueCount, secrets };
 }
 

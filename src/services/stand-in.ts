@@ -16,6 +16,8 @@ import { addressedRegion } from "./authorization/evaluation.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { OperationCall } from "./operation-call.ts";
 import type { SecretPage } from "./search/sorted-search.ts";
+import { isMet, listing } from "./requirements.ts";
+import { policyAction } from "../contract/operations.ts";
 
 /**
  * The caller of a request for `secretId`. The lost region's ARN addresses the whole request to that
@@ -63,6 +65,18 @@ export function listableBy({ deps, caller }: OperationCall): (secret: SecretReco
     return isListed;
   };
   return (secret) => isVisible(secret, addressed) && mayList(secret);
+}
+
+/** Whether a response may name an existing secret: the caller may list secrets, or describe it. */
+export function nameVisibleTo(call: OperationCall): (name: string) => boolean {
+  if (isMet(call, [listing])) return () => true;
+  return (name) => {
+    const secret = call.deps.group.view.secret(name, "once");
+    const resource = secret && { named: name, arn: secret.arn, secret };
+    return (
+      resource !== undefined && isMet(call, [{ action: policyAction("DescribeSecret"), resource }])
+    );
+  };
 }
 
 /**

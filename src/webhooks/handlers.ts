@@ -6,21 +6,16 @@ import { generateSigningKey } from "../crypto/webhook-signature.ts";
 import type { Webhook, WebhookProgress } from "../generated/record-types.ts";
 import { featureLevel, webhookFeatureLevel } from "../machine/feature-level.ts";
 import { changeRecords } from "../services/change-records.ts";
-import { requireOwner } from "../services/node-caller.ts";
-import {
-  requireAllowedNow,
-  type Handler,
-  type Handlers,
-  type OperationCall,
-} from "../services/operation-call.ts";
+import type { Handler, Handlers, OperationCall } from "../services/operation-call.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { decodePrincipal, encodePrincipal, storedPrincipal } from "../services/principal-codec.ts";
 import { isOnHold, requireNotOnHold } from "../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { changeEvents, eventId, eventTypes, isOfType, type WebhookEvent } from "./events.ts";
-import { allWebhooks, namesId, Subscription, webhookResource } from "./registry.ts";
+import { allWebhooks, namesId, Subscription } from "./registry.ts";
 import { attemptTimeoutMs, checkUrl, encryptCredentials, send } from "./send.ts";
 import { pageAfter } from "./sender.ts";
+import { webhookArn } from "../services/cluster/requirements.ts";
 
 const { webhook: table, webhookNames, webhookProgress, webhookConditions } = recordTables;
 
@@ -42,7 +37,6 @@ const noProgress: WebhookProgress = {
 const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
   const { deps, caller } = call;
   const { name, url } = request;
-  await requireAllowedNow(call, "CreateWebhook", webhookResource(deps.identity, name));
   const problem = problemOf(request, deps);
   if (problem !== undefined) throw refuseCall("webhook_invalid", { problem });
   // An older leader would send nothing, and would apply a checkpoint differently.
@@ -89,14 +83,13 @@ function problemOf(
 }
 
 const listWebhooks: Handler<"ListWebhooks"> = async (call) => {
-  await requireAllowedNow(call, "ListWebhooks", undefined);
   const { deps } = call;
   return { webhooks: allWebhooks(deps.group.view).map((each) => summaryOf(deps, each)) };
 };
 
 const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
   const { deps } = call;
-  const webhook = await allowedWebhook(call, "DescribeWebhook", name);
+  const webhook = needWebhook(call, name);
   const summary = summaryOf(deps, webhook);
   const subscription = new Subscription(deps, webhook);
   const isSuspended = subscription.suspension() !== undefined;
@@ -120,7 +113,7 @@ const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
 
 const testWebhook: Handler<"TestWebhook"> = async (call, { name }) => {
   const { deps, caller } = call;
-  const webhook = await allowedWebhook(call, "TestWebhook", name);
+  const webhook = needWebhook(call, name);
   requireNotOnHold(deps.group.view);
   const suspension = new Subscription(deps, webhook).suspension();
   if (suspension !== undefined) return { delivered: false, failure: suspension };
@@ -140,7 +133,7 @@ const testWebhook: Handler<"TestWebhook"> = async (call, { name }) => {
 };
 
 const deleteWebhook: Handler<"DeleteWebhook"> = async (call, { name }) => {
-  await allowedWebhook(call, "DeleteWebhook", name);
+  needWebhook(call, name);
   await changeRecords(call, (records) => {
     const names = records.get(webhookNames, namesId)?.names ?? [];
     records.put(webhookNames, namesId, { names: names.filter((each) => each !== name) });
@@ -151,7 +144,6 @@ const deleteWebhook: Handler<"DeleteWebhook"> = async (call, { name }) => {
 
 /** A node reports which of its certificates expire soon, for the leader to announce. */
 const noteCertificates: Handler<"NoteCertificates"> = async (call, { nodeId, server, peer }) => {
-  requireOwner(call, "NoteCertificates", { owner: nodeId, resource: nodeId });
   await changeRecords(call, (records) => {
     records.put(recordTables.expiringCertificates, nodeId, {
       ...(server > 0 && { server }),
@@ -170,12 +162,7 @@ export const webhookHandlers: Handlers = {
   NoteCertificates: noteCertificates,
 };
 
-async function allowedWebhook(
-  call: OperationCall,
-  action: "DeleteWebhook" | "DescribeWebhook" | "TestWebhook",
-  name: string,
-): Promise<Webhook> {
-  await requireAllowedNow(call, action, webhookResource(call.deps.identity, name));
+function needWebhook(call: OperationCall, name: string): Webhook {
   const webhook = readRecord(call.deps.group.view, table, name);
   if (webhook === undefined) throw refuseCall("webhook_not_found", { name });
   return webhook;
@@ -193,7 +180,7 @@ function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
   const state = consecutiveFailures > 0 || suspension !== undefined ? "failing" : "active";
   return {
     name,
-    arn: webhookResource(deps.identity, name).arn,
+    arn: webhookArn(deps.identity, name),
     origin,
     format,
     eventTypes: types,

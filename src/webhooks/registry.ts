@@ -1,12 +1,14 @@
 // The stored webhooks, and which events each one may receive.
-import type { RegionIdentity } from "../base/arn.ts";
 import type { Webhook } from "../generated/record-types.ts";
 import type { StateView } from "../machine/state-view.ts";
-import type { Resource } from "../services/authorization/authorization.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../services/principal-codec.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { isOfType, type WebhookEvent } from "./events.ts";
+import { isMet, listing, required } from "../services/requirements.ts";
+import { clusterRequirements } from "../services/cluster/requirements.ts";
+import { resourceOfEvent } from "../services/secrets/find-secret.ts";
+import { toSeeEvent } from "../services/secrets/requirements.ts";
 
 /** The ID of the only record of table `webhook-names`. */
 export const namesId = "all";
@@ -19,29 +21,21 @@ export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[]
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
 }
 
-export function webhookResource({ region, account }: RegionIdentity, name: string): Resource {
-  const arn = `arn:aws:holdfast:${region}:${account}:webhook/${name}`;
-  return { named: arn, arn };
-}
-
 /** A webhook's filters, and its creator's permissions as they are at the time of each call. */
 export class Subscription {
-  readonly #services: ServiceDeps;
   readonly #webhook: Webhook;
   readonly #creator;
 
   constructor(services: ServiceDeps, webhook: Webhook) {
-    this.#services = services;
     this.#webhook = webhook;
     const principal = decodePrincipal(webhook.creator);
-    this.#creator = { principal, ...decodeOrigin(webhook.creator), isUntold: true } as const;
+    this.#creator = { deps: services, caller: { principal, ...decodeOrigin(webhook.creator) } };
   }
 
   /** Why nothing may be sent, if the creator could no longer create this webhook. */
   suspension(): string | undefined {
-    const resource = webhookResource(this.#services.identity, this.#webhook.name);
-    if (this.#allows("holdfast:CreateWebhook", resource)) return undefined;
-    return `Its creator, ${this.#creator.principal.arn}, is disabled, deleted or no longer allowed holdfast:CreateWebhook. Restore the permission, or create the webhook again.`;
+    if (this.#may("CreateWebhook", { name: this.#webhook.name })) return undefined;
+    return `Its creator, ${this.#creator.caller.principal.arn}, is disabled, deleted or no longer allowed holdfast:CreateWebhook. Restore the permission, or create the webhook again.`;
   }
 
   matches({ type, secret }: WebhookEvent): boolean {
@@ -54,18 +48,13 @@ export class Subscription {
 
   /** Secrets need what Watch needs. Status shows certificates and backups to every principal. */
   maySee({ type, secret }: WebhookEvent): boolean {
-    if (type === "region.lagging") return this.#allows("holdfast:ListRegions", undefined);
+    if (type === "region.lagging") return this.#may("ListRegions", {});
     if (secret === undefined) return true;
-    const { name, arn, tags } = secret;
-    const found = this.#services.group.view.secret(name, "once");
-    const current = found?.arn === arn ? { secret: found } : { keptTags: tags };
-    return (
-      this.#allows("secretsmanager:ListSecrets", undefined) &&
-      this.#allows("secretsmanager:DescribeSecret", { named: name, arn, ...current })
-    );
+    const resource = resourceOfEvent(this.#creator.deps.group.view, secret);
+    return isMet(this.#creator, [listing, toSeeEvent(resource)]);
   }
 
-  #allows(action: string, resource: Resource | undefined): boolean {
-    return this.#services.authorize(this.#creator, action, resource) === undefined;
+  #may(operation: "CreateWebhook" | "ListRegions", request: { readonly name?: string }): boolean {
+    return isMet(this.#creator, required(clusterRequirements, this.#creator, operation, request));
   }
 }

@@ -125,6 +125,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   timed_out: ["ServiceUnavailableException", 503],
   decryption_failed: "DecryptionFailure",
   unknown_node: "ResourceNotFoundException",
+  join_token_not_found: "ResourceNotFoundException",
   node_id_used: "ResourceExistsException",
   not_a_learner: "InvalidRequestException",
   not_a_voter: "InvalidRequestException",

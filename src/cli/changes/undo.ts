@@ -46,9 +46,11 @@ export async function history(
     printWarning(`Changes before ${isoDate(response.completeSince)} may be missing.`, self);
   }
   const Entries = response.entries.map(
-    ({ date = 0, principal, changes, versionIds, labels, tagKeys }) => ({
+    ({ date = 0, principal, person, changes, versionIds, labels, tagKeys }) => ({
       Date: isoDate(date),
-      Principal: principal?.replace(/^arn:aws:\w+::\d+:/, "") ?? "unknown",
+      Principal:
+        (person === undefined ? "" : `${person} as `) +
+        (principal?.replace(/^arn:aws:\w+::\d+:/, "") ?? "unknown"),
       Changes: changes.join(", "),
       Details: [
         ...versionIds.map(

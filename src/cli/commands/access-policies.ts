@@ -123,11 +123,17 @@ export const policyCommands = [
       "a condition key, such as aws:SourceIp=10.0.0.1; repeatable",
       collectTag,
     )
-    .call(async (client, ...args: [string, string, string | undefined, { with?: KeyValue[] }]) => {
-      const [principal, action, resource, { with: context = [] }] = args;
-      const message = await client.testAccess({ principal, action, resource, context });
-      return reply("TestAccessResponse", message, message.reasons.map(oneLine).join("\n"));
-    }),
+    .option("--request <json>", 'more of the request, such as {"group":"group/ops"}')
+    .call(
+      async (
+        client,
+        ...args: [string, string, string | undefined, { with?: KeyValue[]; request?: string }]
+      ) => {
+        const [principal, action, resource, { with: context = [], request }] = args;
+        const message = await client.testAccess({ principal, action, resource, context, request });
+        return reply("TestAccessResponse", message, message.reasons.map(oneLine).join("\n"));
+      },
+    ),
 
   command(
     "access test",

@@ -25,7 +25,10 @@ export const commands = [
     `${logs} --outcome denied`,
   )
     .argument("[path...]", "audit directories or files; without any, all nodes of the region")
-    .option("--principal <text>", "part of the caller's ARN or access key ID")
+    .option(
+      "--principal <text>",
+      "part of the caller's ARN or access key ID, or of the person behind it",
+    )
     .option("--secret <text>", "part of the secret's name or ARN")
     .option("--secret-name <name>", "the secret's whole name")
     .option("--action <name>", "the operation, such as GetSecretValue")

@@ -92,6 +92,20 @@ export const commands = [
       return reply("ReplaceMemberResponse", message, text);
     }, changeTimeout),
 
+  command("cluster tokens", "list unused join and peering tokens", "").call(async (client) =>
+    reply("ListJoinTokensResponse", await client.listJoinTokens({})),
+  ),
+
+  command("cluster revoke-token", "revoke an unused join or peering token", "9f2c41d07be3a685")
+    .argument("<id>", 'its ID, from "cluster tokens"')
+    .call(async (client, tokenId: string) =>
+      reply(
+        "RevokeJoinTokenResponse",
+        await client.revokeJoinToken({ tokenId }),
+        `Revoked ${tokenId}.`,
+      ),
+    ),
+
   command("cluster remove", "remove a member permanently; its ID cannot be reused", "eu-west-1-n2")
     .argument("<node-id>", "the member")
     .addOption(yesOption)

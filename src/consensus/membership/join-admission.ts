@@ -32,6 +32,8 @@ export interface AdmissionDeps {
     command: ChangeMembership,
     options: WaitOptions,
   ) => Promise<CommandOutcome>;
+  /** Throws `RefusedError` for a token, by its digest, that has ended with its creator. */
+  readonly requireLiveToken?: ((digest: Uint8Array) => void) | undefined;
   readonly linkTo: (node: NodeId) => PeerLink | undefined;
   readonly addressesOf: (node: NodeId) => MemberAddresses | undefined;
 }
@@ -60,6 +62,7 @@ async function letIn(deps: AdmissionDeps, attempt: JoinAttempt): Promise<void> {
   if (deps.view.removedNode(nodeId) !== undefined) {
     throw refuseCall("node_removed", { node: nodeId });
   }
+  deps.requireLiveToken?.(tokenDigest(token));
   const command: ChangeMembership = {
     kind: "change_membership",
     change: { addLearners: [nodeId], promote: [], remove: [] },

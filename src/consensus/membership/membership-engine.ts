@@ -31,7 +31,7 @@ import { admit, type AdmissionDeps, mintJoinToken } from "./join-admission.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { NodeRemovedError } from "./region-membership.ts";
 
-export interface EngineDeps {
+export interface EngineDeps extends Pick<AdmissionDeps, "requireLiveToken"> {
   readonly identity: NodeIdentity;
   readonly certificates: PeerCertificates;
   readonly incarnation: string;

@@ -112,13 +112,19 @@ async function ask(
 }
 
 function answerFrom(reply: HandOverReply): ForwardedAnswer {
-  if (reply.refusal) return { ok: false, refusal: refusalFrom(reply.refusal) };
+  const [secret, grantsAccessTo] = [
+    reply.secretArn ?? undefined,
+    reply.grantsAccessTo ?? undefined,
+  ];
+  const subject =
+    (secret ?? grantsAccessTo) === undefined ? {} : { subject: { secret, grantsAccessTo } };
+  if (reply.refusal) return { ok: false, refusal: refusalFrom(reply.refusal), ...subject };
   // The leader has answered, and may have done what it was asked.
   if (!reply.body) throw refuseCall("outcome_unknown", { reason: "leader_unreachable" });
   const told = reply.logIndex;
   const index = typeof told === "number" ? { index: logIndex(told) } : {};
   const allowedBy = typeof reply.allowedBy === "string" ? { allowedBy: reply.allowedBy } : {};
-  return { ok: true, body: reply.body, ...index, ...allowedBy };
+  return { ok: true, body: reply.body, ...index, ...allowedBy, ...subject };
 }
 
 /** A refusal as another node wrote it down. */

@@ -298,9 +298,16 @@ async function answerForwarded(
       deadlineMs: parts.monotonicMs() + (request.remainingMs ?? 0),
       ...sender,
     });
+    const { secret: secretArn, grantsAccessTo } = answer.subject ?? {};
     return answer.ok
-      ? { body: answer.body, logIndex: answer.index, allowedBy: answer.allowedBy }
-      : { refusal: refusalTo(answer.refusal) };
+      ? {
+          body: answer.body,
+          logIndex: answer.index,
+          allowedBy: answer.allowedBy,
+          secretArn,
+          grantsAccessTo,
+        }
+      : { refusal: refusalTo(answer.refusal), secretArn, grantsAccessTo };
   } catch (error) {
     if (error instanceof RefusedError) return { refusal: refusalTo(error.refusal) };
     throw error;

@@ -25,7 +25,12 @@ import { endForGood, SelfWatch, walkedAtStart, type WatchedNode } from "./self-w
 import { LeaderNews, forwardToLeader, sendToMember, type ForwardDeps } from "../peers/forward.ts";
 import type { CompactionLimits } from "./compaction.ts";
 import { encodeMessage, type PeerReport } from "../peers/peer-codec.ts";
-import { furthestFollower, MembershipEngine, resign } from "../membership/membership-engine.ts";
+import {
+  furthestFollower,
+  MembershipEngine,
+  resign,
+  type EngineDeps,
+} from "../membership/membership-engine.ts";
 import type { PeerCertificates } from "../peers/peer-identity.ts";
 import { listenForPeers } from "../peers/peer-listener.ts";
 import { promotionSettings, type PromotionSettings } from "../membership/membership-upkeep.ts";
@@ -70,6 +75,7 @@ export interface RaftNodeParts extends Omit<WatchedNode, "storage" | "clock"> {
   readonly onForwarded: ForwardDeps["answerHere"];
   /** The role, the term or the leader changed, or entries were applied. Called often: be quick. */
   readonly onProgress: () => void;
+  readonly requireLiveToken?: EngineDeps["requireLiveToken"];
   /** Told how long the disk took for each batch. */
   readonly onSynced?: (ms: number) => void;
   /** The state is so many milliseconds ahead of the wall clock of this node, which leads. */

@@ -154,11 +154,12 @@ function columnsOf(
   ];
 }
 
-function principalCell({ principal = "", nodeId }: AuditRecord): ReactNode {
+function principalCell({ principal = "", person, nodeId }: AuditRecord): ReactNode {
   if (principal === "Unknown") return <i>Not authenticated</i>;
   if (principal === "AWSService") return <i>Node {nodeId}</i>;
   return (
     <span className="wrap" title={principal}>
+      {person !== undefined && <>{breakable(person)} as </>}
       {breakable(principal.replace(/^arn:aws:\w+::\d+:/, ""))}
     </span>
   );

@@ -53,8 +53,15 @@ function changeOf({ changes, labels, tagKeys }: Entry): ReactNode {
 }
 
 /** Such as user/alice. */
-function principalOf({ principal = "Unknown" }: { readonly principal?: string }): ReactNode {
-  return <span title={principal}>{principal.slice(principal.lastIndexOf(":") + 1)}</span>;
+function principalOf({
+  principal = "Unknown",
+  person,
+}: {
+  readonly principal?: string;
+  readonly person?: string;
+}): ReactNode {
+  const name = principal.slice(principal.lastIndexOf(":") + 1);
+  return <span title={principal}>{person === undefined ? name : `${person} as ${name}`}</span>;
 }
 
 export function HistoryTab({ secret }: SecretProps): ReactNode {

@@ -28,10 +28,9 @@ function openBatch(): Batch {
 }
 
 async function check(operation: Operation, resource: string | undefined): Promise<boolean> {
-  const { on, action } = operations[operation];
-  if (on === "anyone") return true;
+  if (operations[operation].on === "anyone") return true;
   if (open === undefined || open.checks.length === maxChecks) open = openBatch();
-  const at = open.checks.push({ action, resource }) - 1;
+  const at = open.checks.push({ action: `holdfast:${operation}`, resource }) - 1;
   return (await open.response).allowed?.[at] === true;
 }
 

@@ -14,6 +14,8 @@ const joinTokenProblems = {
   used: "The join token was used already. Create a new one.",
   malformed_request: "The joining node sent a malformed request. Run the same release on both.",
   no_authority: "The region does not issue certificates. Join with a configuration file.",
+  revoked:
+    "The join token has ended, because its creator was signed out or lost the permission. Create a new one.",
   of_another_node: "The join token is for another node. Create one for this node's ID.",
   of_another_authority:
     "The join token belongs to a region whose CA is not the one in tls.peer.ca. Check the token and that file.",
@@ -67,6 +69,10 @@ export const clusterErrors = {
   membership_change_impossible: error<{ reason: string }>(
     invalidState,
     ({ reason }) => `The membership cannot be changed: ${reason}.`,
+  ),
+  join_token_not_found: error<{ id: string }>(
+    notFound,
+    ({ id }) => `There is no unused token ${id}. "holdfast cluster tokens" lists them.`,
   ),
   join_token_refused: error<{ reason: keyof typeof joinTokenProblems }>(
     accessDenied,

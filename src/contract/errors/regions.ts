@@ -13,6 +13,8 @@ const peeringTokenProblems = {
   malformed: "The peering token is malformed: it must be one line that starts with hfr_.",
   unknown: "The peering token is not known, or was used already. Create a new one.",
   expired: "The peering token has expired. Create a new one.",
+  revoked:
+    "The peering token has ended, because its creator was signed out or lost the permission. Create a new one.",
 };
 
 const peeringProblems = {

@@ -35,6 +35,7 @@ import {
   type ConfigurationFile,
 } from "../config/config.ts";
 import { certificateProfiles } from "./managed-certificates.ts";
+import { requireLiveJoinToken } from "../../services/cluster/join-tokens.ts";
 
 const requestSchema = z.object({
   /** The join token without its addresses. */
@@ -103,6 +104,7 @@ export async function enrollNode(
   const request = parseRequest(forwarded.body);
   await group.readBarrier(forwarded);
   const token = validToken(deps, request.credential);
+  requireLiveJoinToken(deps, token.digest);
   const [record, keyring] = [readAuthority(group.view), group.view.keyring()];
   if (record === undefined || keyring === undefined) throw rejected("no_authority");
 

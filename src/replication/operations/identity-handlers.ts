@@ -2,19 +2,13 @@
 // takeover of secrets does to who decides about those.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { IdentityHome } from "../../generated/record-types.ts";
-import { requireUnlimited } from "../../services/access/change-access.ts";
 import {
   decidingRegion,
   identityHomeId,
   requireDecidesHere,
 } from "../../services/identity-home.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
-import {
-  requireAllowed,
-  type Handler,
-  type OperationCall,
-  type Handlers,
-} from "../../services/operation-call.ts";
+import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome, takenOver, underReign, withoutRegion } from "../identity-standing.ts";
 
@@ -23,11 +17,9 @@ const { identityHome: table, region: regions } = recordTables;
 /** Lets another region have what this one knows of identities, credentials included. */
 export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region: other }) => {
   const { region } = call.deps.identity;
-  await requireAskable(call, "ShareIdentities");
   await changeRecords(call, (records) => {
     requireDecidesHere(records, region);
     requireKnown(records, other);
-    requireUnlimited(call, records);
     const home =
       records.get(table, identityHomeId) ?? underReign({ regions: [region] }, { region, epoch: 1 });
     if (home.regions.includes(other)) return;
@@ -39,10 +31,8 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
 /** What is here alone is replaced, once the other region has been heard. */
 const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {
   const { region } = call.deps.identity;
-  await requireAskable(call, "FollowIdentities");
   await changeRecords(call, (records) => {
     if (other !== region) requireKnown(records, other);
-    requireUnlimited(call, records);
     if (force !== true) requireNotFollowed(records, { region, other });
     // Whoever follows itself has no part in it any more, and keeps what it has.
     if (other === region) {
@@ -74,15 +64,6 @@ export const identityHandlers: Handlers = {
   ShareIdentities: shareIdentities,
   FollowIdentities: followIdentities,
 };
-
-async function requireAskable(
-  call: OperationCall,
-  operation: "ShareIdentities" | "FollowIdentities",
-): Promise<void> {
-  const { group } = call.deps;
-  await group.readBarrier(call.caller);
-  requireAllowed(call, operation, undefined);
-}
 
 /** Throws `region_unknown`. */
 function requireKnown(records: PlannedRecords, region: string): void {

@@ -6,12 +6,7 @@ import type { QueryView } from "../../machine/state-view.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import {
-  requireAllowedNow,
-  type Handler,
-  type OperationCall,
-  type Handlers,
-} from "../../services/operation-call.ts";
+import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { sharedSecrets } from "../document-digests.ts";
 import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
@@ -32,7 +27,6 @@ export function movingHandlers(deps: MovingParts): Handlers {
 
 function switchOver({ wire }: MovingParts): Handler<"SwitchOver"> {
   return async (call, { to, ...scope }) => {
-    await requireAllowedNow(call, "SwitchOver", undefined);
     requireKnown(call, to);
     const isFollower = answering(call, wire);
     const gift: Gift = {
@@ -81,7 +75,6 @@ function answering(call: OperationCall, wire: RegionWire): (region: string) => P
 
 function failOver({ links }: MovingParts): Handler<"FailOver"> {
   return async (call, { from: named, ...scope }) => {
-    await requireAllowedNow(call, "FailOver", undefined);
     const { group, identity } = call.deps;
     const from = named ?? (await onlyOther(call));
     await requireHomeOrHeardOf(call, from);
@@ -127,7 +120,6 @@ async function requireHomeOrHeardOf(call: OperationCall, region: string): Promis
 /** Back to where each came from when this region took it over. What came back stays. */
 function failBack({ wire }: MovingParts): Handler<"FailBack"> {
   return async (call, scope) => {
-    await requireAllowedNow(call, "FailBack", undefined);
     const to = new Set<string>();
     const { region } = call.deps.identity;
     const isFollower = answering(call, wire);

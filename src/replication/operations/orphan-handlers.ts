@@ -15,18 +15,15 @@ import { deliverAdoption } from "../sending/deliver-parcel.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord, ValueKind } from "../../secrets/secret.ts";
-import type { Resource } from "../../services/authorization/authorization.ts";
 import { changeRecords, planUntilApplied } from "../../services/change-records.ts";
 import { openingMaterial } from "../../services/keys/key-of-secret.ts";
 import {
   propose,
-  requireAllowed,
-  requireAllowedNow,
   type Handler,
   type OperationCall,
   type Handlers,
+  type AuthorizedCall,
 } from "../../services/operation-call.ts";
-import { requireOwner } from "../../services/secrets/ownership.ts";
 import { sealFor } from "../../services/secrets/request-value.ts";
 import { internal } from "../../storage/codecs/internal-codec.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
@@ -47,7 +44,6 @@ export async function countOrphans(view: QueryView): Promise<number> {
 }
 
 const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after }) => {
-  await requireAllowedNow(call, "ListOrphans", undefined);
   const range = { table: table.name, prefix, after, limit: pageSize };
   const found = await call.deps.group.view.records(range);
   return {
@@ -59,15 +55,11 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
   };
 };
 
-/** Reading an orphan's value needs the same permission as GetSecretValue. */
 const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
-  const { orphan, secret } = await requireOrphan(call, "GetOrphan", id);
+  const orphan = needOrphan(call, id);
   const { name, versionId, binary } = orphan;
-  const { deps, caller } = call;
-  requireAllowed({ deps, caller, context: { versionId } }, "GetSecretValue", secret);
+
   if (orphan.settings !== undefined) {
-    requireAllowed(call, "DescribeSecret", secret);
-    if (orphan.policy !== undefined) requireAllowed(call, "GetResourcePolicy", secret);
     return { name, ...settingsOf(orphan, orphan.settings) };
   }
   using value = openedOrphan(call, orphan);
@@ -92,13 +84,10 @@ function settingsOf(
 /** The value becomes a version of the secret as it is now, wherever its primary region is. */
 function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
   return async (call, { id, label, dryRun }) => {
-    const { orphan, secret: resource } = await requireOrphan(call, "AdoptOrphan", id);
-    requireAllowed(call, "PutSecretValue", resource);
+    const orphan = needOrphan(call, id);
     const secret = call.deps.group.view.secret(orphan.name);
     if (secret?.arn !== orphan.arn) throw refuseCall("secret_not_found", {});
-    requireOwner(call, secret);
-    // Only a caller who could make this region the primary may write through it.
-    if (isReplica(secret)) requireAllowed(call, "FailOver", undefined);
+
     const { name } = secret;
     // Another version may have its name by now.
     const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
@@ -120,11 +109,11 @@ interface Adopted {
 }
 
 async function adoptHere(
-  call: OperationCall,
+  call: AuthorizedCall,
   { secret, versionId, label, value }: Adopted,
 ): Promise<void> {
   const { name, arn } = secret;
-  await planUntilApplied(() => {
+  await planUntilApplied(call, () => {
     const { kmsKeyId } = call.deps.group.view.secret(name) ?? secret;
     return propose(call, {
       kind: "put_secret_value",
@@ -146,7 +135,7 @@ async function adoptInPrimary(
   const { name, arn, placement } = secret;
   const region = homeRegionOf(secret);
   const primary = requireKnown(call, region);
-  // The caller must be allowed to use the secret's key, as for any write.
+  // The secret's key must be usable, as for any write.
   sealFor(call, { ...secret, versionId }, value);
   const keys = await ownLinkKeys(call, call.keyring);
   const leaving = { SecretId: arn, region, versionIds: [versionId] };
@@ -167,13 +156,8 @@ async function adoptInPrimary(
   throw refuseCall("orphan_not_adopted", { region, reason });
 }
 
-/** A deleted secret's settings protect its orphaned values, and discarding them lifts that. */
 const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => {
-  const { orphan, secret } = await requireOrphan(call, "DiscardOrphan", id);
-  if (orphan.settings !== undefined) {
-    requireAllowed(call, "DeleteResourcePolicy", secret);
-    requireAllowed(call, "UntagResource", secret);
-  }
+  needOrphan(call, id);
   if (dryRun !== true) await discard(call, id);
   return {};
 };
@@ -193,22 +177,11 @@ function discard(call: OperationCall, id: string): Promise<void> {
   });
 }
 
-/**
- * Returns the orphan and its resource. Throws, in this order: `access_denied` for the action,
- * `orphan_not_found`, and `access_denied` for its secret.
- */
-async function requireOrphan(
-  call: OperationCall,
-  operation: "AdoptOrphan" | "DiscardOrphan" | "GetOrphan",
-  id: string,
-): Promise<{ readonly orphan: Orphan; readonly secret: Resource }> {
-  await requireAllowedNow(call, operation, undefined);
-  const { view } = call.deps.group;
-  const orphan = readRecord(view, table, id);
+/** Throws `orphan_not_found`. */
+function needOrphan({ deps }: OperationCall, id: string): Orphan {
+  const orphan = readRecord(deps.group.view, table, id);
   if (orphan === undefined) throw refuseCall("orphan_not_found", {});
-  const secret = await secretOfOrphan(view, orphan);
-  requireAllowed(call, operation, secret);
-  return { orphan, secret };
+  return orphan;
 }
 
 function kindOf({ binary }: Orphan): "binary" | "string" {
@@ -225,47 +198,6 @@ function openedOrphan(call: OperationCall, orphan: Orphan): Plaintext {
     throw refuseCall("orphan_without_value", {});
   }
   const home = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
-  const under = openingMaterial(call, keyRefOf(sealedDataKey), home);
+  const under = openingMaterial(call, keyRefOf(sealedDataKey));
   return call.keyring.openValue(home, { sealedValue, sealedDataKey }, under);
-}
-
-// Access to an orphan follows access to its secret: the current tags and policy, or the last ones
-// if the secret is gone.
-
-/** The resource to authorize. */
-async function secretOfOrphan(
-  view: QueryView,
-  { name, arn }: Pick<Orphan, "name" | "arn">,
-): Promise<Resource> {
-  const resource = { named: name, arn: storedSecretArn(arn) };
-  const { settings, policy } = (await lastSettings(view, { name, arn })) ?? {};
-  const secret = view.secret(name);
-  const kept = settings && decodeSecret(settings);
-  if (secret?.arn === resource.arn && !wasOverwritten(kept, secret)) return { ...resource, secret };
-  return kept === undefined ? resource : { ...resource, secret: kept, keptPolicy: policy };
-}
-
-/** A promoted replica keeps its ARN, and so does the replica that later overwrites it. */
-function wasOverwritten(kept: SecretRecord | undefined, { placement }: SecretRecord): boolean {
-  const before = kept?.placement;
-  return before?.copies.length === 0 && before.family !== placement?.family;
-}
-
-/** The most recently retained settings of a secret. */
-async function lastSettings(
-  view: QueryView,
-  { name, arn }: Pick<Orphan, "name" | "arn">,
-): Promise<Orphan | undefined> {
-  const range = { table: table.name, prefix: `${name} `, limit: pageSize };
-  let last: Orphan | undefined;
-  let after: string | undefined;
-  do {
-    const page = await view.records({ ...range, after });
-    for (const orphan of page.map(({ content }) => table.decode(content))) {
-      const isMeant = orphan.settings !== undefined && orphan.arn === arn;
-      if (isMeant && orphan.keptAt >= (last?.keptAt ?? 0)) last = orphan;
-    }
-    after = page.length < pageSize ? undefined : page.at(-1)?.id;
-  } while (after !== undefined);
-  return last;
 }

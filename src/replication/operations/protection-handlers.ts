@@ -3,16 +3,10 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
-import { requireUnlimited } from "../../services/access/change-access.ts";
 import { standInId } from "../../services/authorization/known-principals.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import {
-  requireAllowedNow,
-  type Handler,
-  type OperationCall,
-  type Handlers,
-} from "../../services/operation-call.ts";
+import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { requireDistinctKeys } from "../../services/request-tags.ts";
 import { shareIdentities } from "./identity-handlers.ts";
@@ -37,7 +31,6 @@ export function protectionHandlers(protection: RegionProtection): Handlers {
 
 /** Sends values and credentials to another region, so it takes the right to share identities. */
 const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
-  await requireAllowedNow(call, "ProtectRegion", undefined);
   const { group, clock } = call.deps;
   const { to } = request;
   requireUpgraded(call);
@@ -45,7 +38,6 @@ const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   const filter = filterOf(request);
   if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
   return changeRecords(call, (records) => {
-    requireUnlimited(call, records);
     const rules = records.get(table, to)?.rules ?? [];
     if (rules.some((rule) => isSameFilter(rule, filter))) return { added: false };
     if (rules.length >= maxRules) throw refuseCall("too_many_rules", { limit: maxRules });
@@ -55,7 +47,6 @@ const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
 };
 
 const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
-  await requireAllowedNow(call, "UnprotectRegion", undefined);
   const filter = filterOf(request);
   return changeRecords(call, (records) => {
     const known = records.get(table, request.to)?.rules ?? [];
@@ -67,7 +58,6 @@ const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
 };
 
 const listProtection: Handler<"ListProtection"> = async (call) => {
-  await requireAllowedNow(call, "ListProtection", undefined);
   const { group, access } = call.deps;
   const rules = (await knownRegions(group.view)).flatMap(({ region }) =>
     rulesFor(group.view, region).map(({ prefix, tags, createdAt }) => ({
@@ -83,8 +73,6 @@ const listProtection: Handler<"ListProtection"> = async (call) => {
 /** The findings name secrets, so it takes the right to list them too. */
 function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness"> {
   return async (call, { to, maxLagSeconds, cached }) => {
-    await requireAllowedNow(call, "CheckReadiness", undefined);
-    await requireAllowedNow(call, "ListSecrets", undefined);
     const { region } = call.deps.identity;
     const known = requireKnown(call, to);
     const isCached = cached === true && maxLagSeconds === undefined;
@@ -97,7 +85,6 @@ function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness">
 
 /** Changes what every policy that names the other region means here. */
 const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
-  await requireAllowedNow(call, "SetStandIn", undefined);
   if (enabled) {
     requireUpgraded(call);
     requireKnown(call, region);
@@ -106,7 +93,6 @@ const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
     }
   }
   await changeRecords(call, (records) => {
-    if (enabled) requireUnlimited(call, records);
     writeStandIn(records, region, enabled ? [region] : []);
   });
   return {};

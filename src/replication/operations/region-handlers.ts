@@ -30,10 +30,11 @@ import { withoutOrigin } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { decidingRegion } from "../../services/identity-home.ts";
-import { requireAllowedNow, type Handler, type Handlers } from "../../services/operation-call.ts";
+import type { Handler, Handlers } from "../../services/operation-call.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordCreator } from "../../services/cluster/join-tokens.ts";
 
 export interface RegionHandlerDeps {
   readonly service: Omit<RegionServiceParts, "onHeard">;
@@ -62,7 +63,6 @@ export function regionHandlers(deps: RegionHandlerDeps): Handlers {
 
 function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegions"> {
   return async (call, { history }) => {
-    await requireAllowedNow(call, "ListRegions", undefined);
     const { view } = call.deps.group;
     const regions = (await knownRegions(view)).map(async (known) => {
       const { heardAt, trouble, remote } = links.stateOf(known.region);
@@ -136,7 +136,6 @@ function heard(at: number | undefined): EpochMs | undefined {
 
 function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
   return async (call, { lifetimeSeconds = standardLifetimeSeconds }) => {
-    await requireAllowedNow(call, "InviteRegion", undefined);
     const { clock, entropy, identity, group } = call.deps;
     const token = Buffer.from(entropy.bytes(32)).toString("base64url");
     const expiresAt = epochMs(clock.now() + lifetimeSeconds * 1_000);
@@ -144,6 +143,7 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
     await changeRecords(call, (records) => {
       records.put(table, ticketId(token), { expiresAt });
     });
+    const tokenId = await recordCreator(call, ticketId(token), expiresAt);
     const addresses = await ownAddresses(group.view);
     if (addresses.length === 0) {
       throw refuseCall("region_join_impossible", { reason: "not_listening" });
@@ -153,13 +153,13 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
     return {
       ticket: ticketText({ region, clusterId, authority, addresses: [...addresses], token }),
       expiresAt,
+      tokenId,
     };
   };
 }
 
 function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinRegion"> {
   return async (call, { ticket: text }) => {
-    await requireAllowedNow(call, "JoinRegion", undefined);
     const ticket = ticketFrom(text);
     if (ticket === undefined) throw refuseCall("region_ticket_refused", { reason: "malformed" });
     const { identity, clock, group } = call.deps;
@@ -183,7 +183,6 @@ function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinR
 
 /** Drops the region's backlog, which lets deletions that waited for it complete. */
 const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) => {
-  await requireAllowedNow(call, "ForgetRegion", undefined);
   const { group } = call.deps;
   const hasCopy = ({ placement }: SecretRecord): boolean =>
     placement?.copies.some((copy) => copy.region === region) === true;
@@ -216,8 +215,6 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
 
 function compareRegion({ wire }: RegionHandlerDeps): Handler<"CompareRegion"> {
   return async (call, { region, decide = false }) => {
-    await requireAllowedNow(call, "CompareRegion", undefined);
-    if (decide) await requireAllowedNow(call, "FailOver", undefined);
     const known = requireKnown(call, region);
     const undecided = decide ? "decide" : "name";
     return reached(() => repairCopies({ call, wire }, known, { undecided }));

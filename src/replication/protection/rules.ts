@@ -17,9 +17,11 @@ import {
 } from "../../secrets/placement.ts";
 import { type SecretRecord, currentLabel } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { principalIn } from "../../services/principal-codec.ts";
+import { principalIn, decodeOrigin } from "../../services/principal-codec.ts";
 import { resourceNamed } from "../../services/secrets/find-secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { isMet, required } from "../../services/requirements.ts";
+import { secretRequirements } from "../../services/secrets/requirements.ts";
 
 export type RuleFilter = Pick<StoredRule, "prefix" | "tags">;
 
@@ -139,10 +141,12 @@ const maxChain = 8;
 
 function mayRead({ deps }: Call, { rotation }: SecretRecord, secret: SecretRecord): boolean {
   const principal = rotation && principalIn(rotation.principal);
-  if (principal === undefined) return false;
-  const resource = { named: secret.arn, arn: secret.arn, secret };
-  const asker = { principal, isUntold: true } as const;
-  return deps.authorize(asker, "secretsmanager:GetSecretValue", resource) === undefined;
+  if (rotation === undefined || principal === undefined) return false;
+  const reader = { deps, caller: { principal, ...decodeOrigin(rotation.principal) } };
+  return isMet(
+    reader,
+    required(secretRequirements, reader, "GetSecretValue", { secretId: secret.arn }),
+  );
 }
 
 function masterArnOf({ deps, keyring }: Call, { name, arn, labels }: SecretRecord) {

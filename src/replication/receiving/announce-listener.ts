@@ -6,13 +6,11 @@ import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, Handlers } from "../../services/operation-call.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
-import { requireOwner } from "../../services/node-caller.ts";
 
 const { "region-listener": table } = recordTables;
 
 /** No wire has this operation: nodes ask each other, and themselves. */
 const announceListener: Handler<"AnnounceListener"> = async (call, { nodeId: node, address }) => {
-  requireOwner(call, "AnnounceListener", { owner: node, resource: node });
   await changeRecords(call, (records) => {
     if (records.get(table, node)?.address !== address) records.put(table, node, { address });
   });

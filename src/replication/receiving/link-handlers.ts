@@ -52,6 +52,7 @@ import {
 } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { hasEndedWithCreator } from "../../services/cluster/join-tokens.ts";
 
 /** Answers one call. `from`: the region that the certificate of the caller is of. */
 export type LinkHandler<Call extends LinkCall> = (
@@ -180,6 +181,9 @@ export async function welcomeRegion(
     if (shown.expiresAt < clock.now()) {
       throw refuseCall("region_ticket_refused", { reason: "expired" });
     }
+    if (hasEndedWithCreator(call.deps, "InviteRegion", ticket)) {
+      throw refuseCall("region_ticket_refused", { reason: "revoked" });
+    }
     records.remove(tickets, ticket);
     // Its cursor stays for ever: what it was sent once must never open again.
     records.put(regions, joining.region, joining);
@@ -243,7 +247,7 @@ async function receivedFrom(
   const { lastAt } = group.view.counters();
   const now = epochMs(Math.max(clock.now(), lastAt));
   const { versions: versionsMost } = limits.secret;
-  const place = { ...identity, authorize: services.authorize, from: from.region, versionsMost };
+  const place = { ...identity, services, from: from.region, versionsMost };
   const here = { view: group.view, now, restoredAt: group.view.forgottenTimes().at(-1)?.until };
   const slices = new WorkSlices(clock, caller.deadlineMs);
   try {

@@ -1,7 +1,7 @@
 // Turns the items that another region sends into changes to propose, responses, and orphans to
 // retain first.
 import type { Principal } from "../../access/principal.ts";
-import { arnSuffix, unmintedArn } from "../../base/arn.ts";
+import { arnSuffix } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
@@ -37,11 +37,13 @@ import {
   withNewHome,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Requester, Authorize } from "../../services/authorization/authorization.ts";
 import { decodeOrigin, principalIn } from "../../services/principal-codec.ts";
 import { MalformedBytesError, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom, markTo } from "../../storage/codecs/placement-row.ts";
+import { isMet, required } from "../../services/requirements.ts";
+import { secretRequirements } from "../../services/secrets/requirements.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 
 export interface ReceivedItem {
   readonly name: string;
@@ -52,7 +54,7 @@ export interface ReceivedItem {
   readonly orphans: readonly RecordWrite[];
 }
 
-export interface Hearing extends Receiver, Pick<OverwriteDeps, "authorize" | "account"> {
+export interface Hearing extends Receiver, Pick<OverwriteDeps, "services" | "account"> {
   /** How many versions a secret has before old ones are pruned. */
   readonly versionsMost: number;
   /** Of the sending region. */
@@ -302,7 +304,7 @@ function orphansLeftBehind(
 
 export interface OverwriteDeps {
   readonly view: StateView;
-  readonly authorize: Authorize;
+  readonly services: ServiceDeps;
   readonly region: string;
   readonly account: string;
   /** The region that sent the replica. */
@@ -315,23 +317,16 @@ function mayReplace(
   secret: SecretRecord,
   requester: string | undefined,
 ): boolean {
-  const { authorize, region, account } = deps;
+  const { services, account } = deps;
   const encoded = utf8(requester ?? "");
   const principal = requester === undefined ? administratorOf(account) : principalIn(encoded);
   if (principal === undefined || !isKnownHere(deps, principal)) return false;
-  const { name, arn } = secret;
-  const asker: Requester = { principal, ...decodeOrigin(encoded), silent: true };
-  const deleting = { ...asker, context: { forceDeleteWithoutRecovery: true } };
-  const creating = { ...asker, context: { name } };
-  const successor = {
-    named: name,
-    arn: unmintedArn({ region, account }, name),
-    isNew: true as const,
-  };
-  const denial =
-    authorize(deleting, "secretsmanager:DeleteSecret", { named: name, arn, secret }) ??
-    authorize(creating, "secretsmanager:CreateSecret", successor);
-  return denial === undefined;
+  const call = { deps: services, caller: { principal, ...decodeOrigin(encoded) } };
+  const deletion = { secretId: secret.arn, forceDeleteWithoutRecovery: true };
+  return (
+    isMet(call, required(secretRequirements, call, "DeleteSecret", deletion)) &&
+    isMet(call, required(secretRequirements, call, "CreateSecret", { name: secret.name }))
+  );
 }
 
 /**

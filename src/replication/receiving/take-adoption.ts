@@ -41,7 +41,7 @@ export async function takeAdoption(
     });
   };
   try {
-    const { arn } = await planUntilApplied(adopt);
+    const { arn } = await planUntilApplied(call, adopt);
     trail.tell("ReceiveSecret", { SecretId: arn, region: from, home: call.deps.identity.region });
     return { outcome: outcomes.ITEM_OUTCOME_DONE };
   } catch (error) {

@@ -46,7 +46,7 @@ export interface IndexEntry {
 export const termCharactersMax = 64;
 
 /** Behind every time there is. */
-const neverDue: string = numberTerm(Number.MAX_SAFE_INTEGER);
+export const neverDue: string = numberTerm(Number.MAX_SAFE_INTEGER);
 
 /**
  * A string as a term: at most `termCharactersMax` UTF-16 units, no unpaired surrogate, and cut at

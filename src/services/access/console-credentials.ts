@@ -142,15 +142,14 @@ export class ConsoleCredentials {
   }
 }
 
-/** No policy has a say: none of these gives a caller more than it has. */
 export function consoleHandlers(credentials: ConsoleCredentials): Handlers {
   return {
-    CreateConsoleLink: async ({ deps, caller }) => {
+    CreateConsoleLink: async ({ caller }) => {
       const { enabled, url } = credentials.settings;
       if (!enabled) throw refuseCall("console_disabled", {});
       // A script in the page would obtain a credential that outlives the sign-out.
       if (caller.principal.console?.kind === "session") throw refuseCall("console_link_nested", {});
-      await deps.group.readBarrier(caller);
+
       const { token } = credentials.issue("link", caller.principal);
       return { url: `${url}/console/#link=${token}`, validSeconds: shortLifetimesMs.link / 1000 };
     },

@@ -6,11 +6,11 @@ import { Plaintext } from "../../base/plaintext.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
 import type { AccessKeyRecord, AccessTokenRecord } from "../../generated/record-types.ts";
 import { dayMs } from "../../secrets/limits.ts";
-import { changeAccess, entityResource, requireAccess, type AccessChange } from "./change-access.ts";
+import { changeAccess } from "./change-access.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { addAccessKey, addToken, removeCredential, needPrincipal } from "./plan-entities.ts";
 import { PlannedRecords, changeRecords } from "../change-records.ts";
-import { type Handler, type OperationCall, requireAllowed } from "../operation-call.ts";
+import type { Handler, OperationCall, AuthorizedCall } from "../operation-call.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 import { accountabilityFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
 
@@ -20,26 +20,18 @@ export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request)
   using secret = Plaintext.take(utf8(minted.secretAccessKey));
   const home = { id: minted.accessKeyId, principal: entityId(target) };
   const sealedSecret = call.keyring.sealAccessKey(home, secret);
-  const change = { action: "CreateAccessKey", target, effect: "gives" } as const;
-  const createdDate = await changeAccess(call, change, (records, { now: createdAt }) => {
+  const createdDate = await changeAccess(call, (records, { now: createdAt }) => {
     addAccessKey(records, { ...home, sealedSecret, createdAt });
     return createdAt;
   });
   return { ...minted, createdDate };
 };
 
-/** A denial names only the key, so it reveals neither that the key exists nor whose it is. */
 export const describeAccessKey: Handler<"DescribeAccessKey"> = async (
   call,
   { accessKeyId: id },
 ) => {
-  const { access, group, identity } = call.deps;
-  await group.readBarrier(call.caller);
-  const key = access.known.accessKey(id);
-  const holder =
-    key && entityResource(call.deps, parseEntity(identity.account, "principal", key.principal));
-  const arn = `arn:aws:iam::${identity.account}:access-key/${id}`;
-  requireAllowed(call, "DescribeAccessKey", { arn, ...holder, named: id });
+  const key = call.deps.access.known.accessKey(id);
   if (key === undefined) throw refuseCall("access_key_not_found", { id });
   return {
     principal: key.principal,
@@ -51,8 +43,7 @@ export const createToken: Handler<"CreateToken"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const { lifetimeSeconds, description = "" } = request;
   const { token, id, secretSha256 } = mintToken(call.deps.entropy);
-  const change = { action: "CreateToken", target, effect: "gives" } as const;
-  const expiresAt = await changeAccess(call, change, (records, { now: createdAt }) => {
+  const expiresAt = await changeAccess(call, (records, { now: createdAt }) => {
     const end = lifetimeSeconds === undefined ? undefined : createdAt + lifetimeSeconds * 1_000;
     const principal = entityId(target);
     addToken(records, { id, principal, secretSha256, createdAt, expiresAt: end, description });
@@ -64,7 +55,6 @@ export const createToken: Handler<"CreateToken"> = async (call, request) => {
 
 export const updateAccessKey: Handler<"UpdateAccessKey"> = async (call, request) => {
   await changeCredential(call, request, {
-    action: "UpdateAccessKey",
     table: recordTables.accessKey,
     id: request.accessKeyId,
     change: (key) => ({ ...key, active: request.active }),
@@ -74,7 +64,6 @@ export const updateAccessKey: Handler<"UpdateAccessKey"> = async (call, request)
 
 export const updateToken: Handler<"UpdateToken"> = async (call, request) => {
   await changeCredential(call, request, {
-    action: "UpdateToken",
     table: recordTables.accessToken,
     id: request.tokenId,
     change: (token) => ({
@@ -91,7 +80,6 @@ export const updateToken: Handler<"UpdateToken"> = async (call, request) => {
 
 export const deleteAccessKey: Handler<"DeleteAccessKey"> = async (call, request) => {
   await changeCredential(call, request, {
-    action: "DeleteAccessKey",
     table: recordTables.accessKey,
     id: request.accessKeyId,
     change: () => undefined,
@@ -101,7 +89,6 @@ export const deleteAccessKey: Handler<"DeleteAccessKey"> = async (call, request)
 
 export const deleteToken: Handler<"DeleteToken"> = async (call, request) => {
   await changeCredential(call, request, {
-    action: "DeleteToken",
     table: recordTables.accessToken,
     id: request.tokenId,
     change: () => undefined,
@@ -111,7 +98,6 @@ export const deleteToken: Handler<"DeleteToken"> = async (call, request) => {
 
 export const listCredentials: Handler<"ListCredentials"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
-  await requireAccess(call, "ListCredentials", target);
   const records = new PlannedRecords(call.deps.group.view);
   const { accessKeys, tokens } = needPrincipal(records, entityId(target));
   return {
@@ -142,7 +128,6 @@ function shownCredential({ deps }: OperationCall, credential: CredentialRecord) 
 }
 
 interface CredentialChange<Credential extends CredentialRecord> {
-  readonly action: AccessChange["action"];
   readonly table: RecordTable<Credential>;
   readonly id: string;
   /** Nothing removes it. */
@@ -150,14 +135,14 @@ interface CredentialChange<Credential extends CredentialRecord> {
 }
 
 async function changeCredential<Credential extends CredentialRecord>(
-  call: OperationCall,
+  call: AuthorizedCall,
   request: { readonly principal: string },
-  { action, table, id, change }: CredentialChange<Credential>,
+  { table, id, change }: CredentialChange<Credential>,
 ): Promise<void> {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const holder = entityId(target);
-  const effect = action.startsWith("Delete") ? "takes" : "gives";
-  await changeAccess(call, { action, target, effect }, (records) => {
+
+  await changeAccess(call, (records) => {
     const found = records.get(table, id);
     if (found?.principal !== holder) throw refuseCall("credential_not_found", { id, holder });
     const changed = change(found);
@@ -168,7 +153,6 @@ async function changeCredential<Credential extends CredentialRecord>(
 
 /** No wire has this operation: nodes tell the leader. A day in the state never goes back. */
 export const noteCredentialUses: Handler<"NoteCredentialUses"> = async (call, request) => {
-  requireAllowed(call, "NoteCredentialUses", undefined);
   const today = Math.floor(call.deps.clock.now() / dayMs);
   const day = Math.min(request.day, today);
   await changeRecords(call, (records) => {

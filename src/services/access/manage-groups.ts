@@ -6,7 +6,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { changeAccess, requireAccess } from "./change-access.ts";
+import { changeAccess } from "./change-access.ts";
 import { isUnder, policyArns, readPage, referenceTo, type PolicyArns } from "./list-records.ts";
 import { derivedId, entityId, parseEntity } from "./names.ts";
 import {
@@ -22,16 +22,12 @@ import {
 export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
   const named = parseEntity(call.deps.identity.account, "group", request.group);
   const target = { ...named, path: request.path ?? "/" };
-  const change = { action: "CreateGroup", target, effect: "takes" } as const;
-  const group = await changeAccess(call, change, (records, setting) =>
-    addGroup(records, target, setting),
-  );
+  const group = await changeAccess(call, (records, setting) => addGroup(records, target, setting));
   return { group: shownGroup(group, policyArns(call)) };
 };
 
 export const describeGroup: Handler<"DescribeGroup"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "group", request.group);
-  await requireAccess(call, "DescribeGroup", target);
   const found = needGroup(new PlannedRecords(call.deps.group.view), target.name);
   const group = shownGroup(found, policyArns(call));
   if (found.memberCount === 0) return { group, members: [] };
@@ -44,9 +40,8 @@ export const describeGroup: Handler<"DescribeGroup"> = async (call, request) => 
 };
 
 export const listGroups: Handler<"ListGroups"> = async (call, request) => {
-  await requireAccess(call, "ListGroups", undefined);
   const { member, pathPrefix } = request;
-  const names = member === undefined ? undefined : await groupsOf(call, member);
+  const names = member === undefined ? undefined : groupsOf(call, member);
   const page = await readPage(call, "ListGroups", recordTables.group, {
     ...request,
     filter: { member, pathPrefix },
@@ -56,16 +51,14 @@ export const listGroups: Handler<"ListGroups"> = async (call, request) => {
   return { groups: page.records.map((each) => shownGroup(each, arnOf)), nextToken: page.nextToken };
 };
 
-async function groupsOf(call: OperationCall, member: string): Promise<readonly string[]> {
+function groupsOf(call: OperationCall, member: string): readonly string[] {
   const target = parseEntity(call.deps.identity.account, "principal", member);
-  await requireAccess(call, "DescribePrincipal", target);
   return needPrincipal(new PlannedRecords(call.deps.group.view), entityId(target)).groups;
 }
 
 export const deleteGroup: Handler<"DeleteGroup"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "group", request.group);
-  const change = { action: "DeleteGroup", target, effect: "takes" } as const;
-  await changeAccess(call, change, (records) => {
+  await changeAccess(call, (records) => {
     const { memberCount, policies, attachedPolicies } = needGroup(records, target.name);
     if (memberCount > 0) throw refuseCall("entity_in_use", { ...target, uses: memberCount });
     if (request.onlyIfEmpty === true) {
@@ -78,31 +71,24 @@ export const deleteGroup: Handler<"DeleteGroup"> = async (call, request) => {
 };
 
 export const addToGroup: Handler<"AddToGroup"> = async (call, request) => {
-  await changeMembership(call, request, { action: "AddToGroup", change: withGroup });
+  await changeMembership(call, request, withGroup);
   return {};
 };
 
 export const removeFromGroup: Handler<"RemoveFromGroup"> = async (call, request) => {
-  await changeMembership(call, request, { action: "RemoveFromGroup", change: withoutGroup });
+  await changeMembership(call, request, withoutGroup);
   return {};
 };
 
-interface MembershipChange {
-  readonly action: "AddToGroup" | "RemoveFromGroup";
-  readonly change: typeof withGroup;
-}
-
-/** Asked of the group and of the principal: either may be what somebody must not touch. */
 async function changeMembership(
   call: Parameters<Handler<"AddToGroup">>[0],
   request: Parameters<Handler<"AddToGroup">>[1],
-  { action, change }: MembershipChange,
+  change: typeof withGroup,
 ): Promise<void> {
   const { account } = call.deps.identity;
   const group = parseEntity(account, "group", request.group);
   const target = parseEntity(account, "principal", request.principal);
-  await requireAccess(call, action, group);
-  await changeAccess(call, { action, target, effect: "gives" }, (records) => {
+  await changeAccess(call, (records) => {
     const id = entityId(target);
     const changed = change(records, needPrincipal(records, id), group.name);
     records.put(recordTables.principal, id, changed);

@@ -1,5 +1,5 @@
 // The operations on who is known elsewhere: whose word the region takes, and for whom.
-import { issuerInArn, oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
+import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
@@ -7,11 +7,11 @@ import { featureLevel, federationFeatureLevel } from "../../machine/feature-leve
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import type { AccessOperationName, RequestOf, ResponseOf } from "../../contract/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { changeAccess, requireAccess } from "./change-access.ts";
+import { changeAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
-import { entityId, parseEntity, type EntityName } from "./names.ts";
+import { entityId, parseEntity } from "./names.ts";
 import { audiencesOf, issuerId, nodeNames } from "../authorization/outside-identity.ts";
 import { changedTags, needPrincipal } from "./plan-entities.ts";
 import {
@@ -20,11 +20,11 @@ import {
   requireAuthorities,
   storedAudiences,
 } from "./provider-check.ts";
+import { namedAfter, providerNamed } from "./entity-resource.ts";
 
 /** Of one provider: all are read with each of its tokens. */
 const identitiesMost = 200;
 
-/** Whoever may change whose word counts could become anybody who is bound: it gives rights. */
 export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, request) => {
   const { functionRules, identity } = call.deps;
   const described = describedProvider(request, functionRules);
@@ -33,8 +33,7 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
   const target = isNew
     ? namedAfter(withoutScheme(described.issuer))
     : parseEntity(identity.account, "provider", request.provider);
-  const change = { action: "PutIdentityProvider", target, effect: "gives" } as const;
-  const provider = await changeAccess(call, change, (records, { now }) => {
+  const provider = await changeAccess(call, (records, { now }) => {
     const { name } = target;
     const before = records.get(recordTables.identityProvider, name);
     if (before !== undefined && isNew) throw refuseCall("entity_exists", target);
@@ -67,17 +66,15 @@ export const describeIdentityProvider: Handler<"DescribeIdentityProvider"> = asy
   call,
   request,
 ) => {
-  const target = await providerNamed(call, "DescribeIdentityProvider", request.provider);
-  await requireAccess(call, "DescribeIdentityProvider", target);
+  const target = providerNamed(call, request.provider);
   const provider = call.deps.access.known.identityProvider(target.name);
   if (provider === undefined) throw refuseCall("entity_not_found", target);
   return { provider: shownProvider(call, provider) };
 };
 
 export const updateIdentityProvider: Handler<"UpdateIdentityProvider"> = async (call, request) => {
-  const target = await providerNamed(call, "UpdateIdentityProvider", request.provider);
-  const change = { action: "UpdateIdentityProvider", target, effect: "gives" } as const;
-  const provider = await changeAccess(call, change, (records, { now }) => {
+  const target = providerNamed(call, request.provider);
+  const provider = await changeAccess(call, (records, { now }) => {
     const before = needProvider(records, target.name);
     if (before.kind !== "oidc") throw invalid("provider", "be an OIDC provider");
     const trust = changedTrust(before, request);
@@ -116,37 +113,7 @@ function requireUpgraded({ deps }: OperationCall, provider: IdentityProvider): v
   throw refuseCall("upgrade_under_way", {});
 }
 
-/** From `provider/<name>`, or the ARN by which trust policies name an OIDC provider. */
-async function providerNamed(
-  call: OperationCall,
-  action: AccessOperationName,
-  text: string,
-): Promise<EntityName> {
-  const { deps, caller } = call;
-  const { account } = deps.identity;
-  const issuer = issuerInArn(text);
-  if (issuer === undefined || text !== oidcProviderArn(account, issuer)) {
-    return parseEntity(account, "provider", text);
-  }
-  await deps.group.readBarrier(caller);
-  const { known } = deps.access;
-  const found =
-    known.identityProviderOf(`https://${issuer}`) ?? known.identityProviderOf(`http://${issuer}`);
-  if (found !== undefined) return { kind: "provider", name: found.name };
-  const target = namedAfter(issuer);
-  await requireAccess(call, action, target);
-  throw refuseCall("entity_not_found", target);
-}
-
-/** The name of a provider that was given none. `issuer` is without its scheme. */
-function namedAfter(issuer: string): EntityName {
-  const plain = issuer.replace(/[^\w.-]/g, "_").slice(0, 100);
-  const name = plain === issuer ? plain : `${plain}-${issuerId(issuer).slice(0, 8)}`;
-  return { kind: "provider", name };
-}
-
 export const listIdentityProviders: Handler<"ListIdentityProviders"> = async (call, request) => {
-  await requireAccess(call, "ListIdentityProviders", undefined);
   const { identityProvider: table } = recordTables;
   const page = await readPage(call, "ListIdentityProviders", table, request);
   const providers = page.records.map((each) => shownProvider(call, each));
@@ -154,9 +121,8 @@ export const listIdentityProviders: Handler<"ListIdentityProviders"> = async (ca
 };
 
 export const deleteIdentityProvider: Handler<"DeleteIdentityProvider"> = async (call, request) => {
-  const target = await providerNamed(call, "DeleteIdentityProvider", request.provider);
-  const change = { action: "DeleteIdentityProvider", target, effect: "takes" } as const;
-  await changeAccess(call, change, (records) => {
+  const target = providerNamed(call, request.provider);
+  await changeAccess(call, (records) => {
     const { name, issuer } = needProvider(records, target.name);
     records.remove(recordTables.identityProvider, name);
     records.remove(recordTables.identityIssuer, issuerId(issuer));
@@ -171,8 +137,7 @@ export const bindIdentity: Handler<"BindIdentity"> = async (call, request) => {
   const claims = completeTags(request.claims);
   requireDistinctKeys(claims);
   const id = Buffer.from(entropy.bytes(10)).toString("hex");
-  const change = { action: "BindIdentity", target, effect: "gives" } as const;
-  await changeAccess(call, change, (records, { now: createdAt }) => {
+  await changeAccess(call, (records, { now: createdAt }) => {
     const provider = needProvider(records, name);
     if (provider.kind === "certificates") requireOneName(claims);
     if (provider.identities.length >= identitiesMost) {
@@ -191,8 +156,7 @@ export const unbindIdentity: Handler<"UnbindIdentity"> = async (call, request) =
   const { account } = call.deps.identity;
   const target = parseEntity(account, "principal", request.principal);
   const { name } = parseEntity(account, "provider", request.provider);
-  const change = { action: "UnbindIdentity", target, effect: "takes" } as const;
-  await changeAccess(call, change, (records) => {
+  await changeAccess(call, (records) => {
     const provider = needProvider(records, name);
     const { identityId: id } = request;
     const holder = entityId(target);

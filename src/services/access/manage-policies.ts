@@ -7,9 +7,9 @@ import type { Group, PrincipalRecord, SharedPolicy } from "../../generated/recor
 import { featureLevel, lintFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
-import type { Handler, OperationCall } from "../operation-call.ts";
+import type { Handler } from "../operation-call.ts";
 import { policyActions, type ResponseOf } from "../../contract/operations.ts";
-import { changeAccess, requireAccess } from "./change-access.ts";
+import { changeAccess } from "./change-access.ts";
 import { isUnder, kindOf, readPage, referenceTo } from "./list-records.ts";
 import { derivedId, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
 import {
@@ -30,11 +30,12 @@ import {
   shownVersion,
   versionsOf,
 } from "./policy-versions.ts";
+import { policyTarget } from "./entity-resource.ts";
 
 export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
   const { policyName: name, policyDocument: document } = request;
-  const target = targetOf(call, request);
-  await changeAccess(call, { action: "PutPolicy", target, effect: "gives" }, (records, setting) => {
+  const target = policyTarget(call, request) ?? policyNamed(name);
+  await changeAccess(call, (records, setting) => {
     if (target.kind === "policy") putSharedPolicy(records, { name, document }, setting);
     else changeHolder(records, target, (holder) => withOwnPolicy(holder, { name, document }));
   });
@@ -43,10 +44,9 @@ export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
 
 export const createPolicy: Handler<"CreatePolicy"> = async (call, request) => {
   const { policyName: name, policyDocument: document, path = "/", description } = request;
-  const target = { kind: "policy", name, path } as const;
+
   const tags = changedTags([], request);
-  const change = { action: "CreatePolicy", target, effect: "gives" } as const;
-  const created = await changeAccess(call, change, (records, setting) => {
+  const created = await changeAccess(call, (records, setting) => {
     if (records.get(recordTables.policy, name) !== undefined) {
       throw refuseCall("entity_exists", { kind: "policy", name });
     }
@@ -62,7 +62,7 @@ export const createPolicy: Handler<"CreatePolicy"> = async (call, request) => {
 };
 
 export const tagPolicy: Handler<"TagPolicy"> = async (call, request) => {
-  await changePolicy(call, "TagPolicy", request.policyName, (policy) => ({
+  await changePolicy(call, request.policyName, (policy) => ({
     ...policy,
     tags: changedTags(policy.tags, request),
   }));
@@ -77,8 +77,7 @@ export const lintPolicy: Handler<"LintPolicy"> = async (_call, request) => {
 
 export const describePolicy: Handler<"DescribePolicy"> = async (call, request) => {
   const { policyName: name } = request;
-  const target = targetOf(call, request);
-  await requireAccess(call, "DescribePolicy", target);
+  const target = policyTarget(call, request) ?? policyNamed(name);
   const records = new PlannedRecords(call.deps.group.view);
   if (target.kind === "policy") {
     const policy = needPolicy(records, name);
@@ -96,7 +95,6 @@ export const describePolicy: Handler<"DescribePolicy"> = async (call, request) =
 };
 
 export const listPolicies: Handler<"ListPolicies"> = async (call, request) => {
-  await requireAccess(call, "ListPolicies", undefined);
   const { pathPrefix, onlyUsed = false } = request;
   const page = await readPage(call, "ListPolicies", recordTables.policy, {
     ...request,
@@ -107,7 +105,6 @@ export const listPolicies: Handler<"ListPolicies"> = async (call, request) => {
 };
 
 export const listPolicyHolders: Handler<"ListPolicyHolders"> = async (call, request) => {
-  await requireAccess(call, "ListPolicyHolders", policyNamed(request.policyName));
   const { name } = needPolicy(new PlannedRecords(call.deps.group.view), request.policyName);
   const { kind, usage, pathPrefix } = request;
   const uses = (holder: Group | PrincipalRecord): boolean =>
@@ -123,11 +120,10 @@ export const listPolicyHolders: Handler<"ListPolicyHolders"> = async (call, requ
   return { holders: page.records.map(referenceTo), nextToken: page.nextToken };
 };
 
-/** It may be one that denied something: to remove it can give. */
 export const deletePolicy: Handler<"DeletePolicy"> = async (call, request) => {
   const { policyName: name } = request;
-  const target = targetOf(call, request);
-  await changeAccess(call, { action: "DeletePolicy", target, effect: "gives" }, (records) => {
+  const target = policyTarget(call, request) ?? policyNamed(name);
+  await changeAccess(call, (records) => {
     if (target.kind === "policy") {
       const { useCount: uses } = needPolicy(records, name);
       if (uses > 0) throw refuseCall("entity_in_use", { ...target, uses });
@@ -145,7 +141,7 @@ export const deletePolicy: Handler<"DeletePolicy"> = async (call, request) => {
 
 export const attachPolicy: Handler<"AttachPolicy"> = async (call, { policyName, holder }) => {
   const target = parseEntity(call.deps.identity.account, "holder", holder);
-  await changeAccess(call, { action: "AttachPolicy", target, effect: "gives" }, (records) => {
+  await changeAccess(call, (records) => {
     changeHolder(records, target, (found) => withAttached(records, found, policyName));
   });
   return {};
@@ -153,23 +149,11 @@ export const attachPolicy: Handler<"AttachPolicy"> = async (call, { policyName, 
 
 export const detachPolicy: Handler<"DetachPolicy"> = async (call, { policyName, holder }) => {
   const target = parseEntity(call.deps.identity.account, "holder", holder);
-  await changeAccess(call, { action: "DetachPolicy", target, effect: "gives" }, (records) => {
+  await changeAccess(call, (records) => {
     changeHolder(records, target, (found) => withDetached(records, found, policyName));
   });
   return {};
 };
-
-/** The holder of an own policy, or the shared policy itself. */
-function targetOf(
-  { deps }: OperationCall,
-  {
-    policyName: name,
-    holder,
-  }: { readonly policyName: string; readonly holder?: string | undefined },
-): EntityName {
-  if (holder === undefined) return policyNamed(name);
-  return parseEntity(deps.identity.account, "holder", holder);
-}
 
 function needHolder(records: PlannedRecords, target: EntityName): PolicyHolder {
   return target.kind === "group"

@@ -4,9 +4,9 @@ import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import type { Handler, OperationCall } from "../operation-call.ts";
+import type { Handler } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { boundaryOfCaller, changeAccess, requireAccess, denyCall } from "./change-access.ts";
+import { changeAccess } from "./change-access.ts";
 import { isUnder, policyArns, readPage, type PolicyArns } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
 import {
@@ -20,6 +20,7 @@ import {
   withTrust,
 } from "./plan-entities.ts";
 import { personOf } from "../../access/principal.ts";
+import { boundaryOfCaller } from "./delegation.ts";
 
 /** Whoever is taken for somebody may know for whom. */
 export const whoAmI: Handler<"WhoAmI"> = async ({ caller }) => {
@@ -32,18 +33,12 @@ export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request)
   const { path = "/" } = request;
   const tags = changedTags([], request);
   const kind = target.kind === "role" ? "role" : "user";
-  const change = {
-    action: "CreatePrincipal",
-    target: { ...target, path },
-    effect: "gives",
-  } as const;
-  const record = await changeAccess(call, change, (records, setting) => {
+  const record = await changeAccess(call, (records, setting) => {
     const added = addPrincipal(records, { kind, name: target.name, path, tags }, setting);
     const made = withSettings(withTrust(records, added, request.trustPolicy), request);
     const inherited = boundaryOfCaller(call, records);
     const { permissionsBoundary: named = inherited } = request;
     const wanted = named && policyNameOf(records, named);
-    requireSameBoundary(call, entityId(target), { own: inherited, wanted });
     return put(records, withBoundary(records, made, wanted));
   });
   return { principal: shownPrincipal(record, policyArns(call)) };
@@ -51,14 +46,12 @@ export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request)
 
 export const describePrincipal: Handler<"DescribePrincipal"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
-  await requireAccess(call, "DescribePrincipal", target);
   const found = readRecord(call.deps.group.view, recordTables.principal, entityId(target));
   if (found === undefined) throw refuseCall("entity_not_found", target);
   return { principal: shownPrincipal(found, policyArns(call)) };
 };
 
 export const listPrincipals: Handler<"ListPrincipals"> = async (call, request) => {
-  await requireAccess(call, "ListPrincipals", undefined);
   const { kind, pathPrefix } = request;
   const page = await readPage(call, "ListPrincipals", recordTables.principal, {
     ...request,
@@ -73,15 +66,10 @@ export const listPrincipals: Handler<"ListPrincipals"> = async (call, request) =
 export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const { disabled, permissionsBoundary: wanted } = request;
-  const change = { action: "UpdatePrincipal", target, effect: "gives" } as const;
-  const record = await changeAccess(call, change, (records) => {
+  const record = await changeAccess(call, (records) => {
     let changed = withTrust(records, needPrincipal(records, entityId(target)), request.trustPolicy);
     if (wanted !== undefined) {
       const next = wanted === "" ? undefined : policyNameOf(records, wanted);
-      requireSameBoundary(call, entityId(target), {
-        own: boundaryOfCaller(call, records),
-        wanted: next,
-      });
       changed = withBoundary(records, changed, next);
     }
     const tags = changedTags(changed.tags, request);
@@ -98,8 +86,7 @@ export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request)
 
 export const deletePrincipal: Handler<"DeletePrincipal"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
-  const change = { action: "DeletePrincipal", target, effect: "takes" } as const;
-  await changeAccess(call, change, (records) => {
+  await changeAccess(call, (records) => {
     const found = needPrincipal(records, entityId(target));
     if (request.onlyIfEmpty === true) {
       requireEmpty(target, {
@@ -113,17 +100,6 @@ export const deletePrincipal: Handler<"DeletePrincipal"> = async (call, request)
   });
   return {};
 };
-
-/** Throws `beyond_boundary`: who is under a boundary takes it from nobody, and changes none. */
-function requireSameBoundary(
-  call: OperationCall,
-  target: string,
-  { own, wanted }: { readonly own: string | undefined; readonly wanted: string | undefined },
-): void {
-  if (own !== undefined && wanted !== own) {
-    throw denyCall(call, "beyond_boundary", { target, boundary: own });
-  }
-}
 
 /** Absent settings are unchanged. Throws `validation_failed`. */
 function withSettings(

@@ -17,23 +17,17 @@ import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { featureLevel, federationFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { Resource } from "../authorization/authorization.ts";
-import {
-  requesterOf,
-  callWith,
-  requireAllowed,
-  type Handler,
-  type OperationCall,
-} from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { changeAccess, denyCall } from "./change-access.ts";
+import { changeAccess } from "./change-access.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
-import { entityArn, entityId, entityNamed, parseEntity, type EntityName } from "./names.ts";
+import { entityId, entityNamed, parseEntity, type EntityName } from "./names.ts";
 import { needPrincipal } from "./plan-entities.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
 import { bindingIn, federatedPerson, issuerOf } from "../authorization/outside-identity.ts";
 import { endPersonSessions } from "./revocations.ts";
+import { providerNamed } from "./entity-resource.ts";
 
 const usualSeconds = 3_600;
 /** Of a session that was begun in another one (AWS: role chaining). */
@@ -41,12 +35,8 @@ const chainedSeconds = 3_600;
 /** So many roles, each by way of the one before: every one of them is looked up with each call. */
 const chainMost = 5;
 
-/**
- * The role's trust policy has to let the caller in; the policies of the caller have a say too, as
- * AWS weighs them. A role that is not there is one that trusts nobody.
- */
 export const assumeRole: Handler<"AssumeRole"> = (call, request) =>
-  beginSession(call, "AssumeRole", withInherited(request, call.caller.principal.session));
+  beginSession(call, withInherited(request, call.caller.principal.session));
 
 /** Only the trust policy has a say, and only a statement that names the token's provider. */
 export const assumeRoleWithWebIdentity: Handler<"AssumeRoleWithWebIdentity"> = async (
@@ -55,24 +45,22 @@ export const assumeRoleWithWebIdentity: Handler<"AssumeRoleWithWebIdentity"> = a
 ) => {
   const { arn, token } = call.caller.principal;
   const claimed = withSessionClaims(request, token?.claims ?? new Map());
-  const begun = await beginSession(call, "AssumeRoleWithWebIdentity", claimed);
+  const begun = await beginSession(call, claimed);
   const { subject, audience } = token?.identity ?? {};
   return { ...begun, subject, audience, provider: arn };
 };
 
 type SessionRequest = RequestOf<"AssumeRole">;
-type SessionAction = "AssumeRole" | "AssumeRoleWithWebIdentity";
-
 async function beginSession(
   call: OperationCall,
-  action: SessionAction,
+
   request: SessionRequest,
 ): Promise<ResponseOf<"AssumeRole">> {
-  const { entropy, group, identity, access } = call.deps;
+  const { entropy, identity, access } = call.deps;
   const target = parseEntity(identity.account, "role", request.role);
-  await group.readBarrier(call.caller);
+
   const role = usableRole(access.known, target);
-  requireTrusted(callWith(call, { context: request }), action, request);
+
   if (role === undefined) throw refuseCall("entity_not_found", target);
 
   const session = newSession(call, role, request);
@@ -167,7 +155,10 @@ function isSameKey(one: string | undefined, other: string | undefined): boolean 
 }
 
 /** A chained session keeps its parent's source identity and transitive tags, unchanged. */
-function withInherited(request: SessionRequest, parent: Session | undefined): SessionRequest {
+export function withInherited<Request extends Partial<SessionRequest>>(
+  request: Request,
+  parent: Session | undefined,
+): Request {
   if (parent === undefined) return request;
   const { sourceIdentity = request.sourceIdentity, transitiveTagKeys: keys = [] } = parent;
   if ((request.sourceIdentity ?? sourceIdentity) !== sourceIdentity) {
@@ -191,17 +182,6 @@ function invalid(violation: string): RefusedError {
   return refuseCall("validation_failed", { violations: [violation] });
 }
 
-/** What is decided on when somebody wants to act as a role, named by its id or ARN. */
-export function roleResource(
-  { access, identity }: Pick<OperationCall["deps"], "access" | "identity">,
-  named: string,
-): Resource {
-  const target = parseEntity(identity.account, "role", named);
-  const asNamed = entityArn(identity.account, target);
-  const role = usableRole(access.known, target);
-  return { named: asNamed, arn: role?.arn ?? asNamed, role: role ?? { tags: [] } };
-}
-
 function usableRole(known: KnownPrincipals, target: EntityName): PrincipalRecord | undefined {
   const record = known.principal(entityId(target))?.record;
   return record?.disabled === false ? record : undefined;
@@ -209,10 +189,11 @@ function usableRole(known: KnownPrincipals, target: EntityName): PrincipalRecord
 
 /** Of a role, all sessions; of a user, or of a provider's subject, those that it has begun. */
 export const endSessions: Handler<"EndSessions"> = async (call, { principal, subject }) => {
-  const member = subject === undefined ? "principal" : "provider";
-  const target = parseEntity(call.deps.identity.account, member, principal);
-  const change = { action: "EndSessions", target, effect: "takes" } as const;
-  await changeAccess(call, change, (records, { now }) => {
+  const target =
+    subject === undefined
+      ? parseEntity(call.deps.identity.account, "principal", principal)
+      : providerNamed(call, principal);
+  await changeAccess(call, (records, { now }) => {
     if (subject !== undefined) {
       const provider = records.get(recordTables.identityProvider, target.name);
       if (provider === undefined) throw refuseCall("entity_not_found", target);
@@ -225,26 +206,6 @@ export const endSessions: Handler<"EndSessions"> = async (call, { principal, sub
   });
   return {};
 };
-
-/** Throws `access_denied`. The administrator of the configuration file is nobody else, ever. */
-function requireTrusted(call: OperationCall, action: SessionAction, request: SessionRequest): void {
-  const { principal } = call.caller;
-  const role = roleResource(call.deps, request.role);
-  const isWrongKind = (principal.kind === "web_identity") !== (action !== "AssumeRole");
-  if (principal.kind === "administrator" || isWrongKind) {
-    const facts = { principal: principal.arn, resource: role.named };
-    throw denyCall(call, "access_denied", { ...facts, action: `sts:${action}` });
-  }
-  requireAllowed(call, action, role);
-  const further = [
-    ...(unlessEmpty(request.tags) === undefined ? [] : ["sts:TagSession"]),
-    ...(request.sourceIdentity === undefined ? [] : ["sts:SetSourceIdentity"]),
-  ];
-  for (const each of further) {
-    const refusal = call.deps.authorize(requesterOf(call.caller, call.context), each, role);
-    if (refusal !== undefined) throw new RefusedError(refusal);
-  }
-}
 
 /** Whose end is the end of the session too: the caller, and by whom it came to be what it is. */
 function beginnersOf(

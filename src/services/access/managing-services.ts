@@ -4,34 +4,24 @@ import { epochMs } from "../../base/ids.ts";
 import { owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { requireUnlimited } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { needPrincipal } from "./plan-entities.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../identity-home.ts";
-import {
-  callWith,
-  propose,
-  requireAllowed,
-  requireAllowedNow,
-  type Handler,
-  type OperationCall,
-} from "../operation-call.ts";
+import { propose, type Handler, type OperationCall } from "../operation-call.ts";
 import { findRotationFunction, rotationFunctionArn } from "../rotation/rotation-functions.ts";
 import { findLiveSecret } from "../secrets/find-secret.ts";
-import { principalOfService, requireOwnerOrNone } from "../secrets/ownership.ts";
+import { principalOfService } from "../secrets/ownership.ts";
 
 const { managingService: table } = recordTables;
 
-/** A caller that changes a registration takes over or frees the service's secrets. */
 function changeServices(
   call: OperationCall,
   plan: (records: PlannedRecords) => void,
 ): Promise<void> {
   return changeRecords(call, (records) => {
     requireDecidesHere(records, call.deps.identity.region);
-    requireUnlimited(call, records);
     plan(records);
   });
 }
@@ -42,7 +32,6 @@ export const registerManagingService: Handler<"RegisterManagingService"> = async
 ) => {
   const { group, identity, functionRules, clock } = call.deps;
   const principal = entityId(parseEntity(identity.account, "principal", request.principal));
-  await requireAllowedNow(call, "RegisterManagingService", undefined);
   await changeServices(call, (records) => {
     const { uniqueId } = needPrincipal(records, principal);
     if (rotationFunction !== undefined) {
@@ -58,7 +47,6 @@ export const registerManagingService: Handler<"RegisterManagingService"> = async
 };
 
 export const listManagingServices: Handler<"ListManagingServices"> = async (call, request) => {
-  await requireAllowedNow(call, "ListManagingServices", undefined);
   const { records, nextToken } = await readPage(call, "ListManagingServices", table, request);
   const services = records.map((service) => ({
     name: service.name,
@@ -74,7 +62,6 @@ export const deregisterManagingService: Handler<"DeregisterManagingService"> = a
   call,
   { name },
 ) => {
-  await requireAllowedNow(call, "DeregisterManagingService", undefined);
   await changeServices(call, (records) => {
     if (records.get(table, name) === undefined) throw refuseCall("service_not_found", { name });
     records.remove(table, name);
@@ -84,16 +71,10 @@ export const deregisterManagingService: Handler<"DeregisterManagingService"> = a
 
 /** Succeeds for a secret that no service manages, so that it can be retried. */
 export const releaseSecret: Handler<"ReleaseSecret"> = async (call, { secretId }) => {
-  const secret = await findLiveSecret(call, "ReleaseSecret", secretId);
+  const secret = findLiveSecret(call, secretId);
   if (isReplica(secret)) throw refuseCall("replica_read_only", {});
   const { name, arn } = secret;
   if (owningServiceOf(secret) === undefined) return { arn, name };
   const tagKeys = [owningServiceTag];
-  // Policies may deny by this tag. The bootstrap administrator repairs what policies lock.
-  if (call.caller.principal.kind !== "administrator") {
-    const untagging = callWith(call, { context: { tagKeys } });
-    requireAllowed(untagging, "UntagResource", { named: secretId, arn, secret });
-  }
-  requireOwnerOrNone(call, secret);
   return propose(call, { kind: "untag_resource", name, arn, tagKeys });
 };

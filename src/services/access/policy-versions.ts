@@ -3,16 +3,11 @@
 import { lintPolicy } from "../../access/policy-lint.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import {
-  policyActions,
-  type AccessOperationName,
-  type ResponseOf,
-} from "../../contract/operations.ts";
+import { policyActions, type ResponseOf } from "../../contract/operations.ts";
 import type { PolicyVersion, PolicyVersions, SharedPolicy } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { Handler, OperationCall } from "../operation-call.ts";
+import type { Handler, AuthorizedCall } from "../operation-call.ts";
 import { changeAccess } from "./change-access.ts";
-import { policyNamed } from "./names.ts";
 import { needPolicy, requireSoundPolicy } from "./plan-entities.ts";
 
 /** AWS: IAM quotas. */
@@ -20,7 +15,7 @@ const maxVersions = 5;
 
 export const createPolicyVersion: Handler<"CreatePolicyVersion"> = async (call, request) => {
   const { policyName, policyDocument: document, setAsDefault = false } = request;
-  const policy = await changePolicy(call, "CreatePolicyVersion", policyName, (before, now) => {
+  const policy = await changePolicy(call, policyName, (before, now) => {
     requireSoundPolicy(document, "identity");
     const versions = storedVersions(before);
     if (versions.others.length + 1 >= maxVersions) {
@@ -39,7 +34,7 @@ export const setDefaultPolicyVersion: Handler<"SetDefaultPolicyVersion"> = async
   call,
   request,
 ) => {
-  await changePolicy(call, "SetDefaultPolicyVersion", request.policyName, (policy, now) =>
+  await changePolicy(call, request.policyName, (policy, now) =>
     withDefault(policy, needVersion(policy, request.versionId), now),
   );
   return {};
@@ -47,7 +42,7 @@ export const setDefaultPolicyVersion: Handler<"SetDefaultPolicyVersion"> = async
 
 export const deletePolicyVersion: Handler<"DeletePolicyVersion"> = async (call, request) => {
   const { policyName, versionId } = request;
-  await changePolicy(call, "DeletePolicyVersion", policyName, (policy) => {
+  await changePolicy(call, policyName, (policy) => {
     const { number } = needVersion(policy, versionId);
     const versions = storedVersions(policy);
     if (number === versions.defaultNumber) {
@@ -59,15 +54,13 @@ export const deletePolicyVersion: Handler<"DeletePolicyVersion"> = async (call, 
   return {};
 };
 
-/** Authorizes and commits a change to an existing managed policy, named by name or ARN. */
+/** Commits a change to an existing managed policy, named by name or ARN. */
 export function changePolicy(
-  call: OperationCall,
-  action: AccessOperationName,
+  call: AuthorizedCall,
   named: string,
   change: (policy: SharedPolicy, now: EpochMs) => SharedPolicy,
 ): Promise<SharedPolicy> {
-  const target = policyNamed(named);
-  return changeAccess(call, { action, target, effect: "gives" }, (records, { now }) => {
+  return changeAccess(call, (records, { now }) => {
     const changed = change(needPolicy(records, named), now);
     records.put(recordTables.policy, changed.name, changed);
     return changed;

@@ -1,55 +1,49 @@
-// Who may do what. One function, asked by every operation behind its read barrier: it gathers the
-// policies that have a say and what the request is about, and lets access/ decide.
+// Decides one permission: gathers the policies that apply and the condition keys, and calls the
+// evaluator in access/. Which permissions a request needs is decided in ../requirements.ts.
 import type { RequestFacts } from "../../access/access-facts.ts";
 import { decide, type DecidingStatement, type Decision } from "../../access/decide.ts";
 import { describeExplanation, explainDecision } from "../../access/explain-decision.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { type Refusal, type RefusalFacts, refuse } from "../../contract/errors/errors.ts";
-import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
-import { CredentialUses } from "./credential-uses.ts";
-import { Decisions, whyRefused } from "./decisions.ts";
-import { effectivePolicies } from "./effective-policies.ts";
-import { KnownPrincipals } from "./known-principals.ts";
-import { evaluationOf, type PermissionRequest, type Evaluation } from "./evaluation.ts";
 import type { Caller } from "./caller.ts";
+import { CredentialUses } from "./credential-uses.ts";
+import { Decisions, whyRefused, type Reasons } from "./decisions.ts";
+import { effectivePolicies } from "./effective-policies.ts";
+import {
+  evaluationOf,
+  type Evaluation,
+  type EvaluationState,
+  type PermissionRequest,
+} from "./evaluation.ts";
+import { KnownPrincipals } from "./known-principals.ts";
+import { asIfAbsent, checksToDescribe, type Resource } from "./resource.ts";
+import { nodeRows } from "../../contract/operation-table.ts";
 
-/** What an action is about. */
-export interface Resource {
-  /** As the caller named it: a refusal repeats no more, or it would tell what exists. */
-  readonly named: string;
-  /** What a decision rests on. Of what is not there, the ARN it might have. */
-  readonly arn: string;
-  /** Whose tags and policy have a say. */
-  readonly secret?: SecretRecord | undefined;
-  /** A secret whose regions choose as which region to decide, and whose policy has no say. */
-  readonly placed?: SecretRecord;
-  /** The text of its policy, where the secret is gone and was kept with it. */
-  readonly keptPolicy?: string | undefined;
-  /** The tags that it had, where the secret is gone. */
-  readonly keptTags?: SecretRecord["tags"];
-  /** Whether it is the request that makes it. */
-  readonly isNew?: true;
-  /** The same, of a KMS key: who is not let in by its policy may do nothing with it. */
-  readonly key?: Pick<Key, "policy" | "policyPrincipals" | "tags" | "aliases"> | undefined;
-  /** The same, of a role that somebody wants to act as: its trust policy has to say so. */
-  readonly role?: Pick<PrincipalRecord, "trustPolicy" | "trusted" | "tags"> | undefined;
-  /** The same, of a user or role that something is done to: it has tags, and no policy about it. */
-  readonly entity?: Pick<PrincipalRecord, "tags"> | undefined;
-}
-
-/** Who asks, and what the request says that policies may ask about. */
+/** The caller, and how one permission is evaluated for it. */
 export interface Requester extends Pick<
   Caller,
   "principal" | "sourceIp" | "userAgent" | "onAllowed" | "onDenied"
 > {
+  /** The source of the request's condition keys. */
   readonly context?: RequestFacts | undefined;
-  /** Whether nobody is told of a denial: then nobody can ask about it, and it is not kept. */
-  readonly silent?: true;
+  /** AWS's other names for the action, in lower case: see contract/aws-actions.ts. */
+  readonly awsActions?: readonly string[] | undefined;
+  /** No statement has to allow the action; only an explicit Deny denies it. */
+  readonly allowedByDefault?: true | undefined;
+  /** Do not record a denial; the caller gets no decision ID. */
+  readonly silent?: true | undefined;
+  readonly simulation?: Simulation | undefined;
 }
 
-/** Gives a refusal, or nothing when the asker may. `action` as in a policy. */
+/** For TestAccess. */
+export interface Simulation {
+  /** Values that replace the known ones, by lower-case condition key. */
+  readonly keys: ReadonlyMap<string, readonly string[]>;
+  readonly onDecision: (reasons: Reasons, outcome: "allowed" | "denied") => void;
+}
+
+/** Returns the denial, or nothing if the action is allowed. `action` is as in a policy. */
 export type Authorize = (
   requester: Requester,
   action: string,
@@ -59,7 +53,7 @@ export type Authorize = (
 export interface AuthorizationDeps {
   readonly known: KnownPrincipals;
   readonly uses: CredentialUses;
-  /** Where every denial is kept with its reasons. */
+  /** Keeps each denial with its reasons. */
   readonly decisions: Decisions;
   readonly region: string;
   readonly clock: Pick<Clock, "now">;
@@ -71,7 +65,7 @@ export interface AccessSetting extends Pick<AuthorizationDeps, "region" | "clock
   readonly entropy: Pick<Entropy, "bytes">;
 }
 
-/** The two that belong together among the parts of the services. */
+/** The services' `authorize`, and the state that it decides on. */
 export function accessOn(setting: AccessSetting): {
   readonly access: AuthorizationDeps;
   readonly authorize: Authorize;
@@ -83,85 +77,134 @@ export function accessOn(setting: AccessSetting): {
   return { access, authorize: authorization(access) };
 }
 
-/** What nodes do by themselves, and nobody else may. */
-const actionsOfNodes: ReadonlySet<string> = new Set([
-  "holdfast:NoteAccesses",
-  "holdfast:NoteCredentialUses",
-  "holdfast:NoteAuditHead",
-  "holdfast:NoteCertificates",
-  "holdfast:NoteUsage",
-  "holdfast:AnnounceListener",
-]);
+/** Only nodes may perform these, and nodes may perform no others. */
+const actionsOfNodes: ReadonlySet<string> = new Set(
+  Object.keys(nodeRows).map((name) => `holdfast:${name}`),
+);
 
 /**
- * By the policies that are in force now, of this very state. Refuses `access_denied`, and to
- * whoever signed in with what is over or taken back since `credentials_expired` or
- * `unrecognized_client`.
+ * Decides by the policies in the current state. Returns `access_denied`, or `credentials_expired`
+ * or `unrecognized_client` for a credential that has ended since authentication.
  */
-function authorization(parts: AuthorizationDeps): Authorize {
-  const { known, uses, region, clock } = parts;
+function authorization(deps: AuthorizationDeps): Authorize {
+  const { known, uses, region, clock } = deps;
   return (requester, action, resource) => {
     const { principal } = requester;
-    // Principals come from another node as bytes, and from newer nodes in kinds not known here.
+    const permission = { requester, action, resource };
     if (principal.kind === "node" || actionsOfNodes.has(action)) {
       const isAllowed = principal.kind === "node" && actionsOfNodes.has(action);
-      return isAllowed ? undefined : denied(parts, { requester, action, resource }, forNodesOnly);
+      return isAllowed ? undefined : denied(deps, permission, forNodesOnly);
     }
     const now = clock.now();
     const effective = effectivePolicies(principal, known, now);
-    if (effective === "unknown")
-      return denied(parts, { requester, action, resource }, ofUnknownKind);
+    // A newer node may forward a kind of principal that this one does not know.
+    if (effective === "unknown") return denied(deps, permission, ofUnknownKind);
     if (effective === "expired" || effective === "revoked")
-      return lost(parts, requester, effective);
+      return ended(deps, requester, effective);
     uses.note(principal);
-    const evaluation = evaluationOf(
-      { requester, action, resource },
-      { known, effective, region, now },
-    );
-    const decision = decide(evaluation.request, evaluation.policies);
-    if (!decision.allowed) {
-      return denied(parts, { requester, action, resource }, byPolicies(evaluation, decision));
+    const state = { known, effective, region, now };
+    const decision = decisionOf(evaluationOf(permission, state), requester);
+    if (decision?.allowed === false) {
+      requester.simulation?.onDecision(reasonsFor(permission, state), "denied");
+      return denied(deps, permission, byPolicies(permission, state, decision));
     }
+    if (decision === undefined) return undefined;
+    requester.simulation?.onDecision(reasonsFor(permission, state), "allowed");
     requester.onAllowed?.(action, nameOf(decision.by));
     return undefined;
   };
 }
 
+/** Nothing if the action is allowed by default and no statement applies. */
+function decisionOf(
+  { request, policies }: Evaluation,
+  { allowedByDefault }: Requester,
+): Decision | undefined {
+  const decision = decide(request, policies);
+  return allowedByDefault && !decision.allowed && decision.reason === "no_allow"
+    ? undefined
+    : decision;
+}
+
 interface Denial {
-  /** What may be told of it: on which side it failed, and never a policy's name. */
-  readonly told: Pick<RefusalFacts["access_denied"], "denial" | "source">;
-  readonly reasons: () => readonly string[];
+  /** What the caller learns: which kind of policy denied it, never a policy's name. */
+  readonly cause: () => Pick<RefusalFacts["access_denied"], "denial" | "source">;
+  readonly reasons: () => Reasons;
 }
 
 const forNodesOnly: Denial = {
-  told: {},
-  reasons: () => ["Only nodes may perform internal actions, and nodes may perform no others."],
+  cause: () => ({}),
+  reasons: () => ({
+    reasons: ["Only nodes may perform internal actions, and nodes may perform no others."],
+  }),
 };
 
 const ofUnknownKind: Denial = {
-  told: {},
-  reasons: () => ["This node does not support this kind of principal. Upgrade the node."],
+  cause: () => ({}),
+  reasons: () => ({
+    reasons: ["This node does not support this kind of principal. Upgrade the node."],
+  }),
 };
 
-function byPolicies(
-  { request, policies }: Evaluation,
-  decision: Exclude<Decision, { readonly allowed: true }>,
-): Denial {
-  const reasons = () => describeExplanation(explainDecision(request, policies));
-  if (decision.reason === "too_costly") return { told: { denial: "too_costly" }, reasons };
-  const decider = decision.reason === "explicit_deny" ? decision.by.source : decision.source;
-  // A web identity has no policies of its own.
-  const source = request.action === "sts:AssumeRoleWithWebIdentity" ? "trust" : decider;
-  return { told: { denial: decision.reason, source }, reasons };
+function withoutResource(permission: PermissionRequest): PermissionRequest {
+  return { ...permission, resource: permission.resource && asIfAbsent(permission.resource) };
 }
 
-/** Since it signed in. */
-function lost(
+/**
+ * A caller that would also be denied if the resource did not exist gets that denial, so the cause
+ * reveals neither the resource nor its tags or policy.
+ */
+function byPolicies(
+  permission: PermissionRequest,
+  state: EvaluationState,
+  actual: Exclude<Decision, { readonly allowed: true }>,
+): Denial {
+  const cause: Denial["cause"] = () => {
+    const ifAbsent = decisionOf(
+      evaluationOf(withoutResource(permission), state),
+      permission.requester,
+    );
+    const decision = ifAbsent?.allowed === false ? ifAbsent : actual;
+    if (decision.reason === "too_costly") return { denial: "too_costly" };
+    const decider = decision.reason === "explicit_deny" ? decision.by.source : decision.source;
+    // A web identity has no policies of its own.
+    const source = permission.action === "sts:AssumeRoleWithWebIdentity" ? "trust" : decider;
+    return { denial: decision.reason, source };
+  };
+  return { cause, reasons: () => reasonsFor(permission, state) };
+}
+
+function reasonsFor(permission: PermissionRequest, state: EvaluationState): Reasons {
+  const explain = (each: PermissionRequest) => {
+    const { request, policies } = evaluationOf(each, state);
+    return explainDecision(request, policies);
+  };
+  const { requester, action, resource } = permission;
+  const actual = explain(permission);
+  const reasons = describeExplanation(actual);
+  if (resource === undefined) return { reasons };
+  const secretArn = requester.context?.keyUse?.secretArn;
+  const secret =
+    secretArn === undefined ? [] : checksToDescribe({ named: secretArn, arn: secretArn });
+  const needs = [...checksToDescribe(resource), ...secret];
+  if (needs.length === 0) return { reasons };
+  const ifAbsent = explain(withoutResource(permission));
+  const { allowed } = actual.decision;
+  const target = secretArn === undefined ? resource.named : "the secret's key";
+  const redacted =
+    secretArn === undefined && ifAbsent.decision.allowed === allowed
+      ? describeExplanation(ifAbsent)
+      : [`${requester.principal.arn} may ${allowed ? "" : "not "}call ${action} on ${target}.`];
+  return { reasons, restricted: { needs, redacted } };
+}
+
+/** The credential has ended since authentication. */
+function ended(
   { known, decisions, clock }: AuthorizationDeps,
   requester: Requester,
-  effective: "expired" | "revoked",
+  how: "expired" | "revoked",
 ): Refusal {
-  const code = effective === "expired" ? "credentials_expired" : "unrecognized_client";
+  const code = how === "expired" ? "credentials_expired" : "unrecognized_client";
   if (requester.silent === true) return refuse(code, {}).refusal;
   const { arn, credential = "" } = requester.principal;
   const now = clock.now();
@@ -172,19 +215,18 @@ function lost(
   return refuse(code, { decision: decisions.keep(requester, { decidedAt: now, reasons }) }).refusal;
 }
 
-/** The reasons are kept, unless nobody will hear of it. */
 function denied(
   { decisions, clock }: AuthorizationDeps,
   { requester, action, resource }: PermissionRequest,
-  { told, reasons }: Denial,
+  { cause, reasons }: Denial,
 ): Refusal {
-  const facts = { principal: requester.principal.arn, action, resource: resource?.named, ...told };
+  const facts = { principal: requester.principal.arn, action, resource: resource?.named };
   if (requester.silent === true) return refuse("access_denied", facts).refusal;
-  const decision = decisions.keep(requester, { decidedAt: clock.now(), reasons: reasons() });
-  return refuse("access_denied", { ...facts, decision }).refusal;
+  const decision = decisions.keep(requester, { decidedAt: clock.now(), ...reasons() });
+  return refuse("access_denied", { ...facts, ...cause(), decision }).refusal;
 }
 
-/** As people look for it: `identity own 1`, the first statement of the policy `own`. */
+/** For example `identity own 1`: the first statement of the identity policy `own`. */
 function nameOf({ source, policy, statement }: DecidingStatement): string {
   return `${source} ${policy.name} ${statement.place + 1}`;
 }

@@ -32,10 +32,20 @@ export interface Caller extends Origin {
   readonly onAllowed?: ((action: string, by: string) => void) | undefined;
   /** Told of each denial that the caller may learn of, by the id that it can be explained by. */
   readonly onDenied?: ((decision: string) => void) | undefined;
+  /** Filled in as the request's requirements are evaluated, for its audit record. */
+  readonly subject?: RequestSubject | undefined;
+}
+
+/** What a request's requirements are about. */
+export interface RequestSubject {
+  /** The ARN of the first existing secret that they name. */
+  secret?: string | undefined;
+  /** Whose permissions the request may increase: an entity's ID, or `*` for the whole region. */
+  grantsAccessTo?: string | undefined;
 }
 
 /** What a wire knows of a call besides its origin. */
-type CallFacts = Omit<Caller, keyof Origin | "onAllowed">;
+type CallFacts = Omit<Caller, keyof Origin | "onAllowed" | "subject">;
 
 /**
  * A caller with every member, always in one order: all that read it then meet one hidden class,
@@ -45,6 +55,7 @@ export function callerOf(
   { principal, requestId, deadlineMs, signal, onReflected, onDenied }: CallFacts,
   { sourceIp, userAgent, accessKeyId, clientCertificate }: Origin,
   onAllowed?: Caller["onAllowed"],
+  subject?: RequestSubject,
 ): Caller {
   return {
     principal,
@@ -58,5 +69,6 @@ export function callerOf(
     onReflected,
     onAllowed,
     onDenied,
+    subject,
   } satisfies Record<keyof Caller, unknown>;
 }

@@ -6,11 +6,19 @@ import type { Entropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { Caller } from "./caller.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
+import type { Check } from "./resource.ts";
 
-export interface KeptDecision {
-  readonly decidedAt: EpochMs;
+export interface Reasons {
   /** The decision, then one message for each statement on the action. */
   readonly reasons: readonly string[];
+  /** Set if `reasons` has a resource's ARN, tags or policy. A reader without `needs` gets `redacted`. */
+  readonly restricted?:
+    | { readonly needs: readonly Check[]; readonly redacted: readonly string[] }
+    | undefined;
+}
+
+export interface KeptDecision extends Reasons {
+  readonly decidedAt: EpochMs;
 }
 
 /** Some thousand decisions, with policies of an ordinary length. */
@@ -46,10 +54,19 @@ export class Decisions {
   }
 
   /** Returns the decision's ID, which names the node that can explain it. */
-  keep({ principal, onDenied }: DeniedCaller, { decidedAt, reasons }: KeptDecision): string {
+  keep(
+    { principal, onDenied }: DeniedCaller,
+    { decidedAt, reasons, restricted }: KeptDecision,
+  ): string {
     const whose = principal === undefined ? strangers : shareOf(principal);
     const id = `${this.#nodeId}/${hex(this.#entropy.bytes(8))}`;
-    const decision = { decidedAt, reasons: reasons.slice(0, maxReasons) };
+    const decision = {
+      decidedAt,
+      reasons: reasons.slice(0, maxReasons),
+      ...(restricted && {
+        restricted: { ...restricted, redacted: restricted.redacted.slice(0, maxReasons) },
+      }),
+    };
     const share = this.#shares.get(whose) ?? { decisions: new Map(), characters: 0 };
     this.#shares.set(whose, share);
     share.decisions.set(id, decision);
@@ -86,8 +103,11 @@ export class Decisions {
 }
 
 /** At least one, so that every decision counts against the limit. */
-function charactersOf({ reasons }: KeptDecision): number {
-  return reasons.reduce((sum, reason) => sum + reason.length, 1);
+function charactersOf({ reasons, restricted }: KeptDecision): number {
+  return [...reasons, ...(restricted?.redacted ?? [])].reduce(
+    (sum, reason) => sum + reason.length,
+    1,
+  );
 }
 
 // Why a credential is rejected, for those who may explain decisions. The caller gets one generic

@@ -220,7 +220,7 @@ export function isPersonRevoked(
   return person !== undefined && known.sessionsEndedOfPerson(person) > person.sessionsEnded;
 }
 
-function isSignInRevoked({ binding, console }: SignIn, known: KnownPrincipals): boolean {
+export function isSignInRevoked({ binding, console }: SignIn, known: KnownPrincipals): boolean {
   const bindings = binding && known.identityProvider(binding.provider)?.identities;
   if (binding !== undefined && bindings?.some(({ id }) => id === binding.id) !== true) return true;
   const revocations = console && known.consoleRevocations(console.share);

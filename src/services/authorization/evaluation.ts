@@ -22,7 +22,8 @@ import {
   hasSameKeyIn,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Requester, Resource } from "./authorization.ts";
+import type { Requester } from "./authorization.ts";
+import type { Resource } from "./resource.ts";
 import type { EffectivePolicies } from "./effective-policies.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
 
@@ -32,7 +33,7 @@ export interface PermissionRequest {
   readonly resource: Resource | undefined;
 }
 
-interface EvaluationState {
+export interface EvaluationState {
   readonly known: KnownPrincipals;
   readonly effective: EffectivePolicies;
   readonly region: string;
@@ -52,7 +53,7 @@ function evaluationIn(
 ): Evaluation {
   const { effective, known, now } = state;
   const { requester, action, resource } = seenFrom(permission, state.region, region);
-  const { principal, sourceIp, userAgent, context = {} } = requester;
+  const { principal, sourceIp, userAgent, context = {}, awsActions, simulation } = requester;
   const keys = contextKeysOf(action, {
     caller: callerFactsOf(principal, effective),
     connection: { region, time: now, isSecure: true, sourceIp, userAgent },
@@ -65,7 +66,9 @@ function evaluationIn(
       caller: principal,
       action,
       resource: resource?.arn ?? "*",
-      context: keys,
+      context: simulation === undefined ? keys : (key) => simulation.keys.get(key) ?? keys(key),
+      otherActions: awsActions,
+      otherResource: resource?.otherArn,
       needsResourcePolicy: isLetInByPolicy(resource, attached),
     },
     policies: {
@@ -161,7 +164,7 @@ function policyOf(
   known: KnownPrincipals,
   resource: Resource | undefined,
 ): AttachedPolicy | undefined {
-  const { secret, keptPolicy, key, role } = resource ?? {};
+  const { secret, keptPolicy, keptPrincipals, key, role } = resource ?? {};
   if (role !== undefined) {
     const { trustPolicy: text, trusted } = role;
     if (text === undefined) return undefined;
@@ -172,7 +175,9 @@ function policyOf(
     const named = policyPrincipals?.uniqueIds;
     return { ...known.compiled("key policy", policy, "resource"), named };
   }
-  return secret && known.resourcePolicy(secret, keptPolicy);
+  if (secret !== undefined) return known.resourcePolicy(secret, keptPolicy);
+  if (keptPolicy === undefined) return undefined;
+  return { ...known.compiled("resource policy", keptPolicy, "resource"), named: keptPrincipals };
 }
 
 /** What is about to be made has the tags that it is asked with. */

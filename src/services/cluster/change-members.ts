@@ -11,7 +11,10 @@ import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { readAuthority } from "../region-authority.ts";
-import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
+import { hex } from "../../base/bytes.ts";
+import { tokenDigest } from "../../consensus/membership/join-admission.ts";
+import { recordCreator } from "./join-tokens.ts";
 
 /** A quarter of an hour: a newcomer is about to start when somebody asks for its ticket. */
 const defaultLifetimeSeconds = 900;
@@ -40,7 +43,6 @@ export function shownMember({
 }
 
 export const listMembers: Handler<"ListMembers"> = async (call) => {
-  await requireAllowedNow(call, "ListMembers", undefined);
   const { membership, identity } = call.deps;
   const { clusterId, leader, lastIndex, isChanging, members } = membership.members();
   return {
@@ -54,15 +56,16 @@ export const listMembers: Handler<"ListMembers"> = async (call) => {
 };
 
 export const inviteMember: Handler<"InviteMember"> = async (call, request) => {
-  await requireAllowedNow(call, "InviteMember", undefined);
-  return invite(call, request);
+  const invitation = await invite(call, request);
+  const digest = hex(tokenDigest(invitation.token.split("@")[0] ?? ""));
+  return { ...invitation, tokenId: await recordCreator(call, digest, invitation.expiresAt) };
 };
 
 /** Creates a join token, without authorizing the caller. Needs the leader. */
 export async function invite(
   { deps, caller }: Pick<OperationCall, "deps" | "caller">,
   { nodeId: given, lifetimeSeconds, learner }: InviteMemberRequest,
-): Promise<ResponseOf<"InviteMember"> & { readonly token: string }> {
+): Promise<ResponseOf<"InviteMember"> & { readonly token: string; readonly expiresAt: number }> {
   const { membership, identity, group } = deps;
   const invited = nodeId(given ?? nextNodeId(group.view, identity.region));
   const { token: secret, expiresAt } = await membership.invite(invited, {
@@ -94,7 +97,6 @@ function nextNodeId(view: StateView, region: string): NodeId {
 }
 
 export const promoteMember: Handler<"PromoteMember"> = async (call, { nodeId: promoted }) => {
-  await requireAllowedNow(call, "PromoteMember", undefined);
   const { deadlineMs } = call.caller;
   const options = { deadlineMs, replacing: undefined };
   await call.deps.membership.promote(nodeId(promoted), options);
@@ -106,7 +108,6 @@ export const replaceMember: Handler<"ReplaceMember"> = async (
   call,
   { nodeId: replaced, replacementId },
 ) => {
-  await requireAllowedNow(call, "ReplaceMember", undefined);
   if (replaced === replacementId) throw itself();
   const { membership } = call.deps;
   const { deadlineMs } = call.caller;
@@ -135,7 +136,6 @@ function requireNotSwapped(old: Member, replacement: Member): void {
 }
 
 export const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: removed, force }) => {
-  await requireAllowedNow(call, "RemoveMember", undefined);
   const { deadlineMs } = call.caller;
   const safety = force === true ? "forced" : "kept";
   await call.deps.membership.remove(nodeId(removed), { deadlineMs, safety });
@@ -143,7 +143,6 @@ export const removeMember: Handler<"RemoveMember"> = async (call, { nodeId: remo
 };
 
 export const transferLeadership: Handler<"TransferLeadership"> = async (call, { nodeId: next }) => {
-  await requireAllowedNow(call, "TransferLeadership", undefined);
   const { deadlineMs } = call.caller;
   await call.deps.membership.transfer(nodeId(next), { deadlineMs });
   return {};

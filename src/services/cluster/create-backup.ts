@@ -1,7 +1,7 @@
 // A backup of the region's state, for an administrator, while the region goes on.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
-import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { hex } from "../../base/bytes.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import type { CreateBackupResponse } from "../../generated/public-contract.ts";
@@ -17,6 +17,8 @@ import type { NodeIdentity } from "../../storage/recovery.ts";
 import { digestBytes } from "../../storage/codecs/state-digest.ts";
 import type { Authorize } from "../authorization/authorization.ts";
 import type { Caller } from "../authorization/caller.ts";
+import { requirePermission } from "../requirements.ts";
+import { toBackUp } from "./requirements.ts";
 
 /** What making backups needs of the rest of a node. */
 export interface BackupParts {
@@ -48,8 +50,7 @@ export class BackupService {
    */
   async *create(caller: Caller): AsyncGenerator<CreateBackupResponse> {
     const index = await this.#deps.group.readBarrier({ deadlineMs: caller.deadlineMs });
-    const refusal = this.#deps.authorize(caller, "holdfast:CreateBackup", undefined);
-    if (refusal !== undefined) throw new RefusedError(refusal);
+    requirePermission(this.#deps.authorize, caller, toBackUp);
     if (this.#isUnderWay) throw refuseCall("backup_under_way", {});
     this.#isUnderWay = true;
     try {

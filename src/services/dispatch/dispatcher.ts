@@ -1,16 +1,20 @@
 // Validates an operation, then runs it on this node or forwards it to the leader once. Callers
 // reach it through api/pipeline.ts; the node's own jobs call it directly.
-import type { RequestFacts } from "../../access/access-facts.ts";
+import type { RequestFacts, FactTag } from "../../access/access-facts.ts";
 import { parseSecretId } from "../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { ForwardedAnswer, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { featureLevel } from "../../machine/feature-level.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Caller } from "../authorization/caller.ts";
+import type { Caller, RequestSubject } from "../authorization/caller.ts";
 import { IndexNotingGroup, provenByEntry, type NotedIndex } from "./group-in-call.ts";
-import { withKeyArn } from "../keys/find-key.ts";
-import type { Handler, OperationCall, Handlers } from "../operation-call.ts";
+import {
+  type Handler,
+  type OperationCall,
+  type Handlers,
+  requireToken,
+} from "../operation-call.ts";
 import {
   decodeRequest,
   decodeResponse,
@@ -33,6 +37,9 @@ import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-codec.ts";
 import { addressedCaller } from "../stand-in.ts";
 import { requireOwnName } from "../node-caller.ts";
+import { perform, type RequirementTable, type PendingRequirements } from "../requirements.ts";
+import { requirements } from "./requirements.ts";
+import { requireAllowedName, requireAllowedSecretId } from "../secrets/find-secret.ts";
 
 export class Dispatcher {
   readonly #deps: ServiceDeps;
@@ -75,10 +82,13 @@ export class Dispatcher {
    * the outcome is not known.
    */
   async serveForwarded(request: ReceivedRequest): Promise<ForwardedAnswer> {
+    const subject: RequestSubject = {};
     try {
-      return { ok: true, ...(await this.#answerForwarded(request)) };
+      const response = await this.#answerForwarded(request, subject);
+      return { ok: true, ...response, ...subjectField(subject) };
     } catch (error) {
-      if (error instanceof RefusedError) return { ok: false, refusal: error.refusal };
+      if (error instanceof RefusedError)
+        return { ok: false, refusal: error.refusal, ...subjectField(subject) };
       throw error;
     } finally {
       request.body.fill(0);
@@ -87,6 +97,7 @@ export class Dispatcher {
 
   async #answerForwarded(
     request: ReceivedRequest,
+    subject: RequestSubject,
   ): Promise<Omit<Extract<ForwardedAnswer, { ok: true }>, "ok">> {
     const operation = operationNamed(request.operation);
     if (operation === undefined || !isForLeader(operation)) {
@@ -108,6 +119,7 @@ export class Dispatcher {
       requestId,
       deadlineMs,
       signal,
+      subject,
       onAllowed: (action: string, by: string) => {
         if (action === policyAction(operation)) allowedBy ??= by;
       },
@@ -121,7 +133,7 @@ export class Dispatcher {
     }
   }
 
-  #run<Name extends OperationName>(
+  async #run<Name extends OperationName>(
     operation: Name,
     caller: Caller,
     draft: DraftOf<Name>,
@@ -130,14 +142,33 @@ export class Dispatcher {
     const request = validateRequest(operation, draft);
     const handler = this.#handlerOf(operation);
     requireKeyring(this.#deps.keys);
-    countCall(this.#deps, caller, operation, request);
+
+    requireTokenAndName(operation, request);
+    const table = requirements as RequirementTable<Name, PendingRequirements>;
+    const usage = new BilledCall(this.#deps, caller, operation, request);
+    const counted: Handler<Name> = (call, valid) => {
+      if (operation !== "ChangeSecrets") usage.count("authorized");
+      return handler(call, valid);
+    };
     const run = (group: RaftGroup): Promise<ResponseOf<Name>> => {
       const deps = { ...this.#deps, group: new IndexNotingGroup(group, noted) };
-      return handler(new CallInHand(deps, caller, request), request);
+      return perform(
+        new CallInHand(deps, caller, request),
+        { name: operation, table, handler: counted },
+        request,
+        caller.subject,
+      );
     };
     const { group } = this.#deps;
     const isWrite = isSecretOperation(operation) && operationKind(operation) === "write";
-    return isWrite ? provenByEntry(group, caller, run) : run(group);
+    try {
+      const response = await (isWrite ? provenByEntry(group, caller, run) : run(group));
+      // A batch is authorized step by step, so only its success shows that all of it was.
+      usage.count("authorized");
+      return response;
+    } finally {
+      usage.count("not authorized");
+    }
   }
 
   async #forward<Name extends OperationName>(
@@ -161,6 +192,7 @@ export class Dispatcher {
         deadlineMs,
         signal,
       });
+      if (caller.subject !== undefined) Object.assign(caller.subject, answer.subject);
       if (!answer.ok) {
         const { facts } = answer.refusal;
         if ("decision" in facts && facts.decision !== undefined) caller.onDenied?.(facts.decision);
@@ -183,21 +215,34 @@ export class Dispatcher {
   }
 }
 
+function subjectField(subject: RequestSubject): Pick<ForwardedAnswer, "subject"> {
+  return (subject.secret ?? subject.grantsAccessTo) === undefined ? {} : { subject };
+}
+
 class CallInHand implements OperationCall {
   readonly deps: ServiceDeps;
   readonly caller: Caller;
-  readonly context: RequestFacts;
 
   constructor(deps: ServiceDeps, caller: Caller, request: RequestFacts) {
     this.deps = deps;
     this.caller = addressedCaller(deps, caller, request["secretId"]);
-    this.context = withKeyArn(deps, request);
   }
 
   /** As it is when a handler needs it: the node may have been sealed since. */
   get keyring(): Keyring {
     return requireKeyring(this.deps.keys);
   }
+}
+
+/** AWS checks these before it authorizes, in this order. They need no read barrier. */
+function requireTokenAndName(operation: OperationName, request: object): void {
+  const { secretId, name, clientRequestToken } = request as DraftOf<"UpdateSecret"> &
+    DraftOf<"CreateSecret">;
+  if (operation === "RotateSecret" && clientRequestToken === undefined)
+    throw refuseCall("rotation_token_missing", {});
+  if (operations[operation].retry.startsWith("token")) requireToken(clientRequestToken);
+  if (secretId !== undefined) requireAllowedSecretId(secretId);
+  if (operation === "CreateSecret") requireAllowedName(name ?? "");
 }
 
 /** Throws `upgrade_under_way`. */
@@ -212,19 +257,29 @@ function requireFeatureLevel({ view }: RaftGroup, operation: OperationName, draf
  * Counts what AWS bills for, whatever its outcome, on the node that runs it. Each change of a batch
  * is a call. BatchGetSecretValue also counts each secret that it reads.
  */
-function countCall(
-  deps: ServiceDeps,
-  { principal }: Caller,
-  operation: OperationName,
-  request: object,
-): void {
-  if (isSecretOperation(operation)) {
-    const { secretId, tags } = request as DraftOf<"TagResource">;
-    deps.callCounts.count(principal, secretId === undefined ? tags : tagsOf(deps, secretId));
-  } else if (operation === "ChangeSecrets") {
-    for (const { name, tags } of (request as RequestOf<"ChangeSecrets">).changes ?? []) {
-      deps.callCounts.count(principal, tagsOf(deps, name) ?? tags);
+class BilledCall {
+  readonly #deps: ServiceDeps;
+  readonly #principal: Caller["principal"];
+  /** The tags that each call is charged to. Empty once they are counted. */
+  #calls: readonly (readonly FactTag[] | undefined)[] = [];
+
+  constructor(deps: ServiceDeps, { principal }: Caller, operation: OperationName, request: object) {
+    this.#deps = deps;
+    this.#principal = principal;
+    if (isSecretOperation(operation)) {
+      const { secretId, tags } = request as DraftOf<"TagResource">;
+      this.#calls = [secretId === undefined ? tags : tagsOf(deps, secretId)];
+    } else if (operation === "ChangeSecrets") {
+      const { changes = [] } = request as RequestOf<"ChangeSecrets">;
+      this.#calls = changes.map(({ name, tags }) => tagsOf(deps, name) ?? tags);
     }
+  }
+
+  /** Only the first call counts. A caller without rights cannot charge a tag, or invent one. */
+  count(outcome: "authorized" | "not authorized"): void {
+    for (const tags of this.#calls)
+      this.#deps.callCounts.count(this.#principal, outcome === "authorized" ? tags : undefined);
+    this.#calls = [];
   }
 }
 

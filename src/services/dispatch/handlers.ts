@@ -2,7 +2,7 @@
 // handles that operation. The compiler checks its type. Handlers with further dependencies, such as
 // those of replication/, are returned by a function of their module instead.
 import { publicOperationNames, type PublicOperationName } from "../../contract/operations.ts";
-import * as explainAccess from "../access/explain-access.ts";
+import * as explainAccess from "./explain-access.ts";
 import * as manageCredentials from "../access/manage-credentials.ts";
 import * as manageGroups from "../access/manage-groups.ts";
 import * as manageIdentities from "../access/manage-identities.ts";
@@ -12,6 +12,7 @@ import * as manageSessions from "../access/manage-sessions.ts";
 import * as policyVersions from "../access/policy-versions.ts";
 import * as managingServices from "../access/managing-services.ts";
 import * as changeMembers from "../cluster/change-members.ts";
+import * as joinTokens from "../cluster/join-tokens.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-life.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
@@ -46,6 +47,7 @@ const exported: Exports = {
   ...manageSessions,
   ...policyVersions,
   ...changeMembers,
+  ...joinTokens,
   ...keyAliases,
   ...keyLife,
   ...manageKeys,

@@ -1,4 +1,4 @@
-// Creating and changing one key: look up, authorize, plan, and write it with its related records.
+// Creating and changing one key: look up, plan, and write it with its related records.
 import type { RegionIdentity } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
@@ -11,9 +11,9 @@ import { newestVersion, mayDo, type KeyAction } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../identity-home.ts";
-import { findKey, keyResource, keySearch, type KeySearch } from "./find-key.ts";
+import { findKey, keySearch, type KeySearch } from "./find-key.ts";
 import { principalsNamedIn } from "../named-principals.ts";
-import { requireAllowed, type OperationCall } from "../operation-call.ts";
+import type { OperationCall, AuthorizedCall } from "../operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 
 export interface KeyPlan {
@@ -28,12 +28,12 @@ export interface KeyPlan {
  * `kms_key_elsewhere`, and what `change` throws.
  */
 export function changeKey(
-  call: Pick<OperationCall, "deps" | "caller">,
+  call: AuthorizedCall,
   { action, keyId }: { readonly action: KeyOperationName; readonly keyId: string },
   change: (plan: KeyPlan) => Key,
 ): Promise<Key> {
   return changeRecords(call, (records) => {
-    const key = allowedKey(call, { ...keySearch(call.deps), records }, { action, keyId });
+    const key = needKey({ ...keySearch(call.deps), records }, keyId);
     if (toldToOthers.has(action)) requireUnlinked(call, records, key);
     const changed = change({ key, records, now: call.deps.group.stateTime() });
     if (changed !== key) putKey(records, changed, call.deps.group.stateTime());
@@ -56,14 +56,9 @@ export function requireUnlinked(
   if (linked === true) requireDecidesHere(records, deps.identity.region);
 }
 
-/** Throws `access_denied` before any error that reveals whether the key exists. */
-export function allowedKey(
-  call: Pick<OperationCall, "deps" | "caller">,
-  search: KeySearch,
-  { action, keyId }: { readonly action: KeyOperationName; readonly keyId: string },
-): Key {
+/** Throws `kms_key_not_found` and `kms_key_elsewhere`. */
+export function needKey(search: KeySearch, keyId: string): Key {
   const key = findKey(search, keyId);
-  requireAllowed(call, action, keyResource(search.identity, keyId, key));
   if (key === undefined) throw noSuchKey(search, keyId);
   return key;
 }

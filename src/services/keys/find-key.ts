@@ -9,7 +9,7 @@ import { keyArn, parseKeyId } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import type { Resource } from "../authorization/authorization.ts";
+import type { Resource } from "../authorization/resource.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { ServiceDeps } from "../deps.ts";
 
@@ -83,6 +83,7 @@ export function keyResource(
   return {
     named,
     arn: key === undefined && named.startsWith("arn:") ? named : keyArn(identity, key?.id ?? named),
+    arnIfAbsent: named.startsWith("arn:") ? named : keyArn(identity, named),
     key,
   };
 }

@@ -6,7 +6,7 @@ import { aliasArn, checkNewAlias } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
-import { requireAllowed, requireAllowedNow, type Handler } from "../operation-call.ts";
+import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import type { ServiceDeps } from "../deps.ts";
 import {
@@ -17,7 +17,7 @@ import {
   requireOwn,
   requireUnlinked,
 } from "./change-key.ts";
-import { defaultKey, findKey, keyResource, keySearch } from "./find-key.ts";
+import { defaultKey, findKey, keySearch } from "./find-key.ts";
 
 const aliasesMax = 50;
 const { keyAlias } = recordTables;
@@ -37,7 +37,6 @@ export const updateAlias: Handler<"UpdateAlias"> = async (call, { aliasName, tar
   const wanted = { action: "UpdateAlias", keyId: targetKeyId } as const;
   await changeKey(call, wanted, ({ key, records, now }) => {
     const before = holderOf({ ...keySearch(call.deps), records }, aliasName);
-    requireAllowed(call, "UpdateAlias", keyResource(call.deps.identity, aliasName, before));
     if (before === undefined) throw refuseCall("kms_alias_not_found", { alias: aliasName });
     // It may be on its way out: that is when its name is given to another (AWS: "Key states").
     requireOwn(before);
@@ -54,7 +53,6 @@ export const updateAlias: Handler<"UpdateAlias"> = async (call, { aliasName, tar
 export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) => {
   await changeRecords(call, (records) => {
     const key = holderOf({ ...keySearch(call.deps), records }, aliasName);
-    requireAllowed(call, "DeleteAlias", keyResource(call.deps.identity, aliasName, key));
     if (key === undefined) throw refuseCall("kms_alias_not_found", { alias: aliasName });
     requireOwn(key);
     requireUnlinked(call, records, key);
@@ -68,7 +66,6 @@ export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) =
 export const listAliases: Handler<"ListAliases"> = async (call, request) => {
   const { keyId, marker, limit = 100 } = request;
   const { deps } = call;
-  await requireAllowedNow(call, "ListAliases", undefined);
   const listing = { operation: "ListAliases", query: [keyId] } as const;
   // The token was encrypted by this function.
   const after = openPosition(call, listing, marker) as string | undefined;
@@ -126,6 +123,6 @@ function withoutAlias(key: Key, alias: string): Key {
 }
 
 /** Only for what has the form of an alias: an id would be found as well. */
-function holderOf(search: Parameters<typeof findKey>[0], alias: string): Key | undefined {
+export function holderOf(search: Parameters<typeof findKey>[0], alias: string): Key | undefined {
   return alias.startsWith("alias/") ? findKey(search, alias) : undefined;
 }

@@ -10,12 +10,13 @@ import { doomed, moved } from "../../keys/key-states.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { accepted, allowedKey, changeKey, requireChangeable, requireOwn } from "./change-key.ts";
+import { accepted, changeKey, requireChangeable, requireOwn, needKey } from "./change-key.ts";
 import { keySearch } from "./find-key.ts";
 import { orphansUnder } from "./key-material-of.ts";
 import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../search/work-slices.ts";
+import { nameVisibleTo } from "../stand-in.ts";
 
 /** AWS: EnableKey. */
 export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {
@@ -60,22 +61,23 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
     pendingWindowInDays: windowDays = pendingWindowDays.standard,
   } = request;
   const { deps, caller } = call;
-  await deps.group.readBarrier(caller);
+
   const search = keySearch(deps);
-  const found = allowedKey(call, search, { action: "ScheduleKeyDeletion", keyId });
+  const found = needKey(search, keyId);
   requireChangeable(found, "schedule_deletion");
   const slices = new WorkSlices(deps.clock, caller.deadlineMs);
   const names = await secretsUnder(deps, found, { slices, most: maxCounted });
-  const secrets = names.slice(0, maxNamed);
+  const secrets = names.filter(nameVisibleTo(call)).slice(0, maxNamed);
   if (names.length > 0 && !force) {
     throw refuseCall("kms_key_in_use", { secrets, unnamed: names.length - secrets.length });
   }
 
   const { id, state, deletion } = await changeKey(
     call,
-    // The key that was checked, even if its alias has moved since.
-    { action: "ScheduleKeyDeletion", keyId: found.id },
+    { action: "ScheduleKeyDeletion", keyId },
     ({ key, now }) => {
+      // Its alias has moved since its secrets were counted.
+      if (key.id !== found.id) throw refuseCall("records_changed", {});
       requireOwn(key);
       return accepted(doomed(key, { now, windowDays }));
     },

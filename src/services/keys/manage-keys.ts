@@ -14,24 +14,12 @@ import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { mergeTags } from "../../secrets/tags.ts";
 import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { evaluationOf } from "../authorization/evaluation.ts";
-import { type PlannedRecords, changeRecords } from "../change-records.ts";
-import {
-  accepted,
-  allowedKey,
-  changeKey,
-  putKey,
-  requireChangeable,
-  newKey,
-} from "./change-key.ts";
+import { changeRecords } from "../change-records.ts";
+import { accepted, changeKey, putKey, requireChangeable, newKey, needKey } from "./change-key.ts";
 import { defaultKey, keyResource, keySearch, type KeySearch } from "./find-key.ts";
 import { giveAlias } from "./key-aliases.ts";
 import { principalsNamedIn } from "../named-principals.ts";
-import {
-  requireAllowed,
-  requireAllowedNow,
-  type Handler,
-  type OperationCall,
-} from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -47,7 +35,6 @@ const standardPageSize = 100;
 export const createKey: Handler<"CreateKey"> = async (call, request) => {
   const { description = "", policy, aliasName } = request;
   const { deps, keyring } = call;
-  await requireAllowedNow(call, "CreateKey", undefined);
   if (policy !== undefined) requireWellFormed(policy);
   const tags = mergedTags(call, [], request.tags ?? []);
   await requireRoom(call);
@@ -58,8 +45,7 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
     const setting = { id: deps.entropy.uuid(), createdAt, keyring, identity };
     const created = newKey(records, { description, tags, policy }, setting);
     requireRepairable(call, created);
-    const named =
-      aliasName === undefined ? created : namedAs(aliasName, { call, records, created });
+    const named = aliasName === undefined ? created : giveAlias(records, created, aliasName);
     putKey(records, named, createdAt);
     return named;
   });
@@ -68,17 +54,15 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
 
 /** AWS: DescribeKey. Unlike AWS, it also describes a destroyed key. */
 export const describeKey: Handler<"DescribeKey"> = async (call, { keyId }) => {
-  await call.deps.group.readBarrier(call.caller);
   const search = keySearch(call.deps);
   return {
-    keyMetadata: shownKey(search, allowedKey(call, search, { action: "DescribeKey", keyId })),
+    keyMetadata: shownKey(search, needKey(search, keyId)),
   };
 };
 
 /** AWS: ListKeys; the metadata comes with it. */
 export const listKeys: Handler<"ListKeys"> = async (call, { limit = standardPageSize, marker }) => {
   const { group } = call.deps;
-  await requireAllowedNow(call, "ListKeys", undefined);
 
   const listing = { operation: "ListKeys", query: [] } as const;
   // The token was encrypted by this function.
@@ -135,8 +119,7 @@ export const untagKey: Handler<"UntagKey"> = async (call, { keyId, tagKeys }) =>
 
 /** AWS: GetKeyPolicy. */
 export const getKeyPolicy: Handler<"GetKeyPolicy"> = async (call, { keyId }) => {
-  await call.deps.group.readBarrier(call.caller);
-  const { policy } = allowedKey(call, keySearch(call.deps), { action: "GetKeyPolicy", keyId });
+  const { policy } = needKey(keySearch(call.deps), keyId);
   return { policy };
 };
 
@@ -152,17 +135,6 @@ export const putKeyPolicy: Handler<"PutKeyPolicy"> = async (call, { keyId, polic
   });
   return {};
 };
-
-interface NewKey {
-  readonly call: OperationCall;
-  readonly records: PlannedRecords;
-  readonly created: Key;
-}
-
-function namedAs(alias: string, { call, records, created }: NewKey): Key {
-  requireAllowed(call, "CreateAlias", keyResource(call.deps.identity, created.id, created));
-  return giveAlias(records, created, alias);
-}
 
 function requireWellFormed(policy: string): void {
   const parsing = parseResourcePolicy(policy);

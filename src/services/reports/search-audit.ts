@@ -10,7 +10,7 @@ import {
 import { epochMs, type NodeId } from "../../base/ids.ts";
 import { summarizeEvent, type AuditFilter } from "../../contract/audit-search.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { requireAllowedNow, type Handler } from "../operation-call.ts";
+import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import {
   memberIds,
@@ -39,7 +39,6 @@ interface Source {
 type AuditRecord = NonNullable<ResponseOf<"SearchAudit">["records"]>[number];
 
 export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
-  await requireAllowedNow(call, "SearchAudit", undefined);
   const { maxResults: maxRecords = 100, nextToken } = request;
   const filter = filterOf(request);
   const listing = { operation: "SearchAudit", query: filter } as const;

@@ -8,14 +8,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { monthOf, UsageTally, type CallBatch, type UsageCounts } from "../access-notes.ts";
 import { changeRecords } from "../change-records.ts";
-import { requireOwner } from "../node-caller.ts";
-import {
-  requesterOf,
-  requireAllowed,
-  requireAllowedNow,
-  type Handler,
-  type OperationCall,
-} from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
@@ -24,6 +17,7 @@ import { shownDay } from "../secrets/shown-secret.ts";
 import { visiblePage } from "../stand-in.ts";
 import { countSecrets, retainedMonths } from "./count-secrets.ts";
 import { memberIds, missingNode, queryMember } from "./member-queries.ts";
+import { isMet, listing } from "../requirements.ts";
 
 const { usageCalls, usageSecrets } = recordTables;
 
@@ -31,7 +25,6 @@ const { usageCalls, usageSecrets } = recordTables;
 export const noteUsage: Handler<"NoteUsage"> = async (call, batch) => {
   const { id, month } = batch;
   const [owner = ""] = id.split("/");
-  requireOwner(call, "NoteUsage", { owner, resource: id });
   await changeRecords(call, (records) => {
     const before = records.get(usageCalls, month);
     const known = before?.batches ?? [];
@@ -58,7 +51,6 @@ function withBatches(stored: UsageMonth | undefined, batches: readonly CallBatch
 const maxCountedLive = 5_000;
 
 export const getUsage: Handler<"GetUsage"> = async (call, request) => {
-  await requireAllowedNow(call, "GetUsage", undefined);
   const { deps, caller } = call;
   const { group, clock } = deps;
   const results = await Promise.all(
@@ -75,8 +67,7 @@ export const getUsage: Handler<"GetUsage"> = async (call, request) => {
   const { month = monthOf(clock.now()) } = request;
   const { calls, secrets } = months.find((each) => each.month === month) ?? {};
   // Tags often contain the names of secrets.
-  const asker = { ...requesterOf(caller, undefined), isUntold: true } as const;
-  const tagsWithheld = deps.authorize(asker, "secretsmanager:ListSecrets", undefined) !== undefined;
+  const tagsWithheld = !isMet(call, [listing]);
   return {
     months: months.map(totalsOf),
     month,
@@ -154,8 +145,6 @@ const maxVisited = 1_000;
 
 export const listUnusedSecrets: Handler<"ListUnusedSecrets"> = async (call, request) => {
   const { group, clock, accessNotes } = call.deps;
-  await group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
-  requireAllowed(call, "ListUnusedSecrets", undefined);
   const { days = 90, maxResults = 100, nextToken } = request;
   const listing = { operation: "ListUnusedSecrets", query: days } as const;
   const after = openPosition(call, listing, nextToken) as SecretPosition | undefined;

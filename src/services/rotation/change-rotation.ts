@@ -6,7 +6,7 @@ import type { RotationRun, SecretRotation } from "../../secrets/rotation.ts";
 import type { NewVersion, SecretRecord, SecretTarget } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { planUntilApplied } from "../change-records.ts";
-import { propose, type OperationCall } from "../operation-call.ts";
+import { propose, type OperationCall, type ProposingCall } from "../operation-call.ts";
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
 import { auditAbandoned } from "../secrets/audit-events.ts";
 
@@ -24,13 +24,15 @@ export interface PlannedRotation {
  * others kept changing it.
  */
 export async function changeRotation(
-  call: Pick<OperationCall, "deps" | "caller">,
+  call: ProposingCall,
   target: SecretTarget,
   plan: (secret: SecretRecord, now: EpochMs) => PlannedRotation | undefined,
 ): Promise<SecretRecord> {
   const { deps, caller } = call;
   await deps.group.readBarrier(caller);
-  return planUntilApplied(async () => {
+  return planUntilApplied({}, async () => {
+    const authorizing = call.reauthorize?.();
+    if (authorizing !== undefined) await authorizing;
     const secret = currentRecord(call, target);
     const now = deps.group.stateTime();
     const planned = plan(secret, now);

@@ -4,8 +4,11 @@ import type { RegionIdentity } from "../../base/arn.ts";
 import type { RotationFunction } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { callWith, type OperationCall } from "../operation-call.ts";
 import type { FunctionRules } from "../function-address.ts";
+import type { ServiceDeps } from "../deps.ts";
+import type { CallerInState } from "../requirements.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { rotatorOf } from "../secrets/ownership.ts";
 
 export function rotationFunctionArn({ region, account }: RegionIdentity, name: string): string {
   return `arn:aws:lambda:${region}:${account}:function:${name}`;
@@ -33,20 +36,26 @@ export function findRotationFunction(
   return registered ?? (functionRules.builtIn.includes(name) ? { name, builtin: name } : undefined);
 }
 
-/**
- * Replaces the bare name of an existing function with its ARN, in the request and in the condition
- * keys that policies evaluate. Any other string is left for validation to reject.
- */
-export function resolveFunctionName<
-  Request extends { readonly rotationLambdaArn?: string | undefined },
->(call: OperationCall, request: Request): readonly [OperationCall, Request] {
-  const { group, identity, functionRules } = call.deps;
-  const rotationLambdaArn = rotationFunctionArn(identity, request.rotationLambdaArn ?? "");
-  const known = { view: group.view, identity, functionRules };
-  const isName = /^[\w-]{1,64}$/.test(request.rotationLambdaArn ?? "");
-  if (!isName || findRotationFunction(known, rotationLambdaArn) === undefined) {
-    return [call, request];
-  }
-  const context = { ...call.context, rotationLambdaArn };
-  return [callWith(call, { context }), { ...request, rotationLambdaArn }];
+/** The ARN for the bare name of an existing function. Any other string is left for validation. */
+export function resolveFunctionName(
+  { group, identity, functionRules }: ServiceDeps,
+  given: string | undefined,
+): string | undefined {
+  if (given === undefined || !/^[\w-]{1,64}$/.test(given)) return given;
+  const arn = rotationFunctionArn(identity, given);
+  return findRotationFunction({ view: group.view, identity, functionRules }, arn) === undefined
+    ? given
+    : arn;
+}
+
+/** The function that a rotation would call: the request's, the secret's, or its service's. */
+export function functionToCall(
+  call: CallerInState,
+  secret: SecretRecord,
+  given: string | undefined,
+): string | undefined {
+  const { functionName } = rotatorOf(call, secret);
+  const ofService =
+    functionName === undefined ? undefined : rotationFunctionArn(call.deps.identity, functionName);
+  return resolveFunctionName(call.deps, given) ?? secret.rotation?.functionArn ?? ofService;
 }

@@ -16,11 +16,10 @@ import {
 } from "../../secrets/rotation.ts";
 import { pendingLabel, type SecretRecord, type VersionId } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
 import { findOwnSecret, findSecret } from "../secrets/find-secret.ts";
-import { rotatorOf } from "../secrets/ownership.ts";
 import { changeRotation } from "./change-rotation.ts";
 import { byDeadline, troubledRotations, type OverdueRotation } from "./rotation-counts.ts";
 import { withEndByHand } from "./rotation-history.ts";
@@ -31,7 +30,6 @@ const standardPageSize = 100;
 /** What is due next comes first; of those that failed, what failed first. */
 export const listRotations: Handler<"ListRotations"> = async (call, request) => {
   const { view } = call.deps.group;
-  await requireAllowedNow(call, "ListRotations", undefined);
   if (request.overdue === true) return listOverdue(call, request);
   const index = request.failed === true ? "rotation-failed" : "rotation";
   const listing = { operation: "ListRotations", query: index } as const;
@@ -76,7 +74,7 @@ const previewedWindows = 5;
 
 /** Throws `rotation_rules_invalid`, as RotateSecret would. */
 export const previewRotation: Handler<"PreviewRotation"> = async (call, request) => {
-  const secret = await findSecret(call, "PreviewRotation", request.secretId);
+  const secret = findSecret(call, request.secretId);
   const rules = parseRotationRules(request.rotationRules ?? secret.rotation?.rules ?? {});
   if (!rules.ok) throw new RefusedError(rules.refusal);
   const now = call.deps.clock.now();
@@ -94,7 +92,7 @@ export const previewRotation: Handler<"PreviewRotation"> = async (call, request)
 
 /** Of a secret that was never rotated there is nothing to tell but its name. */
 export const describeRotation: Handler<"DescribeRotation"> = async (call, { secretId }) => {
-  const secret = await findSecret(call, "DescribeRotation", secretId);
+  const secret = findSecret(call, secretId);
   const { rotation } = secret;
   const history = readRecord(call.deps.group.view, recordTables.rotationHistory, secret.arn);
   return {
@@ -140,7 +138,7 @@ function timelineOf({ versionId, purpose, startedAt, notes }: PastRotation): Tim
  * Throws `rotation_idle`.
  */
 export const retryRotation: Handler<"RetryRotation"> = async (call, { secretId }) => {
-  const { name, arn } = await findOwnSecret(call, "RetryRotation", secretId);
+  const { name, arn } = findOwnSecret(call, secretId);
   requireNotOnHold(call.deps.group.view);
   let versionId: VersionId | undefined;
   await changeRotation(call, { name, arn }, (secret, now) => {
@@ -148,14 +146,14 @@ export const retryRotation: Handler<"RetryRotation"> = async (call, { secretId }
     if (secret.rotation === undefined || versionId === undefined) {
       throw refuseCall("rotation_idle", {});
     }
-    return tryAgain(rotatorOf(call, secret).call, secret, { versionId, now });
+    return tryAgain(call, secret, { versionId, now });
   });
   return { versionId };
 };
 
 /** Nothing else changes but that AWSPENDING comes off its version. Throws `rotation_idle`. */
 export const abandonRotation: Handler<"AbandonRotation"> = async (call, { secretId }) => {
-  const { name, arn } = await findOwnSecret(call, "AbandonRotation", secretId);
+  const { name, arn } = findOwnSecret(call, secretId);
   const { rotation: after } = await changeRotation(call, { name, arn }, (secret, now) => {
     const { rotation } = secret;
     const run = rotation?.run;

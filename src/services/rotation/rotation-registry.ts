@@ -11,7 +11,7 @@ import {
 } from "../identity-home.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { functionAddress, type FunctionRules } from "../function-address.ts";
-import { requireAllowedNow, type Handler, type OperationCall } from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { rotationFunctionArn } from "./rotation-functions.ts";
 
@@ -22,7 +22,6 @@ export const registerRotationFunction: Handler<"RegisterRotationFunction"> = asy
   call,
   request,
 ) => {
-  await requireAllowedNow(call, "RegisterRotationFunction", undefined);
   const { deps } = call;
   const problem = placeProblem(request, deps.functionRules);
   if (problem !== undefined) throw refuseCall("rotation_function_place_invalid", { problem });
@@ -34,7 +33,6 @@ export const registerRotationFunction: Handler<"RegisterRotationFunction"> = asy
 };
 
 export const listRotationFunctions: Handler<"ListRotationFunctions"> = async (call) => {
-  await requireAllowedNow(call, "ListRotationFunctions", undefined);
   const { functionRules, identity } = call.deps;
   const registered = await everyFunction(call);
   const builtIn = functionRules.builtIn.map((name) => ({ name, builtin: name }));
@@ -57,7 +55,6 @@ function scopeHere(records: PlannedRecords, region: string): "local" | "shared" 
 
 /** Throws `rotation_function_unknown`, and `identities_elsewhere` for another region's function. */
 export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (call, { name }) => {
-  await requireAllowedNow(call, "RemoveRotationFunction", undefined);
   await changeRecords(call, (records) => {
     const { region } = call.deps.identity;
     const found = records.get(table, name);

@@ -28,20 +28,15 @@ import {
   type VersionId,
 } from "../../secrets/secret.ts";
 import { changeRotation, type PlannedRotation } from "./change-rotation.ts";
-import { requireOwner, rotatorOf } from "../secrets/ownership.ts";
+import { rotatorOf } from "../secrets/ownership.ts";
 import { findOwnSecret } from "../secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { requireNotOnHold } from "../recovery-hold.ts";
-import { requireRotatable } from "../keys/key-of-secret.ts";
 import { sealFor } from "../secrets/request-value.ts";
 import { openStored } from "../secrets/read-secret.ts";
-import {
-  findRotationFunction,
-  resolveFunctionName,
-  rotationFunctionArn,
-} from "./rotation-functions.ts";
+import { findRotationFunction, resolveFunctionName, functionToCall } from "./rotation-functions.ts";
 
 /**
  * AWS: RotateSecret. A retry with the same token changes nothing. Throws `rotation_not_configured`
@@ -49,24 +44,24 @@ import {
  * the token of a version that no rotation made, and `rotation_unfinished` when a version waits for
  * its rotation to end: that one is tried again, and the new settings are not taken.
  */
-export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
-  const [call, request] = resolveFunctionName(...given);
+export const rotateSecret: Handler<"RotateSecret"> = async (call, given) => {
+  const request = {
+    ...given,
+    rotationLambdaArn: resolveFunctionName(call.deps, given.rotationLambdaArn),
+  };
   const versionId = request.clientRequestToken;
   if (versionId === undefined) throw refuseCall("rotation_token_missing", {});
   requireCompleteMetadata(request);
 
-  const found = await findOwnSecret(call, "RotateSecret", request.secretId);
+  const found = findOwnSecret(call, request.secretId);
   const { name, arn } = found;
-  if ((request.rotationLambdaArn ?? partnerOf(request)) !== undefined) requireOwner(call, found);
   requireNotOnHold(call.deps.group.view);
   requireSoundRules(request);
   requireSoundFunction(call, request);
   requireSoundExternalRotation(request);
   const plans: RotationPlan[] = [];
   await changeRotation(call, { name, arn }, (secret, now) => {
-    const rotator = rotatorOf(call, secret);
-    const wanted = withFunction(call, request, secret.rotation ? undefined : rotator.functionName);
-    const plan = planRotation(rotator.call, wanted, { secret, versionId, now });
+    const plan = planRotation(call, request, { secret, versionId, now });
     plans.push(plan);
     return plan.change;
   });
@@ -74,16 +69,6 @@ export const rotateSecret: Handler<"RotateSecret"> = async (...given) => {
   if (plans.at(-1)?.kind === "retry_of_another") throw refuseCall("rotation_unfinished", {});
   return { arn, name, versionId };
 };
-
-/** The request with a default function, if there is one. */
-function withFunction(
-  { deps }: OperationCall,
-  request: RotationRequest,
-  name: string | undefined,
-): RotationRequest {
-  if (name === undefined || request.rotationLambdaArn !== undefined) return request;
-  return { ...request, rotationLambdaArn: rotationFunctionArn(deps.identity, name) };
-}
 
 interface RotationPlan {
   readonly kind: "asked_for" | "retry_of_another";
@@ -104,7 +89,7 @@ function planRotation(
   const { rotation, deletion } = secret;
   if (deletion !== undefined) throw refuseCall("secret_deleted", {});
   if (hasBegun(rotation, request)) return { kind: "asked_for", change: undefined };
-  const functionArn = request.rotationLambdaArn ?? rotation?.functionArn;
+  const functionArn = functionToCall(call, secret, request.rotationLambdaArn);
   if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
   const waiting = unfinishedVersion(secret);
   if (waiting !== undefined) {
@@ -113,12 +98,12 @@ function planRotation(
       change: tryAgain(call, secret, { versionId: waiting, now }),
     };
   }
-  requireInvocable(call, functionArn);
-  requireRotatable(call, secret);
+  requireFunction(call, functionArn);
+
   if (secret.versions.has(versionId)) {
     throw refuseCall("token_in_use", { token: versionId, arn: secret.arn });
   }
-  const wish = wishOf(call, request, { before: rotation, functionArn });
+  const wish = wishOf(call, request, { secret, functionArn });
   const beginning = {
     secret: { ...secret, rotation: configured(secret, wish, now) },
     versionId,
@@ -130,7 +115,7 @@ function planRotation(
 
 /** AWS: CancelRotateSecret. Throws `rotation_not_configured`. */
 export const cancelRotateSecret: Handler<"CancelRotateSecret"> = async (call, request) => {
-  const { name, arn } = await findOwnSecret(call, "CancelRotateSecret", request.secretId);
+  const { name, arn } = findOwnSecret(call, request.secretId);
   let versionId: VersionId | undefined;
   await changeRotation(call, { name, arn }, ({ rotation }, now) => {
     if (rotation === undefined) throw refuseCall("rotation_not_configured", {});
@@ -176,7 +161,7 @@ function planTest(
 }
 
 /**
- * Has the rotation go on that a version waits for. Throws what `requireInvocable` does where that
+ * Has the rotation go on that a version waits for. Throws what `requireFunction` does where that
  * turns rotation on again.
  */
 export function tryAgain(
@@ -185,7 +170,7 @@ export function tryAgain(
   { versionId, now }: Omit<Beginning, "secret">,
 ): PlannedRotation | undefined {
   if (rotation === undefined) return undefined;
-  if (!rotation.isEnabled) requireInvocable(call, rotation.functionArn);
+  if (!rotation.isEnabled) requireFunction(call, rotation.functionArn);
   const again = reattempted({ ...secret, rotation }, versionId, now);
   return again && noted(again);
 }
@@ -208,18 +193,21 @@ function copyOfCurrent(
   return sealFor(call, { ...secret, versionId }, { kind: stored.kind, plaintext });
 }
 
-/** Whoever says how it is done answers for what the function may read. */
+/** The function reads other secrets as the principal that configures it, from that address. */
 function wishOf(
-  { caller }: OperationCall,
+  call: OperationCall,
   request: RotationRequest,
-  { before, functionArn }: { before: SecretRotation | undefined; functionArn: string },
+  { secret, functionArn }: { secret: SecretRecord; functionArn: string },
 ): RotationWish {
+  const { caller } = call;
+  const { rotation: before } = secret;
+  const service = rotatorOf(call, secret).principal;
   const { rotationLambdaArn, rotationRules: rules } = request;
   const partner = partnerOf(request);
   const isTold = [rotationLambdaArn, rules, partner].some((member) => member !== undefined);
   const principal =
     before === undefined || isTold
-      ? encodePrincipal(storedPrincipal(caller.principal))
+      ? encodePrincipal(service ?? storedPrincipal(caller.principal), service ? {} : caller)
       : before.principal;
   return { functionArn, rules, partner, principal };
 }
@@ -235,15 +223,11 @@ function partnerOf({
   };
 }
 
-/**
- * Throws `rotation_function_denied` when there is no such function, and `access_denied` when the
- * caller may not have it called.
- */
-export function requireInvocable({ deps, caller }: OperationCall, arn: string): void {
-  const { group, identity, functionRules } = deps;
-  const resource = { named: arn, arn };
-  const refusal = deps.authorize(caller, "lambda:InvokeFunction", resource);
-  if (refusal !== undefined) throw new RefusedError(refusal);
+/** Throws `rotation_function_denied` when there is no such function. */
+function requireFunction(
+  { deps: { group, identity, functionRules } }: OperationCall,
+  arn: string,
+): void {
   const found = findRotationFunction({ view: group.view, identity, functionRules }, arn);
   if (found === undefined) throw refuseCall("rotation_function_denied", {});
 }

@@ -17,21 +17,24 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
   const token = requireToken(request.clientRequestToken);
   const { changes = [], dryRun = false } = request;
   const { group, trail } = call.deps;
-  await group.readBarrier(call.caller);
+
   if (changes.length === 0) return { results: [] };
   if (featureLevel(group.view) < batchFeatureLevel) throw refuseCall("upgrade_under_way", {});
 
   // A receipt is the request's digest followed by the response. Only the same principal finds it.
   const id = `${token} ${call.caller.principal.arn}`;
   const digest = digestOf(call, request);
-  return planUntilApplied(async () => {
+  return planUntilApplied(call, async () => {
     const stored = (): Uint8Array | undefined =>
       dryRun ? undefined : group.view.record({ table: receiptTable, id })?.content;
     const receipt = stored();
     if (receipt !== undefined) {
       const isSame = hasSameBytes(receipt.subarray(0, digest.length), digest);
       if (!isSame) throw refuseCall("batch_token_in_use", {});
-      return decodeResponse("ChangeSecrets", receipt.subarray(digest.length));
+      return {
+        ...decodeResponse("ChangeSecrets", receipt.subarray(digest.length)),
+        replayed: true,
+      };
     }
     const planned = await planAll(call, changes, token).catch((error: unknown) => {
       // An earlier attempt of this request was applied during planning, and caused the error.
@@ -55,7 +58,8 @@ function digestOf({ keyring }: OperationCall, { changes }: RequestOf<"ChangeSecr
   return keyring.fingerprint({ name: "", versionId: "batch", kind: "binary" }, json);
 }
 
-async function planAll(
+/** Authorizes and plans every step, and changes nothing. */
+export async function planAll(
   call: OperationCall,
   changes: readonly Change[],
   token: string,

@@ -7,8 +7,8 @@ import {
   type RefusalCode,
 } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { lookUpBehindBarrier } from "./find-secret.ts";
-import { callWith, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import { findSecret } from "./find-secret.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { AnswerRoom } from "../../contract/codec.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../page-token.ts";
@@ -18,15 +18,14 @@ import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { addressedCaller, visiblePage } from "../stand-in.ts";
+import { enforce, required } from "../requirements.ts";
+import { secretRequirements } from "./requirements.ts";
 
 const mostValues = 20;
 
 /** AWS: BatchGetSecretValue. Fewer values than were asked for come with a token for the rest. */
 export const batchGetSecretValue: Handler<"BatchGetSecretValue"> = async (call, request) => {
-  await call.deps.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
-  requireAllowed(call, "BatchGetSecretValue", undefined);
   const isSearch = (request.filters ?? []).length > 0;
-  if (isSearch) requireAllowed(call, "ListSecrets", undefined);
 
   const { clock } = call.deps;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
@@ -71,9 +70,8 @@ function named(
     secretId,
     place: at + 1,
     find: () => {
-      const { secret } = lookUpBehindBarrier(call, "GetSecretValue", secretId);
-      if (secret === undefined) throw refuseCall("secret_not_found", {});
-      return secret;
+      requireReadable(call, secretId);
+      return findSecret(call, secretId);
     },
   }));
   return { listing, items: items.slice(done), next: undefined };
@@ -103,14 +101,19 @@ async function searched(
     secretId: arn,
     place: page.places[at],
     find: () => {
+      requireReadable(call, arn);
       const found = view.secret(name);
       const secret = found?.arn === arn ? found : undefined;
-      requireAllowed(call, "GetSecretValue", { named: arn, arn, secret });
       // Deleted since it was found: the search would not find it any more.
       return secret?.deletion === undefined ? secret : undefined;
     },
   }));
   return { listing, items, next: page.next };
+}
+
+function requireReadable({ deps, caller }: OperationCall, secretId: string): void {
+  const reader = { deps, caller: addressedCaller(deps, caller, secretId) };
+  enforce(reader, required(secretRequirements, reader, "GetSecretValue", { secretId }));
 }
 
 type BatchResponse = ResponseOf<"BatchGetSecretValue">;
@@ -146,8 +149,8 @@ function read(call: OperationCall, { secretId, find }: SelectedItem): BatchRespo
     if (secret === undefined) return {};
     call.deps.callCounts.count(call.caller.principal, secret.tags);
     const choice = { versionId: undefined, label: undefined };
-    const caller = addressedCaller(call.deps, call.caller, secretId);
-    return { secretValues: [readVersion(callWith(call, { caller }), secret, choice)] };
+
+    return { secretValues: [readVersion(call, secret, choice)] };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     const { refusal } = error;

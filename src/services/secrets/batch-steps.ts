@@ -4,7 +4,7 @@ import { unmintedArn } from "../../base/arn.ts";
 import { logIndex } from "../../base/ids.ts";
 import type { RaftGroup } from "../../consensus/raft-group.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
-import type { OperationName, RequestOf, ResponseOf } from "../../contract/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import {
   applyStep,
   isAsExpected,
@@ -13,8 +13,7 @@ import {
 } from "../../machine/change-secrets.ts";
 import { isHiddenTombstone } from "../../secrets/placement.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../secrets/secret.ts";
-import { withKeyArn } from "../keys/find-key.ts";
-import { callWith, requireAllowed, type OperationCall } from "../operation-call.ts";
+import { callWith, type OperationCall, type Handler } from "../operation-call.ts";
 import type { NodeTrail } from "../deps.ts";
 import {
   deleteSecret,
@@ -23,13 +22,23 @@ import {
   untagResource,
   updateSecretVersionStage,
 } from "./change-secret.ts";
-import { findBehindBarrier, lookUpBehindBarrier, requireAllowedName } from "./find-secret.ts";
+import { requireAllowedName, findSecret } from "./find-secret.ts";
 import { deleteResourcePolicy, putResourcePolicy } from "./resource-policy.ts";
 import { createSecret, createWithChosenArn, putSecretValue, updateSecret } from "./write-secret.ts";
+import {
+  enforce,
+  isMet,
+  perform,
+  required,
+  type PartialRequest,
+  type RequirementTable,
+} from "../requirements.ts";
+import { inBatch, secretRequirements, secretResource } from "./requirements.ts";
 
 export type Change = NonNullable<RequestOf<"ChangeSecrets">["changes"]>[number];
 type Version = NonNullable<Change["versions"]>[number];
 type Result = NonNullable<ResponseOf<"ChangeSecrets">["results"]>[number];
+type StepName = keyof typeof secretRequirements;
 type ResultStep = NonNullable<Result["steps"]>[number];
 
 export interface PlannedChange {
@@ -61,6 +70,11 @@ export async function planChange(
   const before = staged.secret;
   const deleted = change.action === "delete" ? await remove(staged, change) : undefined;
   if (deleted === undefined) await write(staged, change);
+
+  // After the steps, so that a caller without rights learns nothing from it.
+  enforce(call, [
+    inBatch(secretResource(staged.secret && !before ? staged.call : call, { secretId: name })),
+  ]);
 
   const { secret, steps, events, done } = staged;
   const expectedArn = before?.arn ?? "";
@@ -107,7 +121,7 @@ async function write(staged: StagedSecret, change: Change): Promise<void> {
   const { name: secretId, action, versions = [] } = change;
   // Which operations follow, and so which denial, reveals whether the secret exists.
   if (action === "put") {
-    lookUpBehindBarrier(staged.callFor({ secretId }), "DescribeSecret", secretId);
+    staged.require("DescribeSecret", { secretId });
   }
   const isNew = action === "create" || (action === "put" && !staged.exists);
   const written = isNew ? await create(staged, change) : await update(staged, change);
@@ -122,7 +136,8 @@ async function write(staged: StagedSecret, change: Change): Promise<void> {
   );
   await changeTagsAndPolicy(staged, isNew ? { ...change, tags: undefined } : change);
   if (staged.done.length === 0) {
-    findBehindBarrier(staged.callFor({ secretId }), "DescribeSecret", secretId);
+    staged.require("DescribeSecret", { secretId });
+    findSecret(staged.call, secretId);
     staged.done.push({ operation: "DescribeSecret" });
   }
   backdate(staged, change);
@@ -214,14 +229,17 @@ async function moveLabels(
   );
   for (const [label, versionId] of order) {
     const holder = staged.secret?.labels.get(label);
-    if (holder === versionId) continue;
-    const step = { operation: "UpdateSecretVersionStage", versionId, label } as const;
-    await staged.run(step, updateSecretVersionStage, {
+    const request = {
       secretId: staged.name,
       versionStage: label,
       removeFromVersionId: holder,
       moveToVersionId: versionId,
-    });
+    };
+    const step = { operation: "UpdateSecretVersionStage", versionId, label } as const;
+    if (holder !== versionId) await staged.run(step, updateSecretVersionStage, request);
+    // Skipping the first step reveals where the label is, and whether the secret exists.
+    else if (staged.done.length === 0 && !staged.mayDescribe())
+      staged.require(step.operation, request);
   }
 }
 
@@ -250,7 +268,7 @@ function backdate(staged: StagedSecret, change: Change): void {
   );
   const arn = staged.secret?.arn;
   if (arn === undefined || (createdAt ?? changedAt ?? versions[0]) === undefined) return;
-  requireAllowed(staged.callFor({ name }), "RecreateSecret", undefined);
+  staged.require("RecreateSecret", {});
   const outcome = staged.stage({
     kind: "backdate_secret",
     name,
@@ -298,17 +316,32 @@ class StagedSecret {
     return this.secret !== undefined && !isHiddenTombstone(this.secret);
   }
 
-  /** Policy conditions see the single operation's request, not the batch. */
-  callFor(request: Readonly<Record<string, unknown>>): OperationCall {
-    return callWith(this.call, { context: withKeyArn(this.call.deps, request) });
+  require<Name extends StepName>(operation: Name, request: PartialRequest<Name>): void {
+    enforce(
+      this.call,
+      required(secretRequirements as RequirementTable<Name>, this.call, operation, request),
+    );
   }
 
-  async run<Request extends Readonly<Record<string, unknown>>, Response>(
-    step: ResultStep & { readonly operation: OperationName },
-    handler: (call: OperationCall, request: Request) => Promise<Response>,
-    request: NoInfer<Request>,
-  ): Promise<Response> {
-    const response = await handler(this.callFor(request), request);
+  mayDescribe(): boolean {
+    return isMet(
+      this.call,
+      required(secretRequirements, this.call, "DescribeSecret", { secretId: this.name }),
+    );
+  }
+
+  /** Policy conditions see the single operation's request, not the batch. */
+  async run<Name extends StepName>(
+    step: ResultStep & { readonly operation: Name },
+    handler: Handler<NoInfer<Name>>,
+    request: RequestOf<NoInfer<Name>>,
+  ): Promise<ResponseOf<Name>> {
+    const table = secretRequirements as RequirementTable<Name>;
+    const response = await perform(
+      this.call,
+      { name: step.operation as Name, table, handler },
+      request,
+    );
     this.done.push(step);
     return response;
   }

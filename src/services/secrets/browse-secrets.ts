@@ -6,7 +6,7 @@ import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
 import type { IndexLookup } from "../../secrets/queries/index-entries.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { usualSearchLimits } from "../search/search-secrets.ts";
 import { WorkSlices } from "../search/work-slices.ts";
@@ -36,8 +36,6 @@ async function walkPage(
   { operation, lookup, visit }: Walk,
 ): Promise<string | undefined> {
   const { group, clock } = call.deps;
-  await group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
-  requireAllowed(call, operation, undefined);
   const listing = { operation, query: prefix };
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const isListable = listableBy(call);

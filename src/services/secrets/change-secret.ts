@@ -1,18 +1,13 @@
 // The operations that change a secret and leave its values alone: labels, tags, deletion.
 import { mintSecretArn, type SecretReference } from "../../base/arn.ts";
-import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
-import {
-  tagResource as tagged,
-  untagResource as untagged,
-} from "../../secrets/commands/tag-resource.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";
 import { owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
 import { isReplica, explicitCopies } from "../../secrets/placement.ts";
-import { pendingLabel, type SecretChange, type SecretRecord } from "../../secrets/secret.ts";
+import { pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
-import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
-import { requireRotatable, rotatedLabels } from "../keys/key-of-secret.ts";
+import { propose, type Handler, type OperationCall } from "../operation-call.ts";
 import { auditAbandoned, tellVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 
@@ -23,14 +18,12 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
 ) => {
   const { secretId, versionStage, removeFromVersionId, moveToVersionId } = request;
 
-  const secret = await findOwnSecret(call, "UpdateSecretVersionStage", secretId);
+  const secret = findOwnSecret(call, secretId);
   const { name, arn } = secret;
   if (removeFromVersionId === undefined && moveToVersionId === undefined) {
     throw refuseCall("label_change_missing", {});
   }
   if (hasNothingPending(secret, request)) return { arn, name };
-  const isRotated = secret.rotation !== undefined && rotatedLabels.includes(versionStage);
-  if (isRotated && moveToVersionId !== undefined) requireRotatable(call, secret, [moveToVersionId]);
   const reply = await propose(call, {
     kind: "update_version_stage",
     name,
@@ -63,47 +56,30 @@ function hasNothingPending(
 export const tagResource: Handler<"TagResource"> = async (call, request) => {
   const tags = completeTags(request.tags);
 
-  const secret = await findOwnSecret(call, "TagResource", request.secretId);
+  const secret = findOwnSecret(call, request.secretId);
   requireDistinctKeys(tags);
-  const { name, arn, changedAt } = secret;
+  const { name, arn } = secret;
   const { secret: limits } = call.deps.limits;
   const command = { kind: "tag_resource", name, arn, tags, limits } as const;
-  requireAllowedAfter(call, "TagResource", request, tagged(secret, command, changedAt));
   await propose(call, command);
   return {};
 };
 
 /** AWS: UntagResource. Throws `access_denied` as TagResource does. */
 export const untagResource: Handler<"UntagResource"> = async (call, request) => {
-  const secret = await findOwnSecret(call, "UntagResource", request.secretId);
+  const secret = findOwnSecret(call, request.secretId);
   if (request.tagKeys.includes(owningServiceTag) && owningServiceOf(secret) !== undefined) {
     throw refuseCall("reserved_tag_key", { key: owningServiceTag });
   }
-  const { name, arn, changedAt } = secret;
+  const { name, arn } = secret;
   const command = { kind: "untag_resource", name, arn, tagKeys: request.tagKeys } as const;
-  requireAllowedAfter(call, "UntagResource", request, untagged(secret, command, changedAt));
   await propose(call, command);
   return {};
 };
 
-/**
- * Policies may go by the tags of a secret: nobody locks themselves out by changing them. What apply
- * would refuse is left to it. Throws `access_denied`.
- */
-function requireAllowedAfter(
-  call: OperationCall,
-  action: "TagResource" | "UntagResource",
-  { secretId }: { readonly secretId: string },
-  outcome: Outcome<SecretChange, unknown>,
-): void {
-  if (!outcome.ok || outcome.state.secret === undefined) return;
-  const { secret } = outcome.state;
-  requireAllowed(call, action, { named: secretId, arn: secret.arn, secret });
-}
-
 /** AWS: RestoreSecret. */
 export const restoreSecret: Handler<"RestoreSecret"> = async (call, request) => {
-  const secret = await findSecret(call, "RestoreSecret", request.secretId);
+  const secret = findSecret(call, request.secretId);
   const { name, arn, deletion } = secret;
   const reply = await propose(call, { kind: "restore_secret", name, arn });
   if (deletion !== undefined) tellVersions(call.deps, "CancelSecretVersionDelete", secret);
@@ -115,7 +91,7 @@ export const restoreSecret: Handler<"RestoreSecret"> = async (call, request) => 
  * answer looks like any other, so that a retry after a lost answer succeeds.
  */
 export const deleteSecret: Handler<"DeleteSecret"> = async (call, request) => {
-  const { reference, secret } = await lookUpSecret(call, "DeleteSecret", request.secretId);
+  const { reference, secret } = lookUpSecret(call, request.secretId);
   if (request.forceDeleteWithoutRecovery !== true) requireUndeleted(secret);
   if (secret !== undefined) requireDeletable(secret);
   const days = recoveryWindow(request);

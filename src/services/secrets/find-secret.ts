@@ -1,5 +1,4 @@
-// From what a caller wrote as `SecretId` to the secret it means: name checked, principal allowed,
-// and only then told whether it exists.
+// Finds the secret that a `SecretId` names.
 import type { Principal } from "../../access/principal.ts";
 import {
   arnIn,
@@ -11,13 +10,13 @@ import {
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { requireAllowed, type OperationCall } from "../operation-call.ts";
-import type { Resource } from "../authorization/authorization.ts";
+import type { Resource } from "../authorization/resource.ts";
 import type { ServiceDeps } from "../deps.ts";
-import { operationKind, type OperationName } from "../../contract/operations.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
-import { requireMayWrite } from "./ownership.ts";
 import { isVisible } from "../stand-in.ts";
+import type { CallerInState } from "../requirements.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { lastPolicyOf } from "../../machine/history.ts";
 
 /** AWS's validator takes `!` too, which managed secrets have in their names. */
 const allowedName = /^[A-Za-z0-9/_+=.@!-]+$/;
@@ -32,52 +31,25 @@ export function requireAllowedSecretId(secretId: string): void {
   if (!secretId.startsWith("arn:")) requireAllowedName(secretId);
 }
 
-/**
- * Finds the secret behind a read barrier. Throws `invalid_name`, `access_denied`, and
- * `secret_not_found` last: who may not ask is not told what exists.
- */
-export async function findSecret(
-  call: OperationCall,
-  action: OperationName,
-  secretId: string,
-): Promise<SecretRecord> {
-  requireAllowedSecretId(secretId);
-  await call.deps.group.readBarrier(call.caller);
-  return findBehindBarrier(call, action, secretId);
-}
+type Call = Pick<CallerInState, "deps" | "caller">;
 
-/** The same, of whoever has waited for the read barrier already. */
-export function findBehindBarrier(
-  call: OperationCall,
-  action: OperationName,
-  secretId: string,
-): SecretRecord {
-  const { secret } = lookUpBehindBarrier(call, action, secretId);
+/** Throws `secret_not_found`. */
+export function findSecret(call: Call, secretId: string): SecretRecord {
+  const { secret } = lookUpSecret(call, secretId);
   if (secret === undefined) throw refuseCall("secret_not_found", {});
   return secret;
 }
 
-/** The same, for what is not done to a secret marked for deletion. Throws `secret_deleted` too. */
-export async function findLiveSecret(
-  call: OperationCall,
-  action: OperationName,
-  secretId: string,
-): Promise<SecretRecord> {
-  const secret = await findSecret(call, action, secretId);
+/** Also throws `secret_deleted`, for a secret that is scheduled for deletion. */
+export function findLiveSecret(call: Call, secretId: string): SecretRecord {
+  const secret = findSecret(call, secretId);
   if (secret.deletion !== undefined) throw refuseCall("secret_deleted", {});
   return secret;
 }
 
-/**
- * The same, for what is done only where the secret is decided about. Throws `replica_read_only`
- * too, before anything else of the request is looked at.
- */
-export async function findOwnSecret(
-  call: OperationCall,
-  action: OperationName,
-  secretId: string,
-): Promise<SecretRecord> {
-  const secret = await findLiveSecret(call, action, secretId);
+/** Also throws `replica_read_only`, outside the secret's primary region. */
+export function findOwnSecret(call: Call, secretId: string): SecretRecord {
+  const secret = findLiveSecret(call, secretId);
   if (isReplica(secret)) throw refuseCall("replica_read_only", {});
   return secret;
 }
@@ -87,30 +59,29 @@ export interface LookedUpSecret {
   readonly secret: SecretRecord | undefined;
 }
 
-/** The same, for the one operation that may go on without a secret. */
-export async function lookUpSecret(
-  call: OperationCall,
-  action: OperationName,
-  secretId: string,
-): Promise<LookedUpSecret> {
-  requireAllowedSecretId(secretId);
-  await call.deps.group.readBarrier(call.caller);
-  return lookUpBehindBarrier(call, action, secretId);
+export function lookUpSecret({ deps, caller }: Call, secretId: string): LookedUpSecret {
+  return resourceNamed(deps, secretId, caller.principal);
 }
 
-/** The same, behind a read barrier. Throws `secret_managed` for a write that is its service's. */
-export function lookUpBehindBarrier(
-  call: OperationCall,
-  action: OperationName,
-  secretId: string,
-): LookedUpSecret {
-  requireAllowedSecretId(secretId);
-  const { resource, reference, secret } = resourceNamed(call.deps, secretId, call.caller.principal);
-  requireAllowed(call, action, resource);
-  if (secret !== undefined && operationKind(action) === "write") {
-    requireMayWrite(call, action, secret);
-  }
-  return { reference, secret };
+/** The resource of an event: the secret as it is now, or its last tags and policy if it is gone. */
+export function resourceOfEvent(
+  view: Pick<StateView, "secret" | "record">,
+  {
+    name,
+    arn,
+    tags,
+  }: { readonly name: string; readonly arn: string; readonly tags?: SecretRecord["tags"] },
+): Resource {
+  const secret = view.secret(name, "once");
+  if (secret?.arn === arn) return { named: name, arn, secret };
+  const last = lastPolicyOf(view, arn);
+  return {
+    named: name,
+    arn,
+    keptTags: tags,
+    keptPolicy: last?.policy,
+    keptPrincipals: last?.principals,
+  };
 }
 
 /** What a decision is about when a caller names a secret so. */
@@ -124,8 +95,9 @@ export function resourceNamed(
   const reference = parseSecretId(identity, local);
   const found = referredTo(reference, (name) => group.view.secret(name));
   const secret = found !== undefined && isVisible(found, addressed) ? found : undefined;
-  const arn = secret?.arn ?? possibleArn(identity, reference);
-  return { reference, secret, resource: { named: secretId, arn, secret } };
+  const arnIfAbsent = possibleArn(identity, reference);
+  const arn = secret?.arn ?? arnIfAbsent;
+  return { reference, secret, resource: { named: secretId, arn, arnIfAbsent, secret } };
 }
 
 /** What a decision rests on where there is nothing: who may ask must not be told by it. */

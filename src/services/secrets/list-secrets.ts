@@ -12,7 +12,7 @@ import {
 } from "../../secrets/queries/list-secret-version-ids.ts";
 import type { SecretFilter } from "../../secrets/queries/list-secrets.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
-import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
@@ -29,8 +29,6 @@ const defaultKeyShown = "DefaultEncryptionKey";
 
 /** AWS: ListSecrets. A page may be empty and still have a token: the search goes on from there. */
 export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
-  await call.deps.group.readBarrier({ deadlineMs: call.caller.deadlineMs, isForPage: true });
-  requireAllowed(call, "ListSecrets", undefined);
   const search = searchOf(request);
 
   const listing = { operation: "ListSecrets", query: search } as const;
@@ -53,7 +51,7 @@ export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
 
 /** AWS: ListSecretVersionIds. Works on a secret marked for deletion. */
 export const listSecretVersionIds: Handler<"ListSecretVersionIds"> = async (call, request) => {
-  const found = await findSecret(call, "ListSecretVersionIds", request.secretId);
+  const found = findSecret(call, request.secretId);
   const secret = call.deps.accessNotes.shown(found);
   const includeDeprecated = request.includeDeprecated ?? false;
   const listing = {

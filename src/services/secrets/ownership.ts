@@ -2,15 +2,14 @@
 // Ownership only restricts: the service and everyone else still need their policies' permission.
 import { hasSessionPolicy, type Principal } from "../../access/principal.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { OperationName } from "../../contract/operations.ts";
 import type { ManagingService, PrincipalRecord } from "../../generated/record-types.ts";
 import { featureLevel, ownershipFeatureLevel } from "../../machine/feature-level.ts";
 import { owningServiceOf } from "../../secrets/owning-service.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { callWith, type OperationCall } from "../operation-call.ts";
+import type { CallerInState } from "../requirements.ts";
 
-type Call = Pick<OperationCall, "deps" | "caller">;
+type Call = Pick<CallerInState, "deps" | "caller">;
 
 const serviceNameForm = /^([a-z][a-z0-9-]{0,63})!/;
 
@@ -47,18 +46,6 @@ export function requireOwner(call: Call, secret: SecretRecord): void {
   throw refuseCall("secret_managed", { service: name, isGone });
 }
 
-/** The writes that check ownership themselves. Every other write is the service's alone. */
-const sharedWrites: ReadonlySet<OperationName> = new Set([
-  "RotateSecret",
-  "RetryRotation",
-  "ReleaseSecret",
-]);
-
-/** Throws `secret_managed`. */
-export function requireMayWrite(call: Call, operation: OperationName, secret: SecretRecord): void {
-  if (!sharedWrites.has(operation)) requireOwner(call, secret);
-}
-
 /** Throws `secret_managed` while a service other than the caller still looks after the secret. */
 export function requireOwnerOrNone(call: Call, secret: SecretRecord): void {
   const name = owningServiceOf(secret);
@@ -79,24 +66,24 @@ export function ownerOfNew(call: Call, secretName: string): string | undefined {
 }
 
 export interface Rotator {
-  /** As whom the function is invoked, and reads other secrets. */
-  readonly call: OperationCall;
+  /** As whom the function is invoked, and reads other secrets. Absent: the caller. */
+  readonly principal?: Principal;
   /** The service's function, for a secret that has none yet. */
   readonly functionName?: string | undefined;
 }
 
 /** A managed secret rotates as its service, for every caller. Throws `secret_managed`. */
-export function rotatorOf(call: OperationCall, secret: SecretRecord): Rotator {
+export function rotatorOf(call: Call, secret: SecretRecord): Rotator {
   const name = owningServiceOf(secret);
-  if (name === undefined) return { call };
+  if (name === undefined) return {};
   const service = registered(call, name);
   const functionName = service?.rotationFunction;
-  if (isService(call.caller.principal, service)) return { call, functionName };
+  if (isService(call.caller.principal, service)) return { functionName };
   const record = principalOfService(call, service);
   if (record === undefined) throw refuseCall("secret_managed", { service: name, isGone: true });
   const { account } = call.deps.identity;
-  const principal = { arn: record.arn, account, kind: "user", userId: record.uniqueId } as const;
-  const { requestId, deadlineMs, signal, onDenied } = call.caller;
-  const caller = { principal, requestId, deadlineMs, signal, onDenied };
-  return { call: callWith(call, { caller }), functionName };
+  return {
+    principal: { arn: record.arn, account, kind: "user", userId: record.uniqueId },
+    functionName,
+  };
 }

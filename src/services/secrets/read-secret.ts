@@ -4,8 +4,8 @@ import { textOf } from "../../base/bytes.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
-import { findBehindBarrier, findSecret, requireAllowedSecretId } from "./find-secret.ts";
-import { requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import { findSecret } from "./find-secret.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { shownPlacement } from "./replication.ts";
 import { describedMembers, stagesByVersion } from "./shown-secret.ts";
 import { assert } from "../../base/assert.ts";
@@ -19,15 +19,14 @@ import type { ResponseOf } from "../../contract/operations.ts";
 /** AWS: GetSecretValue. Throws `decryption_failed` too, when what is stored does not open. */
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
   const { secretId, versionId, versionStage: label } = request;
-  requireAllowedSecretId(secretId);
-  await call.deps.group.readBarrier(call.caller);
-  const secret = findBehindBarrier(call, "GetSecretValue", secretId);
+
+  const secret = findSecret(call, secretId);
   return readVersion(call, secret, { versionId, label });
 };
 
 /** AWS: DescribeSecret. Works on a secret marked for deletion. */
 export const describeSecret: Handler<"DescribeSecret"> = async (call, request) => {
-  const secret = await findSecret(call, "DescribeSecret", request.secretId);
+  const secret = findSecret(call, request.secretId);
   const description = describe(call.deps.accessNotes.shown(secret));
   return {
     ...describedMembers(description),
@@ -38,7 +37,6 @@ export const describeSecret: Handler<"DescribeSecret"> = async (call, request) =
 
 /** AWS: GetRandomPassword. Asks neither the state nor the leader. */
 export const getRandomPassword: Handler<"GetRandomPassword"> = async (call, request) => {
-  requireAllowed(call, "GetRandomPassword", undefined);
   const defaults = defaultPasswordRequest;
   const { entropy } = call.deps;
   const outcome = randomPassword(
@@ -67,7 +65,7 @@ export const getRandomPassword: Handler<"GetRandomPassword"> = async (call, requ
  * that was found in this very turn. Notes that the version was read.
  *
  * Throws `secret_deleted`, `version_not_found`, `label_not_on_version`, `label_not_found`,
- * `kms_access_denied`, and `decryption_failed` when its key may not be used or does not open it.
+ * and `decryption_failed` when its key may not be used or does not open it.
  */
 export function readVersion(
   call: OperationCall,
@@ -101,7 +99,7 @@ interface StoredVersion {
   readonly stored: SealedValue;
 }
 
-/** The plaintext is the caller's to wipe. Throws `kms_access_denied` and `decryption_failed`. */
+/** The plaintext is the caller's to wipe. Throws `decryption_failed`. */
 export function openStored(
   call: OperationCall,
   { secret, versionId, stored }: StoredVersion,
@@ -109,7 +107,7 @@ export function openStored(
   const { arn, versions } = secret;
   const version = versions.get(versionId);
   assert(version !== undefined, "a value belongs to a version");
-  const under = openingMaterial(call, version.keyRef, { arn, versionId });
+  const under = openingMaterial(call, version.keyRef);
   try {
     return call.keyring.openValue({ arn, versionId, kind: stored.kind }, stored, under);
   } catch (cause) {

@@ -23,7 +23,6 @@ import {
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
-import { requireOpening } from "../keys/key-of-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
@@ -59,9 +58,9 @@ export const replicateSecretToRegions: Handler<"ReplicateSecretToRegions"> = asy
   call,
   request,
 ) => {
-  const secret = await findOwnSecret(call, "ReplicateSecretToRegions", request.secretId);
+  const secret = findOwnSecret(call, request.secretId);
   const wanted = requireReplicaRegions(call, request.addReplicaRegions);
-  requireOpening(call, secret);
+
   const { name, arn } = secret;
   const isForced = request.forceOverwriteReplicaSecret === true;
   return { arn, replicationStatus: await addCopies(call, name, { wanted, isForced }) };
@@ -136,7 +135,7 @@ export const removeRegionsFromReplication: Handler<"RemoveRegionsFromReplication
   call,
   { secretId, removeReplicaRegions },
 ) => {
-  const { name, arn } = await findOwnSecret(call, "RemoveRegionsFromReplication", secretId);
+  const { name, arn } = findOwnSecret(call, secretId);
   const at = call.deps.clock.now();
   await placeSecrets(call, [name], (secret) => {
     const { placement } = secret;
@@ -159,7 +158,7 @@ export const stopReplicationToReplica: Handler<"StopReplicationToReplica"> = asy
   call,
   { secretId },
 ) => {
-  const found = await findLiveSecret(call, "StopReplicationToReplica", secretId);
+  const found = findLiveSecret(call, secretId);
   const { region } = call.deps.identity;
   const at = call.deps.clock.now();
   const placed = await placeSecrets(call, [found.name], (secret) => {

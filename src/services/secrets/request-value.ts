@@ -79,12 +79,12 @@ export interface NewValueHome extends Pick<SecretRecord, "name" | "arn" | "kmsKe
   readonly versionId: VersionId;
 }
 
-/** Encrypts under the secret's chosen key. Throws `kms_access_denied` and `encryption_failed`. */
+/** Encrypts under the secret's chosen key. Throws  `encryption_failed`. */
 export function sealFor(
   call: OperationCall,
   { name, arn, kmsKeyId, versionId }: NewValueHome,
   value: Pick<RequestValue, "kind" | "plaintext">,
 ): NewVersion {
-  const under = sealingMaterial(call, kmsKeyId, { arn, versionId });
+  const under = sealingMaterial(call, kmsKeyId);
   return sealVersion(call.keyring, { name, arn, versionId, under }, value);
 }

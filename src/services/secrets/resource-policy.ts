@@ -3,21 +3,15 @@
 import { broadStatements, findingsOn, malformedFindings } from "../../access/policy-findings.ts";
 import { parseResourcePolicy } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import { PlannedRecords } from "../change-records.ts";
-import {
-  findLiveSecret,
-  findOwnSecret,
-  requireAllowedSecretId,
-  resourceNamed,
-} from "./find-secret.ts";
-import { propose, requireAllowed, type Handler, type OperationCall } from "../operation-call.ts";
+import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
+import { propose, type Handler } from "../operation-call.ts";
 
 /** AWS: PutResourcePolicy. Throws `policy_malformed`, and `policy_too_broad` when asked to look. */
 export const putResourcePolicy: Handler<"PutResourcePolicy"> = async (call, request) => {
   const { secretId, resourcePolicy, blockPublicPolicy = false } = request;
-  const { name, arn } = await findOwnSecret(call, "PutResourcePolicy", secretId);
+  const { name, arn } = findOwnSecret(call, secretId);
   const parsing = parseResourcePolicy(resourcePolicy);
   if (!parsing.ok) {
     const problems = malformedFindings(parsing).map(({ sentence }) => sentence);
@@ -38,13 +32,13 @@ export const putResourcePolicy: Handler<"PutResourcePolicy"> = async (call, requ
 
 /** AWS: GetResourcePolicy. Byte for byte what was put; absent when there is none. */
 export const getResourcePolicy: Handler<"GetResourcePolicy"> = async (call, request) => {
-  const { name, arn } = await findLiveSecret(call, "GetResourcePolicy", request.secretId);
+  const { name, arn } = findLiveSecret(call, request.secretId);
   return { arn, name, resourcePolicy: call.deps.group.view.resourcePolicy(name) };
 };
 
 /** AWS: DeleteResourcePolicy. Succeeds too when there is none. */
 export const deleteResourcePolicy: Handler<"DeleteResourcePolicy"> = async (call, request) => {
-  const { name, arn } = await findOwnSecret(call, "DeleteResourcePolicy", request.secretId);
+  const { name, arn } = findOwnSecret(call, request.secretId);
   return propose(call, { kind: "delete_resource_policy", name, arn });
 };
 
@@ -54,7 +48,7 @@ export const deleteResourcePolicy: Handler<"DeleteResourcePolicy"> = async (call
  */
 export const validateResourcePolicy: Handler<"ValidateResourcePolicy"> = async (call, request) => {
   const { secretId, resourcePolicy } = request;
-  const secret = await findValidated(call, secretId);
+  const secret = secretId === undefined ? undefined : findLiveSecret(call, secretId);
   const { principal: caller } = call.caller;
   const findings = findingsOn(resourcePolicy, { caller, resource: secret?.arn });
   return {
@@ -65,23 +59,3 @@ export const validateResourcePolicy: Handler<"ValidateResourcePolicy"> = async (
     })),
   };
 };
-
-/** Who validates a policy must also be allowed to put it (AWS: ValidateResourcePolicy). */
-const neededActions = ["ValidateResourcePolicy", "PutResourcePolicy"] as const;
-
-async function findValidated(
-  call: OperationCall,
-  secretId: string | undefined,
-): Promise<SecretRecord | undefined> {
-  if (secretId !== undefined) requireAllowedSecretId(secretId);
-  await call.deps.group.readBarrier(call.caller);
-  if (secretId === undefined) {
-    for (const action of neededActions) requireAllowed(call, action, undefined);
-    return undefined;
-  }
-  const { resource, secret } = resourceNamed(call.deps, secretId, call.caller.principal);
-  for (const action of neededActions) requireAllowed(call, action, resource);
-  if (secret === undefined) throw refuseCall("secret_not_found", {});
-  if (secret.deletion !== undefined) throw refuseCall("secret_deleted", {});
-  return secret;
-}

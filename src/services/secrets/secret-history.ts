@@ -11,16 +11,15 @@ import {
   parseAuthor,
 } from "../../machine/history.ts";
 import { currentLabel, pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
-import { requireAllowedNow, type Handler } from "../operation-call.ts";
+import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import { findBehindBarrier, findSecret } from "./find-secret.ts";
+import { findSecret } from "./find-secret.ts";
 
 type Response = ResponseOf<"GetSecretHistory">;
 type History = ReturnType<typeof historyOf>;
 
 export const getSecretHistory: Handler<"GetSecretHistory"> = async (call, { secretId, at }) => {
-  await findSecret(call, "GetSecretHistory", secretId);
-  const secret = findBehindBarrier(call, "ListSecretVersionIds", secretId);
+  const secret = findSecret(call, secretId);
   const history = historyOf(call.deps.group.view, secret);
   const entries = [...unrecordedVersions(secret, history), ...history.entries];
   return {
@@ -111,7 +110,6 @@ function estimated(
 const pageSize = 500;
 
 export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, request) => {
-  await requireAllowedNow(call, "ListPurgedSecrets", undefined);
   const { prefix = "", nextToken } = request;
   const listing = { operation: "ListPurgedSecrets", query: prefix } as const;
   const after = openPosition(call, listing, nextToken) as string | undefined;

@@ -1,8 +1,8 @@
 // The operations that write a value: CreateSecret, PutSecretValue, UpdateSecret. Each reads as its
-// data flows: parse, authorize, find, check, encrypt, propose. A proposal holds no plaintext.
+// data flows: parse, find, check, encrypt, propose. A proposal holds no plaintext.
 // Errors about the secret come before errors about the request, because AWS looks up the secret,
 // and whether it is deleted, before it checks parameters or keys.
-import { mintSecretArn, unmintedArn, type SecretArn, parseSecretId } from "../../base/arn.ts";
+import { mintSecretArn, type SecretArn, parseSecretId } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -12,17 +12,16 @@ import { mayBeRetry } from "../../secrets/commands/create-secret.ts";
 import { isHiddenTombstone } from "../../secrets/placement.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { planUntilApplied } from "../change-records.ts";
-import { requireChoice, requireRotatable, movedDataKeys } from "../keys/key-of-secret.ts";
+import { requireChoice, movedDataKeys } from "../keys/key-of-secret.ts";
 import {
   propose,
-  requireAllowed,
   requireToken,
   type Handler,
   type OperationCall,
-  requireAllowedNow,
+  type AuthorizedCall,
 } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { findOwnSecret, requireAllowedName, requireAllowedSecretId } from "./find-secret.ts";
+import { findOwnSecret } from "./find-secret.ts";
 import { ownerOfNew, requireOwner } from "./ownership.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
@@ -41,23 +40,18 @@ export const createSecret: Handler<"CreateSecret"> = (call, request) => {
 };
 
 async function createSecretWithArn(
-  call: OperationCall,
+  call: AuthorizedCall,
   request: RequestOf<"CreateSecret">,
   arn: SecretArn,
 ): Promise<ResponseOf<"CreateSecret">> {
   const token = requireToken(request.clientRequestToken);
   const { name, description, type, addReplicaRegions } = request;
-  requireAllowedName(name);
+
   const tags = request.tags === undefined ? undefined : completeTags(request.tags);
 
-  const { group, identity, limits } = call.deps;
-  await group.readBarrier(call.caller);
+  const { group, limits } = call.deps;
+
   const existing = group.view.secret(name);
-  // Authorized as if no secret had the name, so that the result does not reveal one.
-  const resource = { named: name, arn: unmintedArn(identity, name), isNew: true } as const;
-  requireAllowed(call, "CreateSecret", resource);
-  if (tags !== undefined) requireAllowed(call, "TagResource", resource);
-  if (addReplicaRegions !== undefined) requireAllowed(call, "ReplicateSecretToRegions", resource);
   const owningService = ownerOfNew(call, name);
   if (existing !== undefined) requirePossibleRetry(call, existing, token);
 
@@ -65,8 +59,8 @@ async function createSecretWithArn(
   requireDistinctKeys(tags ?? []);
   const copies = requireReplicaRegions(call, addReplicaRegions ?? []);
 
-  const reply = await planUntilApplied(() => {
-    const kmsKeyId = requireChoice(call, request.kmsKeyId ?? "", arn);
+  const reply = await planUntilApplied(call, () => {
+    const kmsKeyId = requireChoice(call, request.kmsKeyId ?? "");
     return propose(call, {
       kind: "create_secret",
       name,
@@ -94,14 +88,13 @@ async function createSecretWithArn(
 /** AWS: PutSecretValue. */
 export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) => {
   const versionId = requireToken(request.clientRequestToken);
-  requireAllowedSecretId(request.secretId);
 
-  const found = await findOwnSecret(call, "PutSecretValue", request.secretId);
+  const found = findOwnSecret(call, request.secretId);
   const { name, arn } = found;
   const { rotationToken } = request;
   if (rotationToken !== undefined) requireOwnRotation(found, rotationToken, versionId);
   using value = requireValue(request);
-  const reply = await planUntilApplied(() => {
+  const reply = await planUntilApplied(call, () => {
     const { kmsKeyId } = asItIs(call, found);
     return propose(call, {
       kind: "put_secret_value",
@@ -129,20 +122,17 @@ export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) =
  */
 export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
   const versionId: VersionId = requireToken(request.clientRequestToken);
-  requireAllowedSecretId(request.secretId);
+
   const { description, type } = request;
 
-  const found = await findOwnSecret(call, "UpdateSecret", request.secretId);
+  const found = findOwnSecret(call, request.secretId);
   const { name, arn } = found;
   using value = takeValue(request);
-  const reply = await planUntilApplied(() => {
+  const reply = await planUntilApplied(call, () => {
     const secret = asItIs(call, found);
     const chosen =
-      request.kmsKeyId === undefined ? undefined : requireChoice(call, request.kmsKeyId, arn);
+      request.kmsKeyId === undefined ? undefined : requireChoice(call, request.kmsKeyId);
     const kmsKeyId = chosen ?? secret.kmsKeyId;
-    if (chosen !== undefined && secret.rotation !== undefined) {
-      requireRotatable(call, { ...secret, kmsKeyId });
-    }
     const dataKeys = chosen === undefined ? [] : movedDataKeys(call, secret, chosen);
     return propose(call, {
       kind: "update_secret",
@@ -193,9 +183,6 @@ function asItIs({ deps }: OperationCall, found: SecretRecord): SecretRecord {
 
 // RecreateSecret: CreateSecret with the ARN that a purged secret had, and without a value. Values
 // and the resource policy follow through the ordinary operations, under their own authorization.
-//
-// Policies and applications trust an ARN, so choosing one is a right of its own. It is needed in
-// addition to everything that CreateSecret requires, both of a new secret and of this ARN.
 
 const pageSize = 100;
 
@@ -207,22 +194,21 @@ export const recreateSecret: Handler<"RecreateSecret"> = async (call, request) =
 
 /** A batch may also give the first value. */
 export async function createWithChosenArn(
-  call: OperationCall,
+  call: AuthorizedCall,
   request: RequestOf<"CreateSecret"> & { readonly arn: string },
 ): Promise<ResponseOf<"CreateSecret">> {
-  await requireAllowedNow(call, "RecreateSecret", undefined);
-  const { name, tags } = request;
+  const { name } = request;
   const reference = parseSecretId(call.deps.identity, request.arn);
   if (reference.kind !== "arn" || reference.name !== name) {
     throw refuseCall("secret_arn_mismatch", {});
   }
   const { arn } = reference;
-  const resource = { named: name, arn, isNew: true } as const;
-  requireAllowed(call, "CreateSecret", resource);
-  if (tags !== undefined) requireAllowed(call, "TagResource", resource);
+
   if (await hasOrphans(call.deps.group.view, name, arn)) {
     throw refuseCall("secret_has_orphans", {});
   }
+  // The state may have changed during the scan.
+  await call.reauthorize();
   return createSecretWithArn(call, request, arn);
 }
 

@@ -6,8 +6,7 @@ import { epochMs } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { changeRecords } from "../change-records.ts";
-import { requireOwner } from "../node-caller.ts";
-import { requireAllowedNow, type Handler, type Handlers } from "../operation-call.ts";
+import type { Handler, Handlers } from "../operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 
 const { auditHead: heads } = recordTables;
@@ -19,7 +18,6 @@ const maxHeads = 400;
 const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, hash }) => {
   // A chain is named after its node.
   const nodeId = chainId.slice(0, chainId.indexOf("/"));
-  requireOwner(call, "NoteAuditHead", { owner: nodeId, resource: chainId });
   const notedAt = call.deps.clock.now();
   await changeRecords(call, (records) => {
     if ((records.get(heads, chainId)?.seq ?? 0) >= seq) return;
@@ -29,7 +27,6 @@ const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, has
 };
 
 const listAuditHeads: Handler<"ListAuditHeads"> = async (call) => {
-  await requireAllowedNow(call, "ListAuditHeads", undefined);
   const range = { table: heads.name, prefix: "", after: undefined, limit: maxHeads };
   const found = await call.deps.group.view.records(range);
   return {

@@ -4,11 +4,10 @@ import { dayMs } from "../../secrets/limits.ts";
 import { noteCredentialUses } from "../access/manage-credentials.ts";
 import { noteUsage } from "../reports/usage.ts";
 import { auditHeadHandlers } from "./audit-heads.ts";
-import { propose, requireAllowed, type Handler, type Handlers } from "../operation-call.ts";
+import { propose, type Handler, type Handlers } from "../operation-call.ts";
 
 /** No wire has this operation: nodes ask each other, and themselves. */
 const noteAccesses: Handler<"NoteAccesses"> = async (call, request) => {
-  requireAllowed(call, "NoteAccesses", undefined);
   // A day in the state never goes back: a node whose clock is ahead must not set one to come.
   const today = Math.floor(call.deps.clock.now() / dayMs);
   const day = Math.min(request.day, today);

@@ -23,6 +23,9 @@ import {
   watchFilter,
   type WatchFilter,
 } from "./watch-request.ts";
+import { listing, requirePermission } from "../requirements.ts";
+import { resourceOfEvent } from "../secrets/find-secret.ts";
+import { toSeeEvent } from "../secrets/requirements.ts";
 
 export interface WatchParts extends Omit<WatchFeedParts, "heartbeatMs"> {
   readonly authorize: Authorize;
@@ -213,19 +216,13 @@ export class WatchService {
   }
 
   #requireListing(caller: Requester): void {
-    const refusal = this.#deps.authorize(caller, "secretsmanager:ListSecrets", undefined);
-    if (refusal !== undefined) throw new RefusedError(refusal);
+    requirePermission(this.#deps.authorize, caller, listing);
   }
 
-  /** Asked when an event is about to be told, not when it happened. */
-  #mayKnow(caller: Requester, { name, arn, tags }: SecretEvent): boolean {
-    const found = this.#deps.group.view.secret(name);
-    const secret = found?.arn === arn ? found : undefined;
-    const action = "secretsmanager:DescribeSecret";
-    const asker = { ...caller, isUntold: true } as const;
-    const keptTags = secret === undefined ? tags : undefined;
-    const resource = { named: name, arn, secret, keptTags };
-    return this.#deps.authorize(asker, action, resource) === undefined;
+  /** Evaluated when an event is about to be sent, not when it happened. */
+  #mayKnow(caller: Requester, event: SecretEvent): boolean {
+    const { action, resource } = toSeeEvent(resourceOfEvent(this.#deps.group.view, event));
+    return this.#deps.authorize({ ...caller, silent: true }, action, resource) === undefined;
   }
 }
 

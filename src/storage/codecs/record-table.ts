@@ -71,6 +71,7 @@ export const recordTables = {
   standIn: recordTable("region-stand-in", "StandIn"),
   identityHome: recordTable("identity-home", "IdentityHome"),
   timeGaps: recordTable("time-gaps", "TimeGaps"),
+  tokenCreator: recordTable("token-creator", "TokenCreator"),
   revocation: recordTable("revocation", "Revocation"),
   orphan: recordTable("orphan", "Orphan"),
   webhook: recordTable("webhook", "Webhook"),

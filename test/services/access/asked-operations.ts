@@ -39,6 +39,7 @@ const written: Partial<Drafts> = {
   TagKey: { ...key, tags: [] },
   UpdateKeyDescription: { ...key, description: "" },
   InviteMember: { nodeId: "n1" },
+  RevokeJoinToken: { tokenId: "0".repeat(16) },
   RecreateSecret: {
     name: "purged",
     arn: "arn:aws:secretsmanager:us-east-1:000000000000:secret:purged-AbCdEf",

@@ -10,6 +10,8 @@ import {
   withSecret,
   type ServiceNode,
 } from "../service-node.ts";
+import { perform } from "../../../src/services/requirements.ts";
+import { secretRequirements } from "../../../src/services/secrets/requirements.ts";
 
 let node: ServiceNode;
 let arn: string;
@@ -100,7 +102,11 @@ describe("a SecretId", () => {
     };
     const caller = { principal: stranger, requestId: "r", deadlineMs: 1 };
 
-    await describeSecret({ deps: parts, caller, keyring }, { secretId: "db" });
+    await perform(
+      { deps: parts, caller, keyring },
+      { name: "DescribeSecret", table: secretRequirements, handler: describeSecret },
+      { secretId: "db" },
+    );
 
     assert.deepEqual(asked, [["db", arn]]);
   });

@@ -1,0 +1,100 @@
+// Principals, groups, policies and providers as resources to authorize.
+import { issuerInArn, oidcProviderArn } from "../../access/web-identity.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { issuerId } from "../authorization/outside-identity.ts";
+import type { Resource } from "../authorization/resource.ts";
+import { own, type CallerInState, type Permission, type Scope } from "../requirements.ts";
+import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
+
+type Deps = Pick<CallerInState, "deps">;
+
+/** An existing entity is authorized by its own ARN, whose path a denial does not reveal. */
+export function entityResource({ deps, records }: Scope, target: EntityName): Resource {
+  const { account } = deps.identity;
+  const { kind, name, path } = target;
+  const named = entityArn(account, target);
+  // It is about to be created, whether or not the name is taken.
+  if (path !== undefined) return { named, arn: named };
+  if (kind === "provider") {
+    const entity = records.get(recordTables.identityProvider, name);
+    const otherArn = entity?.kind === "oidc" ? oidcProviderArn(account, entity.issuer) : undefined;
+    return { named, arn: named, otherArn, entity };
+  }
+  if (kind === "group")
+    return { named, arn: records.get(recordTables.group, name)?.arn ?? named, arnIfAbsent: named };
+  const entity =
+    kind === "policy"
+      ? records.get(recordTables.policy, name)
+      : records.get(recordTables.principal, entityId(target));
+  return { named, arn: entity?.arn ?? named, arnIfAbsent: named, entity };
+}
+
+/** The ARN of a managed policy, by its name or ARN. */
+export function policyArn(scope: Scope, policy: string): string {
+  return entityResource(scope, policyNamed(policy)).arn;
+}
+
+/** The operation's action on an entity. `boundary`: the one that the request gives it. */
+export function onEntity(
+  scope: Scope,
+  target: EntityName | undefined,
+  boundary?: string,
+): Permission {
+  if (target === undefined) return own(scope);
+  const isExisting =
+    target.path === undefined && (target.kind === "user" || target.kind === "role");
+  const name =
+    boundary ??
+    (isExisting
+      ? scope.records.get(recordTables.principal, entityId(target))?.boundary
+      : undefined) ??
+    "";
+  const boundaryArn = name === "" ? undefined : policyArn(scope, name);
+  return own(
+    { ...scope, context: { ...scope.context, boundaryArn } },
+    entityResource(scope, target),
+  );
+}
+
+/** The holder of an inline policy, or the managed policy itself. */
+export function policyTarget(
+  { deps }: Deps,
+  {
+    policyName,
+    holder,
+  }: { readonly policyName?: string | undefined; readonly holder?: string | undefined },
+): EntityName | undefined {
+  if (holder !== undefined) return parseEntity(deps.identity.account, "holder", holder);
+  return policyName === undefined ? undefined : policyNamed(policyName);
+}
+
+/** From `provider/<name>`, or the ARN by which trust policies name an OIDC provider. */
+export function providerNamed({ deps }: Deps, text: string): EntityName {
+  const { account } = deps.identity;
+  const issuer = issuerInArn(text);
+  if (issuer === undefined || text !== oidcProviderArn(account, issuer))
+    return parseEntity(account, "provider", text);
+  const { known } = deps.access;
+  const found =
+    known.identityProviderOf(`https://${issuer}`) ?? known.identityProviderOf(`http://${issuer}`);
+  if (found !== undefined) return { kind: "provider", name: found.name };
+  // No record has an ARN as its name, so this finds none.
+  return { kind: "provider", name: text };
+}
+
+/** A denial repeats `text`, and not the name of the provider that has this issuer. */
+export function providerResource(scope: Scope, text: string): Resource {
+  const resource = entityResource(scope, providerNamed(scope, text));
+  const issuer = issuerInArn(text);
+  if (issuer === undefined) return resource;
+  const arnIfAbsent = entityArn(scope.deps.identity.account, namedAfter(issuer));
+  const arn = resource.entity === undefined ? arnIfAbsent : resource.arn;
+  return { ...resource, named: text, arn, arnIfAbsent, otherArn: text };
+}
+
+/** The name of a provider that was given none. `issuer` is without its scheme. */
+export function namedAfter(issuer: string): EntityName {
+  const plain = issuer.replace(/[^\w.-]/g, "_").slice(0, 100);
+  const name = plain === issuer ? plain : `${plain}-${issuerId(issuer).slice(0, 8)}`;
+  return { kind: "provider", name };
+}

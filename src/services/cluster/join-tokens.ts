@@ -1,0 +1,165 @@
+// Join tokens and peering tokens give the region's keys or values to their holder. Each is valid
+// only while its creator could create it again, and has not been signed out since.
+import { personOf } from "../../access/principal.ts";
+import { hex } from "../../base/bytes.ts";
+import { epochMs, nodeId } from "../../base/ids.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import { accountabilityFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { readRecord, recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import {
+  isPersonRevoked,
+  isSessionRevoked,
+  isSignInRevoked,
+  sessionsEndedOf,
+} from "../authorization/effective-policies.ts";
+import { bindingIn } from "../authorization/outside-identity.ts";
+import { changeRecords } from "../change-records.ts";
+import type { ServiceDeps } from "../deps.ts";
+import type { AuthorizedCall, Handler } from "../operation-call.ts";
+import {
+  decodeOrigin,
+  decodePrincipal,
+  encodePrincipal,
+  storedPrincipal,
+} from "../principal-codec.ts";
+import { isMet, required } from "../requirements.ts";
+import { clusterRequirements } from "./requirements.ts";
+
+const { tokenCreator: creators, "region-ticket": tickets } = recordTables;
+
+/** `digest`, here and below: the token's SHA-256 in hex. */
+function publicId(digest: string): string {
+  return digest.slice(0, 16);
+}
+
+/** Call it before the token leaves. Returns the token's public ID. */
+export async function recordCreator(
+  call: AuthorizedCall,
+  digest: string,
+  expiresAt: number,
+): Promise<string> {
+  const {
+    deps: { group, access },
+    caller,
+  } = call;
+  if (featureLevel(group.view) < accountabilityFeatureLevel) return publicId(digest);
+  const principal = storedPrincipal(caller.principal);
+  const binding = bindingIn(caller.principal.credential);
+  const creator = {
+    principal: encodePrincipal(principal, caller),
+    sessionsEnded: sessionsEndedOf(principal, access.known),
+    provider: binding?.provider,
+    bindingId: binding?.id,
+    expiresAt,
+  };
+  const expired = (await allOf(group.view, creators)).filter(
+    ([, each]) => each.expiresAt + retentionMs < group.stateTime(),
+  );
+  await changeRecords(call, (records) => {
+    records.put(creators, digest, creator);
+    for (const [id] of expired.slice(0, 100)) records.remove(creators, id);
+  });
+  return publicId(digest);
+}
+
+/** A node whose clock is behind must still find the creator of an expired token. */
+const retentionMs = 86_400_000;
+
+/** False for a token without a recorded creator. Call it behind a read barrier. */
+export function hasEndedWithCreator(
+  deps: ServiceDeps,
+  operation: "InviteMember" | "InviteRegion",
+  digest: string,
+): boolean {
+  const creator = readRecord(deps.group.view, creators, digest);
+  if (creator === undefined) return false;
+  const { known } = deps.access;
+  const { provider, bindingId: id } = creator;
+  const principal = decodePrincipal(creator.principal);
+  const binding = provider === undefined || id === undefined ? undefined : { provider, id };
+  const call = { deps, caller: { principal, ...decodeOrigin(creator.principal) } };
+  return (
+    sessionsEndedOf(principal, known) !== creator.sessionsEnded ||
+    (principal.session !== undefined && isSessionRevoked(principal.session, known)) ||
+    isPersonRevoked(principal.person, known) ||
+    isSignInRevoked({ binding }, known) ||
+    !isMet(call, required(clusterRequirements, call, operation, {}))
+  );
+}
+
+/** Throws `join_token_refused`. */
+export function requireLiveJoinToken(deps: ServiceDeps, digest: Uint8Array): void {
+  if (!hasEndedWithCreator(deps, "InviteMember", hex(digest))) return;
+  throw refuseCall("join_token_refused", { reason: "revoked" });
+}
+
+type Token = NonNullable<ResponseOf<"ListJoinTokens">["tokens"]>[number];
+
+/** Also those that have ended with their creator, which a restored permission would revive. */
+async function unexpiredTokens({ group }: ServiceDeps): Promise<ReadonlyMap<string, Token>> {
+  const { view } = group;
+  const ofNodes = view
+    .joinTokens()
+    .map(
+      ({ digest, nodeId: node, expiresAt }) =>
+        [hex(digest), { kind: "node", nodeId: node, expiresAt }] as const,
+    );
+  const ofRegions = (await allOf(view, tickets)).map(
+    ([digest, { expiresAt }]) =>
+      [digest, { kind: "region", expiresAt: epochMs(expiresAt) }] as const,
+  );
+  const unexpired = [...ofNodes, ...ofRegions].filter(
+    ([, { expiresAt }]) => expiresAt > group.stateTime(),
+  );
+  return new Map(
+    unexpired.map(([digest, token]) => {
+      const creator = readRecord(view, creators, digest);
+      const createdBy = creator && personOf(decodePrincipal(creator.principal));
+      return [digest, { tokenId: publicId(digest), ...token, createdBy }];
+    }),
+  );
+}
+
+export const listJoinTokens: Handler<"ListJoinTokens"> = async ({ deps }) => ({
+  tokens: [...(await unexpiredTokens(deps)).values()],
+});
+
+export const revokeJoinToken: Handler<"RevokeJoinToken"> = async (call, { tokenId }) => {
+  const { deps, caller } = call;
+  const [digest, token] =
+    [...(await unexpiredTokens(deps))].find(([, each]) => each.tokenId === tokenId) ?? [];
+  if (digest === undefined) throw refuseCall("join_token_not_found", { id: tokenId });
+  if (token?.nodeId === undefined) {
+    await changeRecords(call, (records) => {
+      records.remove(tickets, digest);
+    });
+  } else {
+    // A node has one token. This one replaces it, has expired already, and is shown to no one.
+    await deps.membership.invite(nodeId(token.nodeId), {
+      deadlineMs: caller.deadlineMs,
+      lifetimeMs: 0,
+    });
+  }
+  return {};
+};
+
+const pageSize = 500;
+
+async function allOf<Content>(
+  view: QueryView,
+  table: RecordTable<Content>,
+): Promise<readonly (readonly [string, Content])[]> {
+  const all: (readonly [string, Content])[] = [];
+  for (;;) {
+    const page = await view.records({
+      table: table.name,
+      prefix: "",
+      after: all.at(-1)?.[0],
+      limit: pageSize,
+    });
+    all.push(...page.map(({ id, content }) => [id, table.decode(content)] as const));
+    if (page.length < pageSize) return all;
+  }
+}

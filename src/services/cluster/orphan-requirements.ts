@@ -1,0 +1,114 @@
+// What the operations on an orphan require. Access to it follows access to its secret: the current
+// tags and policy, or the last ones if the secret is gone.
+import { storedSecretArn } from "../../base/arn.ts";
+import type { OperationName } from "../../contract/operations.ts";
+import { keyRefOf } from "../../crypto/sealed-blob.ts";
+import type { Orphan } from "../../generated/record-types.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { isReplica } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { decodeSecret } from "../../storage/codecs/row-codec.ts";
+import type { Resource } from "../authorization/resource.ts";
+import { toDecrypt, toEncrypt } from "../keys/key-use.ts";
+import {
+  own,
+  type Permission,
+  type Requirement,
+  type Requirements,
+  type Scope,
+} from "../requirements.ts";
+import { requireOwner } from "../secrets/ownership.ts";
+
+const { orphan: table } = recordTables;
+const pageSize = 100;
+
+/** Another operation's action on the orphan's secret. */
+type OnSecret = (operation: OperationName, context?: Scope["context"]) => Permission;
+
+/** The operation's action on `*` and on the secret, then `further`. */
+function onOrphan(
+  further: (scope: Scope, orphan: Orphan, onSecret: OnSecret) => Iterable<Permission>,
+): Requirements<"GetOrphan", Promise<Iterable<Requirement>>> {
+  return async (scope, { id }) => {
+    const orphan = id === undefined ? undefined : scope.records.get(table, id);
+    if (orphan === undefined) return [own(scope)];
+    const resource = await secretOfOrphan(scope.deps.group.view, orphan);
+    return (function* () {
+      yield own(scope);
+      yield own(scope, resource);
+      yield* further(scope, orphan, (operation, context = {}) =>
+        own({ operation, context }, resource),
+      );
+    })();
+  };
+}
+
+function toDecryptOrphan(
+  scope: Scope,
+  { arn, versionId, sealedDataKey }: Orphan,
+): readonly Permission[] {
+  return toDecrypt(scope, sealedDataKey && keyRefOf(sealedDataKey), { arn, versionId });
+}
+
+export const orphanRequirements = {
+  GetOrphan: onOrphan(function* (scope, orphan, onSecret) {
+    yield onSecret("GetSecretValue", { versionId: orphan.versionId });
+    if (orphan.settings === undefined) yield* toDecryptOrphan(scope, orphan);
+    else yield onSecret("DescribeSecret");
+    if (orphan.settings !== undefined && orphan.policy !== undefined)
+      yield onSecret("GetResourcePolicy");
+  }),
+  AdoptOrphan: onOrphan(function* (scope, orphan, onSecret) {
+    yield onSecret("PutSecretValue");
+    const secret = scope.deps.group.view.secret(orphan.name);
+    if (secret?.arn !== orphan.arn) return;
+    requireOwner(scope, secret);
+    // Only a caller who could make this region the primary may write through it.
+    if (isReplica(secret)) yield own({ operation: "FailOver", context: {} });
+    yield* toDecryptOrphan(scope, orphan);
+    yield* toEncrypt(scope, secret.kmsKeyId, orphan);
+  }),
+  // A deleted secret's settings protect its orphaned values, and discarding them lifts that.
+  DiscardOrphan: onOrphan((_scope, { settings }, onSecret) =>
+    settings === undefined ? [] : [onSecret("DeleteResourcePolicy"), onSecret("UntagResource")],
+  ),
+};
+
+/** The resource to authorize. */
+async function secretOfOrphan(
+  view: QueryView,
+  { name, arn }: Pick<Orphan, "name" | "arn">,
+): Promise<Resource> {
+  const resource = { named: name, arn: storedSecretArn(arn) };
+  const { settings, policy } = (await lastSettings(view, { name, arn })) ?? {};
+  const secret = view.secret(name);
+  const kept = settings && decodeSecret(settings);
+  if (secret?.arn === resource.arn && !wasOverwritten(kept, secret)) return { ...resource, secret };
+  return kept === undefined ? resource : { ...resource, secret: kept, keptPolicy: policy };
+}
+
+/** A promoted replica keeps its ARN, and so does the replica that later overwrites it. */
+function wasOverwritten(kept: SecretRecord | undefined, { placement }: SecretRecord): boolean {
+  const before = kept?.placement;
+  return before?.copies.length === 0 && before.family !== placement?.family;
+}
+
+/** The most recently retained settings of a secret. */
+async function lastSettings(
+  view: QueryView,
+  { name, arn }: Pick<Orphan, "name" | "arn">,
+): Promise<Orphan | undefined> {
+  const range = { table: table.name, prefix: `${name} `, limit: pageSize };
+  let last: Orphan | undefined;
+  let after: string | undefined;
+  do {
+    const page = await view.records({ ...range, after });
+    for (const orphan of page.map(({ content }) => table.decode(content))) {
+      const isMeant = orphan.settings !== undefined && orphan.arn === arn;
+      if (isMeant && orphan.keptAt >= (last?.keptAt ?? 0)) last = orphan;
+    }
+    after = page.length < pageSize ? undefined : page.at(-1)?.id;
+  } while (after !== undefined);
+  return last;
+}

@@ -1,0 +1,221 @@
+// ExplainDecision, TestAccess and CheckPermissions: why a request was denied, and whether one would
+// be allowed. A simulated request is evaluated by the function that the real one uses.
+import { explainDecision as explanationOf } from "../../access/explain-decision.ts";
+import { describeRefusal, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import {
+  actionNamed,
+  operations,
+  type RequestOf,
+  type CallName,
+} from "../../contract/operations.ts";
+import { entityId, parseEntity } from "../access/names.ts";
+import { roleResource } from "../access/requirements.ts";
+import type { Authorize, Simulation } from "../authorization/authorization.ts";
+import type { Reasons } from "../authorization/decisions.ts";
+import { effectivePolicies } from "../authorization/effective-policies.ts";
+import { evaluationOf } from "../authorization/evaluation.ts";
+import type { Resource } from "../authorization/resource.ts";
+import { findKey, keyResource, keySearch } from "../keys/find-key.ts";
+import { callWith, type Handler, type OperationCall } from "../operation-call.ts";
+import { memberIds, queryMember } from "../reports/member-queries.ts";
+import { enforce, isDenial, required, type PendingRequirements } from "../requirements.ts";
+import { WorkSlices } from "../search/work-slices.ts";
+import { planAll } from "../secrets/batch-change.ts";
+import { addressedCaller } from "../stand-in.ts";
+import { requirements } from "./requirements.ts";
+import { operationOf, simulatedRequest, type AccessQuery } from "./simulated-request.ts";
+
+export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisionId }) => {
+  // A write is decided on the leader, and a browser or a load balancer cannot choose its node.
+  const node = memberIds(call).find((each) => decisionId.startsWith(`${each}/`));
+  const found =
+    call.deps.access.decisions.find(decisionId) ??
+    (node === undefined ? null : await queryMember(call, node, "FindDecision", decisionId));
+  if (found === null || typeof found === "string") {
+    throw refuseCall("decision_unknown", { decision: decisionId, isSilent: found !== null });
+  }
+  return {
+    decidedDate: found.decidedAt,
+    reasons: (await redactedFor(call, found)) ?? found.reasons,
+  };
+};
+
+export const testAccess: Handler<"TestAccess"> = async (call, query) => {
+  const {
+    access,
+    identity: { account },
+  } = call.deps;
+  const target = parseEntity(account, "principal", query.principal);
+  const record = access.known.principal(entityId(target))?.record;
+  if (record === undefined) throw refuseCall("entity_not_found", target);
+  const { arn } = record;
+  if (record.disabled) return { allowed: false, reasons: [`${arn} is disabled.`] };
+  const principal = { arn, account, kind: "user", userId: record.uniqueId } as const;
+  const { requestId, deadlineMs } = call.caller;
+  const decisions: { first?: Reasons; denial?: Reasons } = {};
+  const denial = await simulate(
+    callWith(call, { caller: { principal, requestId, deadlineMs } }),
+    query,
+    (reasons, outcome) => {
+      decisions.first ??= reasons;
+      if (outcome === "denied") decisions.denial = reasons;
+    },
+  );
+  const { first } = decisions;
+  // Any later requirement reveals something of the first one's resource, such as its key.
+  const redacted = first && (await redactedFor(call, first));
+  if (denial === undefined) {
+    return {
+      allowed: true,
+      reasons: redacted ??
+        first?.reasons ?? [`${arn} may call ${query.action}: no statement has to allow it.`],
+    };
+  }
+  const isByPolicy = ["access_denied", "kms_access_denied"].includes(denial.refusal.code);
+  const cause = isByPolicy ? decisions.denial : undefined;
+  const headline = `${arn} may not call ${query.action}.`;
+  if (redacted !== undefined && cause === first) return { allowed: false, reasons: redacted };
+  if (
+    redacted !== undefined &&
+    first !== undefined &&
+    (denial.refusal.code === "kms_access_denied" || denial.refusal.code === "secret_managed")
+  ) {
+    return { allowed: false, reasons: [headline, redactionNote(first)] };
+  }
+  const reasons =
+    cause === undefined
+      ? [headline, describeRefusal(denial.refusal)]
+      : ((await redactedFor(call, cause)) ?? cause.reasons);
+  return { allowed: false, reasons };
+};
+
+/** Reveals no more than making the calls would. A denial is not kept for ExplainDecision. */
+export const checkPermissions: Handler<"CheckPermissions"> = async (call, { checks = [] }) => {
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+  const allowed: boolean[] = [];
+  for (const check of checks) {
+    if (slices.isOver()) await slices.rest();
+    const isOpen = (check.resource ?? check.request) === undefined;
+    allowed.push(
+      (await simulate(call, check)) === undefined ||
+        (isOpen && isAllowedSomewhere(call, check.action)),
+    );
+  }
+  return { allowed };
+};
+
+/** The denial that the caller's request would get, if any. Nothing is changed or recorded. */
+async function simulate(
+  { deps: real, caller: given, keyring }: OperationCall,
+  query: AccessQuery,
+  onDecision?: Simulation["onDecision"],
+): Promise<RefusedError | undefined> {
+  const operation = operationOf(query.action);
+  const { request, keys } = simulatedRequest(real, operation, query);
+  const simulation = onDecision && { keys, onDecision };
+  const authorize: Authorize = (requester, action, resource) =>
+    real.authorize(
+      { ...requester, onAllowed: undefined, silent: true, simulation },
+      action,
+      resource,
+    );
+  const deps = { ...real, authorize, isSimulated: true } as const;
+  const call = { deps, caller: addressedCaller(deps, given, request["secretId"]), keyring };
+  try {
+    if (operation === undefined) {
+      const action = actionNamed(query.action)?.action ?? query.action;
+      enforce(call, [{ action, resource: resourceOfAction(call, action, query.resource) }]);
+      return undefined;
+    }
+    const pending: PendingRequirements = required<CallName, PendingRequirements>(
+      requirements,
+      call,
+      operation,
+      request,
+    );
+    enforce(call, await pending);
+    if (operation === "ChangeSecrets") await rehearse(call, request);
+    return undefined;
+  } catch (error) {
+    if (isDenial(error)) return error;
+    throw error;
+  }
+}
+
+/**
+ * Plans a batch, which authorizes each step. Its values are replaced, because the planner would
+ * reveal whether one equals a stored value. An error other than a denial ends the plan, as it would
+ * end the real one.
+ */
+async function rehearse(
+  call: OperationCall,
+  { changes = [], clientRequestToken }: Partial<RequestOf<"ChangeSecrets">>,
+): Promise<void> {
+  const random = call.deps.entropy.uuid();
+  const blinded = changes.map((change) => ({
+    ...change,
+    versions: change.versions?.map((version) => {
+      const hasValue = (version.secretString ?? version.secretBinary) !== undefined;
+      return { ...version, secretString: hasValue ? random : undefined, secretBinary: undefined };
+    }),
+  }));
+  await planAll(call, blinded, clientRequestToken ?? random).catch((error: unknown) => {
+    if (isDenial(error) || !(error instanceof RefusedError) || error.refusal.code === "timed_out")
+      throw error;
+  });
+}
+
+/** For an action that is only ever a further requirement, or is of another service. */
+function resourceOfAction(call: OperationCall, action: string, named = "*"): Resource | undefined {
+  if (named === "*") return undefined;
+  if (action.startsWith("sts:")) return roleResource(call, named);
+  const search = keySearch(call.deps);
+  return action.startsWith("kms:")
+    ? keyResource(search.identity, named, findKey(search, named))
+    : { named, arn: named };
+}
+
+/** What the caller gets instead of the reasons, unless it may describe their resource. */
+async function redactedFor(
+  call: OperationCall,
+  reasons: Reasons,
+): Promise<readonly string[] | undefined> {
+  const { needs = [], redacted = [] } = reasons.restricted ?? {};
+  for (const check of needs) {
+    const denial = await simulate(call, check).catch((error: unknown) => {
+      if (error instanceof RefusedError) return error;
+      throw error;
+    });
+    if (denial !== undefined) return [...redacted, redactionNote(reasons)];
+  }
+  return undefined;
+}
+
+/** The same whether or not the resource exists or has a policy. */
+function redactionNote({ restricted }: Reasons): string {
+  const action = restricted?.needs[0]?.action ?? "";
+  return `The resource's own ARN, tags and policy are left out. Seeing them needs ${action}, and permission to get its policy.`;
+}
+
+/** Whether statements allow the action for some resource or under some condition. */
+function isAllowedSomewhere({ deps, caller }: OperationCall, named: string): boolean {
+  const { known, region, clock } = deps.access;
+  const operation = operationOf(named);
+  const action = operation === undefined ? named : operations[operation].action;
+  const now = clock.now();
+  const effective = effectivePolicies(caller.principal, known, now);
+  if (typeof effective === "string" || actionNamed(action)?.about !== "resource") return false;
+  const permission = { requester: caller, action, resource: undefined };
+  const { request, policies } = evaluationOf(permission, { known, effective, region, now });
+  const covering = explanationOf(request, policies).considered.filter(({ misses }) =>
+    misses.every(({ kind }) => kind !== "action"),
+  );
+  const isDeniedEverywhere = covering.some(
+    ({ statement: { effect, resources, conditions }, misses }) =>
+      effect === "deny" && misses.length + conditions.length === 0 && resources.sense === "these",
+  );
+  const limits = (["boundary", "session"] as const).filter((each) => policies[each] !== undefined);
+  const allows = (source: string): boolean =>
+    covering.some((each) => each.source === source && each.statement.effect === "allow");
+  return !isDeniedEverywhere && ["identity", ...limits].every(allows);
+}

@@ -1,0 +1,18 @@
+// The requirement function of every operation. An operation without one does not compile.
+import type { CallName, OperationName } from "../../contract/operations.ts";
+import { accessRequirements } from "../access/requirements.ts";
+import { orphanRequirements } from "../cluster/orphan-requirements.ts";
+import { clusterRequirements } from "../cluster/requirements.ts";
+import { keyRequirements } from "../keys/requirements.ts";
+import type { PendingRequirements, RequirementTable } from "../requirements.ts";
+import { rotationRequirements } from "../rotation/requirements.ts";
+import { secretRequirements } from "../secrets/requirements.ts";
+
+export const requirements: RequirementTable<CallName | OperationName, PendingRequirements> = {
+  ...accessRequirements,
+  ...clusterRequirements,
+  ...keyRequirements,
+  ...orphanRequirements,
+  ...rotationRequirements,
+  ...secretRequirements,
+};

@@ -1,0 +1,201 @@
+// Builds the request that an action, a resource and condition keys stand for. What that request
+// requires is for its operation's own function to say.
+import { parseSecretId } from "../../base/arn.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { awsActions } from "../../contract/aws-actions.ts";
+import { decodeConsoleRequest } from "../../contract/codec.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
+import {
+  actionNamed,
+  callNames,
+  operations,
+  publicOperationNamed,
+  type CallName,
+  type RequestOf,
+} from "../../contract/operations.ts";
+import { validateRequest } from "../../contract/validate-request.ts";
+import { entityNamed } from "../access/names.ts";
+import type { ServiceDeps } from "../deps.ts";
+import { invalid } from "../access/provider-check.ts";
+import { secretNameIn } from "../../contract/audit-search.ts";
+
+export type AccessQuery = Pick<
+  RequestOf<"TestAccess">,
+  "action" | "resource" | "context" | "request"
+>;
+
+type Fields = Record<string, unknown>;
+
+/** By lower-case name: every action, `holdfast:` and every operation's name, and AWS's other names. */
+const operationsByAction = new Map<string, CallName>([
+  ...awsActions
+    .toReversed()
+    .map(({ action, operation }) => [action.toLowerCase(), operation] as const),
+  ...callNames.map((name) => [`holdfast:${name}`.toLowerCase(), name] as const),
+  // Of operations that share an action, the one with its name, or else the first.
+  ...callNames.toReversed().map((name) => [operations[name].action.toLowerCase(), name] as const),
+  ...callNames
+    .filter((name) => operations[name].action.endsWith(`:${name}`))
+    .map((name) => [operations[name].action.toLowerCase(), name] as const),
+]);
+operationsByAction.delete("iam:passrole");
+
+/** Nothing for an action that no operation has, such as kms:Decrypt. Throws `validation_failed`. */
+export function operationOf(action: string): CallName | undefined {
+  const operation = operationsByAction.get(action.toLowerCase());
+  const isOfOurServices = /^(?:secretsmanager|kms|sts|holdfast|iam):(?!PassRole$)/i.test(action);
+  if (operation !== undefined || actionNamed(action) !== undefined || !isOfOurServices)
+    return operation;
+  throw invalid("action", "be a known action, such as secretsmanager:GetSecretValue");
+}
+
+export interface SimulatedRequest {
+  readonly request: Fields;
+  /** The given condition keys that no request field stands for, in lower case. */
+  readonly keys: ReadonlyMap<string, readonly string[]>;
+}
+
+/** The request field that a condition key comes from, and the field's value. */
+const fieldsOfKeys: ReadonlyMap<string, (values: readonly string[]) => Fields> = new Map<
+  string,
+  (values: readonly string[]) => Fields
+>([
+  [
+    "secretsmanager:addreplicaregions",
+    (all) => ({ addReplicaRegions: all.map((region) => ({ region })) }),
+  ],
+  ["secretsmanager:kmskeyarn", ([kmsKeyId]) => ({ kmsKeyId })],
+  ["secretsmanager:kmskeyid", ([kmsKeyId]) => ({ kmsKeyId })],
+  ["secretsmanager:rotateimmediately", ([value]) => ({ rotateImmediately: value === "true" })],
+  ["secretsmanager:rotationlambdaarn", ([rotationLambdaArn]) => ({ rotationLambdaArn })],
+  ["secretsmanager:versionid", ([versionId]) => ({ versionId })],
+  ["secretsmanager:versionstage", ([versionStage]) => ({ versionStage })],
+  ["sts:sourceidentity", ([sourceIdentity]) => ({ sourceIdentity })],
+]);
+
+const tagPrefix = /^aws:RequestTag\//i;
+
+/** Throws `validation_failed` and `malformed_request`. */
+export function simulatedRequest(
+  deps: ServiceDeps,
+  operation: CallName | undefined,
+  query: AccessQuery,
+): SimulatedRequest {
+  const { context = [], request: json } = query;
+  const keys = new Map<string, readonly string[]>();
+  for (const { key, value = "" } of context)
+    keys.set(key.toLowerCase(), [...(keys.get(key.toLowerCase()) ?? []), value]);
+  if (operation === undefined) return { request: {}, keys };
+
+  const tags = context
+    .filter(({ key }) => tagPrefix.test(key))
+    .map(({ key, value }) => ({ key: key.replace(tagPrefix, ""), value }));
+  const derived: Fields = { tags: tags.length === 0 ? undefined : tags };
+  // Without a request, an operation that may bring a value is taken to bring one.
+  if (json === undefined) derived["secretString"] = "value";
+  for (const [key, values] of keys) {
+    const fields = fieldsOfKeys.get(key)?.(values);
+    Object.assign(derived, fields);
+    if (fields !== undefined || tagPrefix.test(key)) keys.delete(key);
+  }
+  const { input } = operations[operation];
+  const known = Object.entries(derived).filter(
+    ([field, value]) => field in input && value !== undefined,
+  );
+  const given = json === undefined ? {} : validFields(operation, json);
+  return {
+    request: {
+      ...impliedFields(query.action, operation),
+      ...Object.fromEntries(known),
+      ...targetField(deps, operation, query),
+      ...given,
+    },
+    keys,
+  };
+}
+
+/** What makes a request the one that AWS calls by this name, such as a trust policy. */
+function impliedFields(action: string, operation: CallName): Fields {
+  const row = awsActions.find(
+    (each) => each.operation === operation && each.action.toLowerCase() === action.toLowerCase(),
+  );
+  const [field] = row?.fields ?? [];
+  if (field === undefined || field === "member") return {};
+  const { input } = operations[operation];
+  const item = field === "tags" ? { key: "" } : "";
+  return { [field]: input[field]?.shape.kind === "list" ? [item] : "" };
+}
+
+/** The request fields that may hold each kind of resource. */
+const targetFields: Readonly<Record<string, readonly string[]>> = {
+  user: ["principal", "holder", "member"],
+  role: ["principal", "holder", "role", "member"],
+  group: ["group", "holder"],
+  policy: ["policyName"],
+  provider: ["provider", "principal"],
+  alias: ["aliasName", "keyId"],
+};
+
+/** Nothing for an operation that is authorized on `*`, whatever it names. */
+function targetField(
+  { identity }: ServiceDeps,
+  operation: CallName,
+  { resource = "*" }: AccessQuery,
+): Fields {
+  const { input, on } = operations[operation];
+  if (resource === "*") return {};
+  if ("secretId" in input) return { secretId: resource };
+  if (operation === "ChangeSecrets")
+    return {
+      changes: [{ name: nameIn(resource), action: "put", versions: [{ secretString: "value" }] }],
+    };
+  if (operation === "RecreateSecret" || operation === "CreateSecret") {
+    const reference = parseSecretId(identity, resource);
+    const arn = reference.kind === "arn" && "arn" in input ? { arn: resource } : {};
+    return { name: nameIn(resource), ...arn };
+  }
+  if ("id" in input) return { id: resource };
+  if (on === "*" || on === "anyone") return {};
+  const alias = /^(?:arn:aws:kms:[^/]*:)?(alias\/.*)$/s.exec(resource)?.[1];
+  const entity = entityNamed(identity.account, resource);
+  const kind = entity?.kind ?? (alias === undefined ? "" : "alias");
+  const fields = [
+    ...(targetFields[kind] ?? []),
+    "keyId",
+    "targetKeyId",
+    "accessKeyId",
+    "provider",
+    "principal",
+    "role",
+    "group",
+    "name",
+    "policyName",
+  ];
+  const field = fields.find((each) => each in input);
+  if (field === "policyName")
+    return { policyName: entity?.kind === "policy" ? entity.name : resource };
+  if (field === "name") return { name: resource.replace(/^arn:.*:webhook\//, "") };
+  if (field === undefined) throw invalid("resource", "be of a kind that the action applies to");
+  return { [field]: field === "aliasName" ? alias : resource };
+}
+
+function nameIn(secretId: string): string {
+  return secretNameIn(secretId).replace(/-\?{6}$/, "");
+}
+
+/** The fields are validated as in the real request, but none is required. */
+function validFields(operation: CallName, json: string): object {
+  const draft = decodeConsoleRequest(operation, utf8(json));
+  const name = publicOperationNamed(operation);
+  try {
+    if (name !== undefined) validateRequest(name, draft);
+  } catch (error) {
+    const refusal = error instanceof RefusedError ? error.refusal : undefined;
+    if (refusal?.code !== "validation_failed") throw error;
+    const violations = refusal.facts.violations.filter(
+      (each) => !/^Value null at '\w+'/.test(each),
+    );
+    if (violations.length > 0) throw refuseCall("validation_failed", { violations });
+  }
+  return draft;
+}
