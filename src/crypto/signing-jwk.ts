@@ -1,43 +1,53 @@
 // Which keys of a JSON Web Key Set (RFC 7517) can verify a token's signature.
 import { createPublicKey, type JsonWebKey } from "node:crypto";
 
-/** Signatures by a public key only: a secret that both sides know does not prove who signed. */
-export const jwtAlgorithms: readonly string[] = [
-  ...["RS", "PS", "ES"].flatMap((family) => ["256", "384", "512"].map((bits) => family + bits)),
-  "EdDSA",
-  "Ed25519",
-];
+/** By curve or key type. Public keys only: a shared secret does not prove who signed. */
+const algorithms: ReadonlyMap<string | undefined, readonly string[]> = new Map([
+  ["RSA", ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"]],
+  ["P-256", ["ES256"]],
+  ["P-384", ["ES384"]],
+  ["P-521", ["ES512"]],
+  ["Ed25519", ["EdDSA", "Ed25519"]],
+]);
 
-const curves = ["prime256v1", "secp384r1", "secp521r1"];
+export const jwtAlgorithms: readonly string[] = [...algorithms.values()].flat();
+
+/** A SPIFFE bundle marks the keys that sign tokens with `jwt-svid`. */
+const signingUses: readonly unknown[] = ["sig", "jwt-svid"];
 
 export function hasSecretKey(key: JsonWebKey | null): boolean {
-  return key?.d !== undefined || key?.k !== undefined;
+  return (key?.d ?? key?.k ?? null) !== null;
 }
 
 /**
  * Issuers also publish encryption keys and key types that we do not know; those are skipped (RFC
- * 7517, 5). Each key gets one algorithm: an RSA key that names none is for RS256.
+ * 7517, 5). A member that is null counts as absent. The result has only the public key, `kid` and
+ * `alg`, because WebCrypto fails on others, such as `key_ops` with `sign`.
  */
 export function signingKeysOf(keys: readonly (JsonWebKey | null)[]): JsonWebKey[] {
-  return keys
-    .filter((key): key is JsonWebKey => key !== null && isForSigning(key) && isStrong(key))
-    .map((key) => (key.kty === "RSA" ? { alg: "RS256", ...key } : key));
+  return keys.filter(isForVerifying).flatMap((published) => {
+    const key = strongPublicKey(published);
+    if (key === undefined) return [];
+    // Each key gets one algorithm: a curve implies it, and RS256 is the default of OpenID Connect.
+    const alg = published["alg"] ?? (key.kty === "RSA" ? "RS256" : undefined);
+    const fitting: readonly unknown[] | undefined = algorithms.get(key.crv ?? key.kty);
+    const fits = fitting !== undefined && (alg === undefined || fitting.includes(alg));
+    return fits ? [{ ...key, kid: published["kid"], alg }] : [];
+  });
 }
 
-function isForSigning(key: JsonWebKey): boolean {
-  const { use = "sig", alg = "RS256" } = key;
-  return !hasSecretKey(key) && use === "sig" && jwtAlgorithms.includes(alg as string);
+function isForVerifying(key: JsonWebKey | null): key is JsonWebKey {
+  if (key === null || hasSecretKey(key) || !signingUses.includes(key["use"] ?? "sig")) return false;
+  const operations = key["key_ops"] ?? ["verify"];
+  return Array.isArray(operations) && operations.includes("verify");
 }
 
-function isStrong(key: JsonWebKey): boolean {
+function strongPublicKey(published: JsonWebKey): JsonWebKey | undefined {
   try {
-    const { asymmetricKeyType: type, asymmetricKeyDetails: details } = createPublicKey({
-      key,
-      format: "jwk",
-    });
-    if (type === "rsa") return (details?.modulusLength ?? 0) >= 2_048;
-    return type === "ed25519" || curves.includes(details?.namedCurve ?? "");
+    const key = createPublicKey({ key: published, format: "jwk" });
+    const { modulusLength = Infinity } = key.asymmetricKeyDetails ?? {};
+    return modulusLength >= 2_048 ? key.export({ format: "jwk" }) : undefined;
   } catch {
-    return false;
+    return undefined;
   }
 }

@@ -19,6 +19,7 @@ import { after, before, beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import type { IdentityProvider } from "../../../src/generated/record-types.ts";
 import { fetchKeys, ProviderKeys, TokenProofs } from "../../../src/api/auth/oidc.ts";
+import { signingKeysOf } from "../../../src/crypto/signing-jwk.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { loopbackCertificate, type TestCertificate } from "../../support/test-certificates.ts";
 
@@ -119,6 +120,47 @@ describe("TokenProofs", () => {
       assert.equal(proofs.prove(token), undefined, "there is nothing to wait for");
     }
   });
+
+  /** Publishes only the key of `alg`, with these members, after some that cannot be used. */
+  function publishing(alg: Kind, members: object): void {
+    const own = { ...jwks.keys.find(({ kid }) => kid === alg), ...members };
+    const unusable = [null, 7, "key", [], { kty: "EC", kid: alg }, { kty: "AKP", kid: alg }];
+    provider = { ...provider, keys: JSON.stringify({ keys: [...unusable, own] }) };
+    proofs = proofsWith();
+  }
+
+  for (const members of [
+    { key_ops: ["verify"] },
+    { key_ops: ["sign", "verify"] },
+    { key_ops: ["verify", "encrypt", "wrapKey", "unknown"] },
+    { use: "jwt-svid" },
+    { ext: false, x5c: ["stale"], x5t: 7, oth: [], issuer: "other" },
+    { ext: "true" },
+    { use: null, key_ops: null, d: null, k: null },
+  ]) {
+    it(`accepts a key with ${JSON.stringify(members)}`, async () => {
+      for (const alg of kinds) {
+        publishing(alg, members);
+        assert.equal(await provedBy(await signed({}, { alg })), "job", alg);
+      }
+    });
+  }
+
+  for (const members of [
+    { key_ops: ["encrypt"] },
+    { key_ops: "verify" },
+    { use: "enc" },
+    { use: "x509-svid" },
+    { alg: "RS256" },
+    { alg: "ES384" },
+  ]) {
+    it(`skips a P-256 key with ${JSON.stringify(members)}`, async () => {
+      publishing("ES256", members);
+      assert.equal(await provedBy(await signed()), undefined);
+      // Otherwise a provider with only this key could be created.
+      assert.deepEqual(signingKeysOf((JSON.parse(provider.keys ?? "") as { keys: [] }).keys), []);
+    });
+  }
 
   it("takes no token that is not for us, not now, or not of the issuer", async () => {
     const now = seconds();
