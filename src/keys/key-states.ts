@@ -35,6 +35,9 @@ export function moved(
   key: Key,
   action: "enable" | "disable" | "cancel_deletion",
 ): Outcome<Key, undefined> {
+  if (action === "cancel_deletion" && key.state === "Disabled") {
+    return refuse("kms_key_state", { keyId: key.id, state: "NotPendingDeletion" });
+  }
   if (!mayDo(key, action)) return refuse("kms_key_state", { keyId: key.id, state: key.state });
   // A cancelled deletion leaves the key disabled (AWS: CancelKeyDeletion).
   const state = action === "enable" ? "Enabled" : "Disabled";

@@ -1,9 +1,13 @@
 // Errors of KMS keys. Operations on keys use the exception names of AWS KMS.
 import { accessDenied, error, limitExceeded, type ErrorStatus } from "./error-row.ts";
 
-/** AWS's key states, and `Destroyed`: AWS reports such a key as not found. */
+/**
+ * AWS's key states, and two more. AWS reports a `Destroyed` key as not found. `NotPendingDeletion`
+ * is a disabled key in a call for which being disabled is not the obstacle.
+ */
 const keyStates = {
   Enabled: "is not pending deletion",
+  NotPendingDeletion: "is not pending deletion",
   Disabled: "is disabled",
   PendingDeletion: "is pending deletion",
   Destroyed: "was destroyed and cannot be restored",

@@ -69,6 +69,32 @@ describe("the KMS API", function () {
     assert.deepEqual(after, { ...made, Description: "", Enabled: false, KeyState: "Disabled" });
   });
 
+  it("names the error of each key state as AWS does", async () => {
+    const [enabled, disabled, pending] = [await newKey(), await newKey(), await newKey()];
+    await kms.disableKey(disabled);
+    await kms.scheduleKeyDeletion(pending);
+    const name = "KMSInvalidStateException";
+
+    for (const key of [enabled, disabled]) {
+      await assert.rejects(kms.cancelKeyDeletion(key), { name, message: /not pending deletion/ });
+    }
+    for (const call of ["enableKeyRotation", "rotateKeyOnDemand"] as const) {
+      await assert.rejects(kms[call](disabled), { name: "DisabledException" }, call);
+    }
+    for (const call of [
+      () => kms.enableKey(pending),
+      () => kms.disableKey(pending),
+      () => kms.enableKeyRotation(pending),
+      () => kms.disableKeyRotation(pending),
+      () => kms.rotateKeyOnDemand(pending),
+      () => kms.updateKeyDescription({ ...pending, Description: "" }),
+      () => kms.tagResource({ ...pending, Tags: [{ TagKey: "a", TagValue: "b" }] }),
+      () => kms.createAlias({ AliasName: "alias/pending", TargetKeyId: pending.KeyId }),
+    ]) {
+      await assert.rejects(call, { name, message: /is pending deletion/ }, String(call));
+    }
+  });
+
   it("reads back tags, the policy and the rotation as they were written", async () => {
     const Tags = [{ TagKey: "team", TagValue: "blue" }];
     const key = { KeyId: (await kms.createKey({ Tags })).KeyMetadata?.KeyId };
