@@ -44,11 +44,10 @@ export interface AwsGatewayDeps {
 const protocols = [iamProtocol, stsProtocol, kmsProtocol, secretsManagerProtocol];
 
 function protocolFor(headers: IncomingHttpHeaders): AwsProtocol {
+  // A target header identifies the API, which then rejects a signature for any other service.
+  if (secretsManagerProtocol.operationOf(headers) !== undefined) return secretsManagerProtocol;
   const service = signedService(headers);
-  // Nearly every request: it need not be offered to the other APIs.
-  if (service === "secretsmanager" && secretsManagerProtocol.operationOf(headers) !== undefined) {
-    return secretsManagerProtocol;
-  }
+  if (kmsProtocol.matches(headers, service)) return kmsProtocol;
   if (service !== undefined && !protocols.some((each) => each.service === service)) {
     return unsupportedProtocol(service, headers);
   }

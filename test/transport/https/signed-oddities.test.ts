@@ -251,3 +251,25 @@ describe("the HTTPS endpoint, on requests that are signed", () => {
     assert.equal(answer.headers.has("x-amzn-errortype"), false);
   });
 });
+
+describe("a signature's scope", () => {
+  for (const [target, own] of [
+    ["secretsmanager.GetSecretValue", "secretsmanager"],
+    ["TrentService.ListKeys", "kms"],
+  ] as const) {
+    it(`must name ${own} for ${target}`, async () => {
+      await using endpoint = await openEndpoint();
+      const headers = { "x-amz-target": target };
+
+      for (const service of ["s3", "ec2", "execute-api", "sts", "iam", "kms", "secretsmanager"]) {
+        if (service === own) continue;
+        const request = await signedRequest({ service, headers, target: "left out" });
+        const text = await endpoint.send(wireBytes(request));
+
+        assert.match(text, /"__type":"InvalidSignatureException"/, service);
+        assert.match(text, new RegExp(`scoped to correct service: '${own}'`), service);
+      }
+      assert.deepEqual(endpoint.calls, []);
+    });
+  }
+});
