@@ -140,3 +140,12 @@ export function readBearer(text: string): SessionKeys | undefined {
   const secretAccessKey = secret.replaceAll("-", "+").replaceAll("_", "/");
   return { accessKeyId, secretAccessKey, sessionToken };
 }
+
+/** A session token is base64url without padding, so it contains no `=` of its own. */
+export function padSessionToken(sessionToken: string, minLength: number): string {
+  return sessionToken.padEnd(minLength, "=");
+}
+
+export function unpadSessionToken(text: string): string {
+  return /^([^=]+)=+$/.exec(text)?.[1] ?? text;
+}

@@ -23,6 +23,7 @@ import {
   validUntil,
   type Scope,
 } from "./signature.ts";
+import { unpadSessionToken } from "../../crypto/credential-text.ts";
 import { remembering } from "../../base/lru-cache.ts";
 
 /** What the headers claim, in a form that can be checked. Nobody is anybody yet. */
@@ -105,7 +106,7 @@ export function proveSigner(
   const { principal, signingKey } = credentials.signer(
     authorization.accessKeyId,
     scope,
-    sessionToken,
+    sessionToken && unpadSessionToken(sessionToken),
   );
   const expected = sign(signingKey, stringToSign(scope, request));
   const isSigned = isSameSecret(expected, Buffer.from(authorization.signature, "hex"));

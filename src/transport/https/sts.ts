@@ -2,6 +2,7 @@
 // (`AWS_ENDPOINT_URL_STS`).
 import type { RefusalCode } from "../../contract/errors/errors.ts";
 import type { DraftOf, ResponseOf } from "../../contract/operations.ts";
+import { padSessionToken } from "../../crypto/credential-text.ts";
 import type { AwsProtocol, AwsResponse, DecodedCall } from "./aws-json.ts";
 import {
   invalidQuery,
@@ -39,10 +40,12 @@ function decode(body: Uint8Array): DecodedCall {
   const query = new Query(body);
   const { action } = query;
   if (action === "AssumeRole") {
+    const tokenSize = minimumTokenSize(query);
     return {
       operation: action,
       draft: assumeRoleDraft(query),
-      encode: (response, requestId) => responses.result(action, assumedRole(response), requestId),
+      encode: (response, requestId) =>
+        responses.result(action, assumedRole(response, tokenSize), requestId),
     };
   }
   if (action === "AssumeRoleWithWebIdentity") return webIdentityCall(query);
@@ -65,13 +68,27 @@ function webIdentityCall(query: Query): DecodedCall {
     throw invalidQuery(`WebIdentityToken must have at most ${maxTokenLength} characters.`);
   }
   const draft = sessionDraft(query);
+  const tokenSize = minimumTokenSize(query);
   query.requireNoneLeft();
   const encode = (response: ResponseOf<typeof operation>, requestId: string): AwsResponse => {
     const { subject, audience, provider } = response;
     const token = { SubjectFromWebIdentityToken: subject, Audience: audience, Provider: provider };
-    return responses.result(operation, { ...assumedRole(response), ...token }, requestId);
+    return responses.result(
+      operation,
+      { ...assumedRole(response, tokenSize), ...token },
+      requestId,
+    );
   };
   return { operation, draft, webIdentityToken, encode };
+}
+
+const maxPaddedSize = 4_096;
+
+/** Callers use it to test that their systems can carry a large session token. */
+function minimumTokenSize(query: Query): number {
+  const size = query.integer("MinimumSessionTokenSize") ?? 0;
+  if (size <= maxPaddedSize) return size;
+  throw invalidQuery(`MinimumSessionTokenSize must be at most ${maxPaddedSize}.`);
 }
 
 function sessionDraft(query: Query): DraftOf<"AssumeRoleWithWebIdentity"> {
@@ -98,8 +115,9 @@ function assumeRoleDraft(query: Query): DraftOf<"AssumeRole"> {
   return draft;
 }
 
-function assumedRole(response: ResponseOf<"AssumeRole">): XmlElements {
-  const { accessKeyId = "", secretAccessKey = "", sessionToken = "", expiresDate = 0 } = response;
+function assumedRole(response: ResponseOf<"AssumeRole">, tokenSize: number): XmlElements {
+  const { accessKeyId = "", secretAccessKey = "", expiresDate = 0 } = response;
+  const sessionToken = padSessionToken(response.sessionToken ?? "", tokenSize);
   return {
     Credentials: {
       AccessKeyId: accessKeyId,
@@ -112,6 +130,7 @@ function assumedRole(response: ResponseOf<"AssumeRole">): XmlElements {
       Arn: response.assumedRoleArn ?? "",
     },
     SourceIdentity: response.sourceIdentity,
+    SessionTokenSize: sessionToken.length,
   };
 }
 

@@ -82,7 +82,7 @@ describe("the face of AWS STS", () => {
         "<Expiration>2026-11-22T04:15:42Z</Expiration></Credentials><AssumedRoleUser>" +
         "<AssumedRoleId>AROAAAAAAAAAAAAAAAAA:run</AssumedRoleId>" +
         "<Arn>arn:aws:sts::000000000000:assumed-role/reader/run</Arn></AssumedRoleUser>" +
-        "</AssumeRoleResult><ResponseMetadata>" +
+        "<SessionTokenSize>5</SessionTokenSize></AssumeRoleResult><ResponseMetadata>" +
         "<RequestId>00000000-0000-4000-8000-000000000001</RequestId></ResponseMetadata>" +
         "</AssumeRoleResponse>",
     );

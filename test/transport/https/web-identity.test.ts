@@ -234,6 +234,27 @@ function exchanges(): void {
     assert.match(JSON.stringify(findings), /UnrestrictedIssuer/);
   });
 
+  it("pads session tokens to MinimumSessionTokenSize, and accepts them", async () => {
+    const first = await exchange(await role({ Principal: { Federated } }), jwt(), {
+      MinimumSessionTokenSize: 4_096,
+    });
+    const next = await role({ Principal: { AWS: first.AssumedRoleUser?.Arn } }, reading("shop"));
+    const padded = await chain(first, next, { MinimumSessionTokenSize: 2_001 });
+    const unpadded = await chain(first, next, { MinimumSessionTokenSize: 0 });
+
+    assert.equal(first.Credentials?.SessionToken?.length, 4_096);
+    assert.equal(padded.Credentials?.SessionToken?.length, 2_001);
+    for (const session of [padded, unpadded]) {
+      assert.equal(session.SessionTokenSize, session.Credentials?.SessionToken?.length);
+      assert.deepEqual(await reads(session), ["shop", "denied"]);
+    }
+    for (const MinimumSessionTokenSize of [-1, 4_097]) {
+      await assert.rejects(chain(first, next, { MinimumSessionTokenSize }), {
+        name: "ValidationError",
+      });
+    }
+  });
+
   it("fails with STS's errors", async () => {
     const arn = await role({ Principal: { Federated } });
     const { privateKey: otherKey } = await generateKeyPair("ES256");
