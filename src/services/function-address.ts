@@ -70,19 +70,54 @@ export function isLoopback(host: string): boolean {
   return isIP(host) === 4 && host.startsWith("127.");
 }
 
-const ownMachine = new BlockList();
-ownMachine.addSubnet("127.0.0.0", 8, "ipv4");
-ownMachine.addSubnet("0.0.0.0", 8, "ipv4");
-ownMachine.addSubnet("::", 127, "ipv6");
+type Subnet = readonly [address: string, bits: number];
 
-/** Clouds tell machines their credentials there. */
-const ownLink = new BlockList();
-ownLink.addSubnet("169.254.0.0", 16, "ipv4");
-ownLink.addSubnet("fe80::", 10, "ipv6");
+const ownSubnets: readonly Subnet[] = [
+  ["127.0.0.0", 8],
+  ["0.0.0.0", 8],
+  ["::", 127],
+];
+
+const ownMachine = new BlockList();
+for (const [address, bits] of ownSubnets) ownMachine.addSubnet(address, bits, familyOf(address));
+
+/** Link-local ranges, and the addresses outside them at which clouds serve instance metadata. */
+const metadataSubnets: readonly Subnet[] = [
+  ["169.254.0.0", 16],
+  ["fe80::", 10],
+  ["100.100.100.200", 32], // Alibaba Cloud
+  ["fd00:100::100:200", 128], // Alibaba Cloud
+  ["fd00:a9fe:a9fe::1", 128], // Akamai
+  ["fd00:ec2::", 64], // AWS, with EKS Pod Identity
+  ["168.63.129.16", 32], // Azure
+  ["fd20:ce::254", 128], // Google Cloud
+  ["192.0.0.192", 32], // Oracle Cloud
+  ["fd00:c1::a9fe:a9fe", 128], // Oracle Cloud
+  ["fd00:42::42", 128], // Scaleway
+];
+
+/**
+ * The /96 prefixes that embed an IPv4 address: IPv4-compatible, IPv4-translated (RFC 2765) and
+ * NAT64 (RFC 6052, RFC 8215). `BlockList` itself matches IPv4-mapped addresses.
+ */
+const embeddingPrefixes = ["::", "::ffff:0:", "64:ff9b::", "64:ff9b:1::"];
+
+const restricted = new BlockList();
+// Through a translator, a loopback address leads to the translator's own machine.
+for (const [address, bits] of [...metadataSubnets, ...ownSubnets]) {
+  restricted.addSubnet(address, bits, familyOf(address));
+  if (familyOf(address) === "ipv6") continue;
+  for (const prefix of embeddingPrefixes) restricted.addSubnet(prefix + address, 96 + bits, "ipv6");
+}
+
+function familyOf(address: string): "ipv4" | "ipv6" {
+  return isIP(address) === 6 ? "ipv6" : "ipv4";
+}
 
 /**
  * Whether a function may be at this address, to which the name of its host leads: not on this
- * machine or its link, unless the configuration names the host, or lets functions be here.
+ * machine, its link or a metadata service, unless the configuration names the host, or lets
+ * functions be here.
  */
 export function mayBeAt(
   address: string,
@@ -90,9 +125,9 @@ export function mayBeAt(
   { plainOnLoopback, hosts = [] }: HostRules,
 ): boolean {
   if (hosts.includes(host)) return true;
-  const family = isIP(address) === 6 ? "ipv6" : "ipv4";
+  const family = familyOf(address);
   if (ownMachine.check(address, family)) return plainOnLoopback;
-  return !ownLink.check(address, family);
+  return !restricted.check(address, family);
 }
 
 export function isAllowedHost(host: string, hosts: readonly string[] | undefined): boolean {

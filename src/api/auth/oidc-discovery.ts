@@ -69,7 +69,7 @@ async function checkedAddresses(
   if (addresses === undefined) throw new Error(`Looking up ${host} timed out`);
   if (addresses.every(({ address }) => mayBeAt(address, host, rules))) return addresses;
   throw new Error(
-    `The host ${host} resolves to this machine or a link-local address. To allow that, list it in rotation.functionHosts`,
+    `The host ${host} resolves to this machine or a link-local or cloud metadata address. To allow that, list it in rotation.functionHosts`,
   );
 }
 

@@ -287,7 +287,7 @@ export const rotationSection = z.strictObject({
     )
     .optional()
     .describe(
-      "Allowed hosts, also of OIDC discovery: exact or as `*.example.com`. If unset, any host that is not local or link-local.",
+      "Allowed hosts, also of OIDC discovery: exact or as `*.example.com`. If unset, any host that is not local, link-local or a cloud metadata service.",
     ),
 });
 

@@ -76,6 +76,6 @@ export async function checkedAddresses(
   });
   if (addresses.every(({ address }) => mayBeAt(address, host, rules))) return addresses;
   throw misconfigured(
-    `The host ${host} resolves to this machine or a link-local address. To allow that, list it in rotation.functionHosts.`,
+    `The host ${host} resolves to this machine or a link-local or cloud metadata address. To allow that, list it in rotation.functionHosts.`,
   );
 }
