@@ -1,10 +1,10 @@
-// The installed package on what release 0.1.0 left behind (see write-fixture.ts).
+// The installed package on what earlier releases left behind (see write-fixture.ts).
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { GetSecretValueCommand, SecretsManagerClient } from "@aws-sdk/client-secrets-manager";
-import { before, describe, it } from "mocha";
+import { afterEach, before, beforeEach, describe, it, type Context } from "mocha";
 import { createAuthority } from "../../cluster/local/certificates.ts";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
@@ -16,38 +16,46 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { loadConfiguration } from "../../src/node/config/config.ts";
 import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
-import { temporaryFolder } from "../support/temporary-folder.ts";
+import { redisServer } from "../support/redis-server.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../system/test-region.ts";
+import { ownHost, startNode, type InitializedNode } from "./initialized-node.ts";
 import {
   assertIncludes,
+  dueSecret,
   observeFiles,
+  observeNode,
+  observeNodeFiles,
   observeRegion,
   primaryRegion,
   replicaRegion,
   runCli,
+  type Credentials,
 } from "./observations.ts";
+import type { Version } from "./released-build.ts";
 
 interface Trail {
   readonly chainId: string;
   readonly records: number;
 }
 
-const fixture = join(packageFolder(), "test/release/fixtures/0.1.0");
 const regions = [primaryRegion, replicaRegion];
+
+let cli: string;
+/** Where the systemd unit of 0.1.0 expects it. */
+let program: string;
+
+async function install(this: Context): Promise<void> {
+  this.timeout(installTimeoutMs);
+  process.env["AWS_EC2_METADATA_DISABLED"] = "true";
+  const { command, folder } = await installedFromTarball();
+  [cli, program] = [command, join(folder, "dist/src/server/main.js")];
+}
 
 describe("what release 0.1.0 stored", function () {
   this.timeout(120_000);
 
-  let cli: string;
-  /** Where the systemd unit of 0.1.0 expects it. */
-  let program: string;
-
-  before(async function () {
-    this.timeout(installTimeoutMs);
-    process.env["AWS_EC2_METADATA_DISABLED"] = "true";
-    const { command, folder } = await installedFromTarball();
-    [cli, program] = [command, join(folder, "dist/src/server/main.js")];
-  });
+  before(install);
 
   it("is reported the same by the offline commands: data, audit files and backup", async () => {
     await using home = await temporaryFolder();
@@ -87,14 +95,8 @@ describe("what release 0.1.0 stored", function () {
     );
 
     await fleet.stop();
-    // New records continue the old hash chain.
-    const trailOf = (report: unknown): Trail =>
-      (report as { readonly trails: readonly [Trail] }).trails[0];
-    const files = observed["files"] as Readonly<Record<string, { readonly audit: unknown }>>;
-    const old = trailOf(files[primaryRegion]?.audit);
-    const grown = trailOf(await runCli(cli, ["audit", "verify", `${dataDir}-audit`]));
-    assert.equal(grown.chainId, old.chainId);
-    assert.ok(grown.records > old.records);
+    const files = observed["files"] as Readonly<Record<string, unknown>>;
+    await assertTrailContinues(`${dataDir}-audit`, files[primaryRegion]);
   });
 
   it("is restored from its backup", async () => {
@@ -124,6 +126,110 @@ describe("what release 0.1.0 stored", function () {
   });
 });
 
+describe("what release 0.2.0 stored", function () {
+  this.timeout(120_000);
+
+  const host = ownHost();
+  let home: TemporaryFolder;
+  let observed: Readonly<{ credentials: Credentials; files: unknown; served: unknown }>;
+  const inHome = (path: string): string => join(home.path, path);
+  const start = (): Promise<InitializedNode> =>
+    startNode(cli, inHome("node"), ["init", "--region", primaryRegion, "--advertise", host]);
+
+  before(install);
+
+  beforeEach(async () => {
+    home = await temporaryFolder();
+    const moved = (address: string): string => address.replace(/[^:]+/, host);
+    observed = copyFixture("0.2.0", home.path, moved) as typeof observed;
+  });
+
+  afterEach(() => home[Symbol.asyncDispose]());
+
+  async function assertServed(node: InitializedNode): Promise<void> {
+    const environment = node.environment();
+    assertIncludes(await observeNode(environment, observed.credentials, clientOf), observed.served);
+    assert.equal(await readWithSdk(environment, observed.credentials.accessKey), "three ✓");
+  }
+
+  it("is reported the same by the offline commands: data, audit files and backup", async () => {
+    assertIncludes(await observeNodeFiles(cli, home.path), observed.files);
+  });
+
+  it("is served unchanged, and each credential may read what it could", async () => {
+    {
+      await using node = await start();
+      await assertServed(node);
+    }
+    await assertTrailContinues(inHome("node/audit"), observed.files);
+  });
+
+  it("is restored from its backup", async () => {
+    const source = [inHome("backup.hfb"), "--unseal-file", inHome("node/unseal.key")];
+    await using node = await startNode(cli, inHome("restored"), [
+      "restore",
+      ...source,
+      "--advertise",
+      host,
+    ]);
+    await assertServed(node);
+  });
+
+  it("has a profile that the command uses", async () => {
+    await using _node = await start();
+    const env = { XDG_CONFIG_HOME: inHome("config") };
+
+    assertIncludes(await runCli(cli, ["secret", "get", "team/a"], env), { SecretString: "two" });
+    await assert.rejects(
+      runCli(cli, ["secret", "get", "team/guarded"], env),
+      /user\/people\/alice/,
+    );
+  });
+
+  it("rotates with the permissions of the role session that configured the rotation", async function () {
+    await using redis = await redisServer(this);
+    await using node = await start();
+    using admin = clientOf(node.environment());
+    const login = { ...redis.place, ...redis.superuser };
+    const put = (secretId: string, value: object): Promise<unknown> =>
+      admin.putSecretValue({ secretId, secretString: JSON.stringify(value) });
+    const checkWith = async (masterarn: string): Promise<string> => {
+      await put(masterarn, login);
+      await put("db/app", { ...login, masterarn });
+      return JSON.stringify(await admin.checkRotation({ secretId: "db/app" }));
+    };
+
+    assert.match(await checkWith("db/admin"), /"passed":true/);
+    assert.match(await checkWith("db/root"), /masterarn may not be read/);
+    await until(
+      "the rotation that was due has run",
+      async () =>
+        (await admin.describeSecret({ secretId: dueSecret })).lastRotatedDate !== undefined,
+    );
+  });
+
+  it("rejects its expired join token, and admits a node with a new one", async () => {
+    await using node = await start();
+    const join = (token: string): Promise<InitializedNode> =>
+      startNode(cli, inHome("second"), ["join", token, "--advertise", ownHost(2)]);
+    const [expired = ""] = readFileSync(inHome("node/join-tokens"), "utf8").split("\n");
+
+    await assert.rejects(join(expired), /expired/);
+    const { Token } = await runCli(cli, ["cluster", "add"], node.environment());
+    await using _second = await join(String(Token));
+  });
+});
+
+/** New records continue the hash chain that the release verified. */
+async function assertTrailContinues(directory: string, observed: unknown): Promise<void> {
+  const trailOf = (report: unknown): Trail =>
+    (report as { readonly trails: readonly [Trail] }).trails[0];
+  const old = trailOf((observed as { readonly audit: unknown }).audit);
+  const grown = trailOf(await runCli(cli, ["audit", "verify", directory]));
+  assert.equal(grown.chainId, old.chainId);
+  assert.ok(grown.records > old.records);
+}
+
 function clientOf(environment: Readonly<Record<string, string>>): HoldfastClient {
   return new HoldfastClient(
     optionsFromEnvironment({ ...environment, HOLDFAST_OTHER_REGIONS: undefined }),
@@ -132,7 +238,7 @@ function clientOf(environment: Readonly<Record<string, string>>): HoldfastClient
 
 /** The stored token and access key authenticate, and the stored policies decide. */
 async function assertGuestAccess(home: string): Promise<void> {
-  const { guestEnvFile, clientCa } = regionPlaces(home, primaryRegion);
+  const { guestEnvFile } = regionPlaces(home, primaryRegion);
   const environment = readEnvFile(guestEnvFile);
   using guest = clientOf(environment);
   await assert.rejects(guest.getSecretValue({ secretId: "app/keyed" }), /KMS is not allowed/);
@@ -141,21 +247,29 @@ async function assertGuestAccess(home: string): Promise<void> {
     "shared",
   );
   await assert.rejects(guest.getSecretValue({ secretId: "private/denied" }), /not authorized/);
+  const { AWS_ACCESS_KEY_ID: accessKeyId = "", AWS_SECRET_ACCESS_KEY: secretAccessKey = "" } =
+    environment;
+  assert.equal(await readWithSdk(environment, { accessKeyId, secretAccessKey }), "three ✓");
+}
+
+async function readWithSdk(
+  environment: Readonly<Record<string, string>>,
+  credentials: Credentials["accessKey"],
+): Promise<string | undefined> {
   const sdk = new SecretsManagerClient({
     endpoint: environment["AWS_ENDPOINT_URL_SECRETS_MANAGER"] ?? assert.fail("no endpoint"),
     region: primaryRegion,
-    credentials: {
-      accessKeyId: environment["AWS_ACCESS_KEY_ID"] ?? "",
-      secretAccessKey: environment["AWS_SECRET_ACCESS_KEY"] ?? "",
+    credentials: { ...credentials },
+    requestHandler: {
+      httpsAgent: { ca: readFileSync(environment["HOLDFAST_CA_FILE"] ?? "", "utf8") },
     },
-    requestHandler: { httpsAgent: { ca: readFileSync(clientCa.cert, "utf8") } },
   });
   const { SecretString } = await sdk
     .send(new GetSecretValueCommand({ SecretId: "app/text" }))
     .finally(() => {
       sdk.destroy();
     });
-  assert.equal(SecretString, "three ✓");
+  return SecretString;
 }
 
 /** Copies the fixture, with free ports and new CAs. Returns what the release observed in it. */
@@ -166,20 +280,7 @@ async function layOut(home: string): Promise<Readonly<Record<string, unknown>>> 
     if (!addresses.has(address)) addresses.set(address, `127.0.0.1:${String(free.pop())}`);
     return addresses.get(address) ?? "";
   };
-  const write = (path: string, contents: string | Buffer): void => {
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    writeFileSync(path, contents, { mode: 0o600 });
-  };
-  for (const entry of readdirSync(fixture, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile()) continue;
-    const path = join(entry.parentPath, entry.name);
-    let contents: string | Buffer = readFileSync(path);
-    if (/\.(json|env)$/.test(path)) contents = contents.toString().replaceAll("@HOME@", home);
-    if (/\/(config\.json|cluster\.json|[^/]+\.env)$/.test(path)) {
-      contents = contents.toString().replaceAll(/127\.0\.\d+\.\d+:\d+/g, moved);
-    }
-    write(path.replace(fixture, home).replace(/\.wal$/, ".log"), contents);
-  }
+  const observed = copyFixture("0.1.0", home, moved);
   for (const { clientCa, clusterCa } of regions.map((region) => regionPlaces(home, region))) {
     for (const paths of [clientCa, clusterCa]) {
       const { cert, key } = await createAuthority(randomUUID());
@@ -187,5 +288,30 @@ async function layOut(home: string): Promise<Readonly<Record<string, unknown>>> 
       write(paths.key, key);
     }
   }
+  return observed;
+}
+
+/** Copies a fixture, with its addresses moved. Returns what the release observed in it. */
+function copyFixture(
+  version: Version,
+  home: string,
+  moved: (address: string) => string,
+): Readonly<Record<string, unknown>> {
+  const fixture = join(packageFolder(), "test/release/fixtures", version);
+  for (const entry of readdirSync(fixture, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const path = join(entry.parentPath, entry.name);
+    let contents: string | Buffer = readFileSync(path);
+    if (/\.(json|env)$/.test(path)) contents = contents.toString().replaceAll("@HOME@", home);
+    if (/\/((config|cluster|profiles)\.json|join-tokens|[^/]+\.env)$/.test(path)) {
+      contents = contents.toString().replaceAll(/127\.0\.\d+\.\d+:\d+/g, moved);
+    }
+    write(path.replace(fixture, home).replace(/\.wal$/, ".log"), contents);
+  }
   return JSON.parse(readFileSync(join(home, "observed.json"), "utf8")) as Record<string, unknown>;
+}
+
+function write(path: string, contents: string | Buffer): void {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  writeFileSync(path, contents, { mode: 0o600 });
 }

@@ -2,9 +2,12 @@
 // that wrote the fixture recorded these observations; later releases must make the same ones.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { createPrivateKey, type JsonWebKey } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { SignJWT } from "jose";
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
+import type { HoldfastError } from "../../src/client/call-errors.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 
 /** Listed with the stored rotation functions, but part of a later release. */
@@ -13,8 +16,28 @@ const laterBuiltIns = ["oauth-refresh-token"];
 export const primaryRegion = "us-east-1";
 export const replicaRegion = "eu-west-1";
 
-/** It rotates on a schedule, so its versions change once the fixture is old enough. */
 export const scheduledSecret = "app/scheduled";
+export const dueSecret = "app/due";
+
+/** They rotate on a schedule, so their versions change once the fixture is old enough. */
+const changingSecrets = [scheduledSecret, dueSecret, "db/app"];
+
+export const issuer = "https://jobs.example.com";
+
+/** The credentials of the principals in the fixture of 0.2.0. */
+export interface Credentials {
+  /** By principal. */
+  readonly tokens: Readonly<Record<string, string>>;
+  /** Of user/guest. */
+  readonly accessKey: { readonly accessKeyId: string; readonly secretAccessKey: string };
+  /** The private key of `issuer`. */
+  readonly issuerKey: JsonWebKey;
+}
+
+type Environment = Readonly<Record<string, string>>;
+
+/** `server restore` adds a user and its policies, named after the new cluster. */
+const addedByRestore = /^(user\/admin|administer|read-values)-[0-9a-f]{8}$/;
 
 /** Fields that change with time, or by the observation itself. */
 const volatileField = /^(lastAccessedDate|lastUsed.*|nextRotationDate|rewrapping)$/;
@@ -23,7 +46,7 @@ const volatileField = /^(lastAccessedDate|lastUsed.*|nextRotationDate|rewrapping
 export async function runCli(
   cli: string,
   args: readonly string[],
-  env: Readonly<Record<string, string>> = {},
+  env: Environment = {},
 ): Promise<Record<string, unknown>> {
   const all = [cli, "--output", "json", ...args];
   const { stdout } = await promisify(execFile)(process.execPath, all, { env });
@@ -46,13 +69,17 @@ export async function observeRegion(client: HoldfastClient): Promise<unknown> {
       keys.map(({ keyId = "" }) => client.keys.getKeyPolicy({ keyId })),
     ),
     principals: await Promise.all(
-      principals.map(async ({ principal = "" }) => [
-        await client.access("DescribePrincipal", { principal }),
-        await client.access("ListCredentials", { principal }),
-      ]),
+      principals
+        .filter(({ principal = "" }) => !addedByRestore.test(principal))
+        .map(async ({ principal = "" }) => [
+          await client.access("DescribePrincipal", { principal }),
+          await client.access("ListCredentials", { principal }),
+        ]),
     ),
     policies: await Promise.all(
-      policies.map(({ policyName = "" }) => client.access("DescribePolicy", { policyName })),
+      policies
+        .filter(({ policyName = "" }) => !addedByRestore.test(policyName))
+        .map(({ policyName = "" }) => client.access("DescribePolicy", { policyName })),
     ),
     groups: await client.access("ListGroups", {}),
     providers: await client.access("ListIdentityProviders", {}),
@@ -67,7 +94,7 @@ export async function observeRegion(client: HoldfastClient): Promise<unknown> {
 
 async function observeSecret(client: HoldfastClient, secretId: string): Promise<unknown> {
   const description = await client.describeSecret({ secretId });
-  if (secretId === scheduledSecret) {
+  if (changingSecrets.includes(secretId)) {
     const { rotationEnabled, rotationRules, rotationLambdaArn } = description;
     return { rotationEnabled, rotationRules, rotationLambdaArn };
   }
@@ -77,6 +104,75 @@ async function observeSecret(client: HoldfastClient, secretId: string): Promise<
   );
   const policy = await client.getResourcePolicy({ secretId });
   return { description, versions, values, policy };
+}
+
+/** `observeRegion`, with what 0.2.0 added, and with what each stored credential may read. */
+export async function observeNode(
+  environment: Environment,
+  { tokens, issuerKey }: Credentials,
+  clientOf: (environment: Environment) => HoldfastClient,
+): Promise<unknown> {
+  using admin = clientOf(environment);
+  const { secretList } = await admin.listSecrets({});
+  const names = secretList
+    .map(({ name = "" }) => name)
+    .filter((name) => !changingSecrets.includes(name));
+  const histories: Record<string, unknown> = {};
+  for (const secretId of names) histories[secretId] = await admin.getSecretHistory({ secretId });
+
+  const jwt = await new SignJWT({ iss: issuer, aud: "holdfast", sub: "main" })
+    .setProtectedHeader({ alg: "ES256" })
+    .setIssuedAt()
+    .setExpirationTime("10m")
+    .sign(createPrivateKey({ key: issuerKey, format: "jwk" }));
+  using alice = clientOf({ ...environment, HOLDFAST_TOKEN: tokens["user/alice"] ?? "" });
+  const tags = [{ key: "team", value: "payments" }];
+  const { token: session = "" } = await alice.assumeRole({
+    role: "role/operator",
+    sessionName: "new",
+    tags,
+  });
+  const reads: Record<string, Record<string, string>> = {};
+  for (const [caller, token] of Object.entries({ ...tokens, jwt, session })) {
+    using client = clientOf({ ...environment, HOLDFAST_TOKEN: token });
+    const outcomes: Record<string, string> = (reads[caller] = {});
+    // One call suffices for a disabled user, and more would be throttled.
+    for (const secretId of caller === "user/former" ? ["team/a"] : names) {
+      outcomes[secretId] = await client.getSecretValue({ secretId }).then(
+        () => "allowed",
+        (error: unknown) => (error as HoldfastError).awsType,
+      );
+    }
+  }
+  return asJson({
+    region: await observeRegion(admin),
+    histories,
+    reads,
+    group: await admin.describeGroup({ group: "group/team" }),
+    aliases: await admin.keys.listAliases({}),
+    // A restore changes `state`. `lastFailure` appears if the creator has lost its permission.
+    webhooks: (await admin.listWebhooks({})).webhooks.map((webhook) => ({
+      ...webhook,
+      state: undefined,
+      lastFailure: webhook.lastFailure ?? null,
+    })),
+  });
+}
+
+/** The stopped node's data directory and audit files, and the backup. */
+export async function observeNodeFiles(cli: string, home: string): Promise<unknown> {
+  const node = (name: string): string => join(home, "node", name);
+  const search = (...filter: readonly string[]): Promise<unknown> =>
+    runCli(cli, ["audit", "search", node("audit"), ...filter]);
+  const key = ["--unseal-file", node("unseal.key")];
+  return {
+    inspection: await runCli(cli, ["cluster", "inspect", "--data-dir", node("data")]),
+    audit: await runCli(cli, ["audit", "verify", node("audit")]),
+    bySession: await search("--principal", "operator/night-shift"),
+    byAction: await search("--action", "AssumeRole"),
+    bySecret: await search("--secret-name", "team/a"),
+    backup: await runCli(cli, ["backup", "verify", join(home, "backup.hfb"), ...key]),
+  };
 }
 
 /** The stopped nodes' data directories and audit files, and the backup. */

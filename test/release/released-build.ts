@@ -1,6 +1,7 @@
-// Release 0.1.0, built from this repository's history with the dependencies that it locked.
+// A release, built from this repository's history with the dependencies that it locked.
 import { execFileSync, spawnSync } from "node:child_process";
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -8,14 +9,19 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { cachedFolder } from "../support/cached-folder.ts";
 
-export const releasedCommit = "0782c41";
+export const releases = {
+  "0.1.0": { commit: "0782c41", featureLevel: 12 },
+  "0.2.0": { commit: "57eb32c5", featureLevel: 13 },
+} as const;
+
+export type Version = keyof typeof releases;
 
 /** The classes are typed as today's, which only add to them. */
 export interface ReleasedBuild {
@@ -27,17 +33,18 @@ export interface ReleasedBuild {
 }
 
 /** False in a shallow clone or a source archive. */
-export function hasReleasedCommit(): boolean {
-  const args = ["cat-file", "-e", `${releasedCommit}^{commit}`];
+export function hasReleasedCommit(version: Version): boolean {
+  const args = ["cat-file", "-e", `${releases[version].commit}^{commit}`];
   return spawnSync("git", args, { cwd: packageFolder() }).status === 0;
 }
 
-export async function releasedBuild(): Promise<ReleasedBuild> {
-  const folder = await cachedFolder("released", releasedCommit, (target) => {
+export async function releasedBuild(version: Version): Promise<ReleasedBuild> {
+  const { commit } = releases[version];
+  const folder = await cachedFolder(`released-${version}`, commit, (target) => {
     const archive = join(target, "source.tar");
     // Without its tests and benchmarks, it compiles in half the time.
     const paths = [".", ":!test", ":!scripts/benchmark*"];
-    execFileSync("git", ["archive", "-o", archive, releasedCommit, ...paths], {
+    execFileSync("git", ["archive", "-o", archive, commit, ...paths], {
       cwd: packageFolder(),
     });
     execFileSync("tar", ["-xf", archive], { cwd: target });
@@ -45,10 +52,14 @@ export async function releasedBuild(): Promise<ReleasedBuild> {
     const packages = join(packageFolder(), "node_modules");
     mkdirSync(join(target, "node_modules"));
     for (const name of readdirSync(packages).filter((each) => each !== ".bin")) {
-      symlinkSync(join(packages, name), join(target, "node_modules", name));
+      const [from, to] = [join(packages, name), join(target, "node_modules", name)];
+      // The bundler finds the .proto files of these only if their real paths are in the project.
+      if (name.includes("grpc")) cpSync(from, to, { recursive: true });
+      else symlinkSync(from, to);
     }
     forgetUninstalledTools(join(target, "package-lock.json"));
-    const env = { ...process.env, npm_config_prefer_offline: "true" };
+    const PATH = [join(packages, ".bin"), process.env["PATH"]].join(delimiter);
+    const env = { ...process.env, PATH, npm_config_prefer_offline: "true" };
     execFileSync(process.execPath, ["scripts/run.mjs", "setup"], {
       cwd: target,
       env,

@@ -1,4 +1,4 @@
-// Two linked regions, set up and run by release 0.1.0, are upgraded to the installed package as
+// Two linked regions, set up and run by a release, are upgraded to the installed package as
 // docs/upgrades.md says, while clients of both releases write and read.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -13,20 +13,30 @@ import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
+import { ownFeatureLevel, selfCheckingFeatureLevel } from "../../src/machine/feature-level.ts";
+import { policyText } from "../access/example-policy.ts";
 import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../system/test-region.ts";
+import { ownHost, startNode } from "./initialized-node.ts";
 import { assertIncludes, primaryRegion, replicaRegion, runCli } from "./observations.ts";
 import {
   hasReleasedCommit,
   releasedBuild,
-  releasedCommit,
+  releases,
   type ReleasedBuild,
+  type Version,
 } from "./released-build.ts";
 
-describe("a rolling upgrade from release 0.1.0", function () {
-  this.timeout(360_000);
+for (const version of Object.keys(releases) as Version[]) {
+  describe(`a rolling upgrade from release ${version}`, function () {
+    this.timeout(360_000);
+    upgradeFrom(version);
+  });
+}
 
+function upgradeFrom(version: Version): void {
+  const { commit, featureLevel } = releases[version];
   const cleanUp: (() => unknown)[] = [];
   let released: ReleasedBuild;
   let current: { readonly server: string; readonly cli: string };
@@ -34,17 +44,17 @@ describe("a rolling upgrade from release 0.1.0", function () {
   let fleet: LocalFleet;
 
   before(async function () {
-    if (!hasReleasedCommit()) {
-      console.warn(`      not run: commit ${releasedCommit} is missing: git fetch --unshallow`);
+    if (!hasReleasedCommit(version)) {
+      console.warn(`      not run: commit ${commit} is missing: git fetch --unshallow`);
       this.skip();
     }
     this.timeout(installTimeoutMs);
-    released = await releasedBuild();
+    released = await releasedBuild(version);
     const { folder, command } = await installedFromTarball();
     current = { server: join(folder, "dist/src/server/main.js"), cli: command };
     home = await temporaryFolder();
     cleanUp.push(() => home[Symbol.asyncDispose]());
-    // The release rejects a rate group that it does not know.
+    // 0.1.0 rejects a rate group that it does not know.
     const requestsPerSecond = without(ampleLimits.requestsPerSecond ?? {}, "batchChange");
     giveAmpleLimits(home.path, { limits: { ...ampleLimits, requestsPerSecond } });
     const shape = { regions: [primaryRegion, replicaRegion], nodesPerRegion: 3 };
@@ -146,7 +156,7 @@ describe("a rolling upgrade from release 0.1.0", function () {
     );
   });
 
-  it("leaves the command of 0.1.0 working, and today's prints the same JSON", async () => {
+  it(`leaves the command of ${version} working, and today's prints the same JSON`, async () => {
     const environment = fleet.environment(primaryRegion);
     const old = (words: string): Promise<Record<string, unknown>> =>
       runCli(released.cli, words.split(" "), environment);
@@ -173,14 +183,15 @@ describe("a rolling upgrade from release 0.1.0", function () {
     }
   });
 
-  it("can be rolled back while maxFeatureLevel holds the region at level 12", async () => {
+  it(`can be rolled back while maxFeatureLevel holds the region at level ${featureLevel}`, async () => {
     await underLoad(replicaRegion, primaryRegion, async (load) => {
-      await roll(replicaRegion, load, current.server, 12);
+      await roll(replicaRegion, load, current.server, featureLevel);
       await roll(replicaRegion, load, released.server);
     });
   });
 
-  it("keeps 0.1.0 out of the region once the feature level has risen", async () => {
+  it(`keeps ${version} out of the region once the feature level has risen`, async function () {
+    if (featureLevel >= ownFeatureLevel) this.skip();
     const leader = await fleet.waitLeader(primaryRegion);
     const nodes = await fleet.nodes({ kind: "region", region: primaryRegion });
     const nodeId = nodes.find(({ id }) => id !== leader.id)?.id ?? "";
@@ -189,12 +200,12 @@ describe("a rolling upgrade from release 0.1.0", function () {
     await fleet.stop(part);
     await fleet.start(part);
 
-    const { log } = nodePlaces(home.path, primaryRegion, leader.id);
-    await until(
-      "the leader rejects it",
-      () => readFileSync(log, "utf8").includes("upgrade that node"),
-      60_000,
-    );
+    const [reporter, message] =
+      featureLevel >= selfCheckingFeatureLevel
+        ? [nodeId, `supports only up to level ${featureLevel}`]
+        : [leader.id, "upgrade that node"];
+    const { log } = nodePlaces(home.path, primaryRegion, reporter);
+    await until("it is rejected", () => readFileSync(log, "utf8").includes(message), 60_000);
     await assert.rejects(fleet.waitReady({ part, withinMs: 1_000 }), { name: "FleetNotReady" });
 
     install(current.server);
@@ -202,7 +213,38 @@ describe("a rolling upgrade from release 0.1.0", function () {
     await fleet.start(part);
     await fleet.waitReady({ part });
   });
-});
+
+  // These expire too soon for a fixture. 0.1.0 has no `holdfast server`.
+  if (version === "0.1.0") return;
+  it(`accepts the role sessions and join tokens that ${version} issued`, async () => {
+    await using folder = await temporaryFolder();
+    const [first, second] = [join(folder.path, "first"), join(folder.path, "second")];
+    const init = ["init", "--region", primaryRegion, "--advertise", ownHost(1)];
+    const whoami = ["access", "whoami"];
+    let session: Readonly<Record<string, string>>;
+    let identity: unknown;
+    {
+      await using old = await startNode(released.cli, first, init);
+      using admin = new released.HoldfastClient(optionsFromEnvironment(old.environment()));
+      const Principal = { AWS: "arn:aws:iam::000000000000:user/admin" };
+      const trustPolicy = policyText({ Effect: "Allow", Action: "sts:AssumeRole", Principal });
+      await admin.createPrincipal({ principal: "role/app", trustPolicy });
+      const { token = "" } = await admin.assumeRole({ role: "role/app", sessionName: "old" });
+      session = { ...old.environment(), HOLDFAST_TOKEN: token };
+      identity = await runCli(released.cli, whoami, session);
+    }
+    const [token = ""] = readFileSync(join(first, "join-tokens"), "utf8").split("\n");
+
+    await using _upgraded = await startNode(current.cli, first, init);
+    assertIncludes(await runCli(current.cli, whoami, session), identity);
+    await using _joined = await startNode(current.cli, second, [
+      "join",
+      token,
+      "--advertise",
+      ownHost(2),
+    ]);
+  });
+}
 
 /** Each client creates replicated secrets, changes them and reads them back, without retrying. */
 class Load {

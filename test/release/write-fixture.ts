@@ -1,81 +1,136 @@
-// Has the released build write test/release/fixtures/<version>: two linked regions of one node with
-// their configuration, data and audit files, a backup, and what that build observed in them.
+// Has a released build write test/release/fixtures/<version>, with what it observed there.
 //
-//   node dist/test/release/write-fixture.js test/release/fixtures/0.1.0
+// - 0.1.0: two linked regions of one node with their configuration, data and audit files; a backup.
+// - 0.2.0: the directory of `holdfast server init` with its audit files; a backup; a profile.
+//
+//   node dist/test/release/write-fixture.js test/release/fixtures/0.2.0
 import { generateKeyPairSync } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
+import type { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import type { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../system/test-region.ts";
+import { writeAccessContents } from "./access-contents.ts";
+import { startNode } from "./initialized-node.ts";
 import {
   observeFiles,
+  observeNode,
+  observeNodeFiles,
   observeRegion,
   primaryRegion,
   replicaRegion,
   runCli,
   scheduledSecret,
+  type Credentials,
 } from "./observations.ts";
-import { releasedBuild } from "./released-build.ts";
+import { releasedBuild, type Version } from "./released-build.ts";
 
 const [target = ""] = process.argv.slice(2);
-const released = await releasedBuild();
+const version = basename(target) as Version;
+const released = await releasedBuild(version);
 await using folder = await temporaryFolder();
 const home = folder.path;
-const regions = [primaryRegion, replicaRegion];
-const configOf = (region: string): string => nodePlaces(home, region, `${region}-n1`).config;
+const guestArn = "arn:aws:iam::000000000000:user/guest";
+/** How `cli` reaches the primary region as its administrator. */
+let environment: Readonly<Record<string, string>>;
 
-await using fleet = await released.LocalFleet.launch({
-  home,
-  shape: { regions, nodesPerRegion: 1 },
-});
-await fleet.waitReady();
-// The data remembers the other region's address, so it gets one that no other test listens on.
-for (const [index, region] of regions.entries()) {
-  const { listen, ...configuration } = readNodeConfig(configOf(region));
-  const moved = {
-    ...listen,
-    region: listen.region?.replace("127.0.0.1", `127.0.210.${index + 1}`),
-  };
-  writeNodeConfig(configOf(region), { ...configuration, listen: moved });
-}
-await restart();
-await fleet.introduce();
-using primary = new released.HoldfastClient(
-  optionsFromEnvironment(fleet.environment(primaryRegion)),
-);
-using replica = new released.HoldfastClient(
-  optionsFromEnvironment(fleet.environment(replicaRegion)),
-);
-
-await writeIdentities();
-// LevelDB turns its write-ahead log into a table when it opens: the fixture has both.
-await restart();
-await writeSecrets();
-await cli("backup create", join(home, "backup.hfb"));
-const observed = {
-  [primaryRegion]: await observeRegion(primary),
-  [replicaRegion]: await observeRegion(replica),
+const writers: Record<Version, () => Promise<object>> = {
+  "0.1.0": writeLinkedRegions,
+  "0.2.0": writeInitializedNode,
 };
-await fleet.stop();
-await fleet.ended();
-const configuration = await writeFullConfiguration();
-copyToTarget();
-keep(
-  "observed.json",
-  JSON.stringify({ ...observed, configuration, files: await observeFiles(released.cli, home) }),
-);
+keep("observed.json", JSON.stringify(await writers[version]()));
 
-async function restart(): Promise<void> {
-  for (const region of regions) {
-    await fleet.stop({ kind: "region", region });
-    await fleet.start({ kind: "region", region });
-  }
+async function writeLinkedRegions(): Promise<object> {
+  const regions = [primaryRegion, replicaRegion];
+  await using fleet = await released.LocalFleet.launch({
+    home,
+    shape: { regions, nodesPerRegion: 1 },
+  });
+  const restart = async (): Promise<void> => {
+    for (const region of regions) {
+      await fleet.stop({ kind: "region", region });
+      await fleet.start({ kind: "region", region });
+    }
+    await fleet.waitReady();
+  };
   await fleet.waitReady();
+  // The data remembers the other region's address, so it gets one that no other test listens on.
+  for (const [index, region] of regions.entries()) {
+    const { listen, ...configuration } = readNodeConfig(configOf(region));
+    const moved = {
+      ...listen,
+      region: listen.region?.replace("127.0.0.1", `127.0.210.${index + 1}`),
+    };
+    writeNodeConfig(configOf(region), { ...configuration, listen: moved });
+  }
+  await restart();
+  await fleet.introduce();
+  environment = fleet.environment(primaryRegion);
+  using primary = clientOf(environment);
+  using replica = clientOf(fleet.environment(replicaRegion));
+
+  await writeIdentities();
+  // LevelDB turns its write-ahead log into a table when it opens: the fixture has both.
+  await restart();
+  await writeSecrets(primary);
+  await writeReplica(primary, replica);
+  await cli("backup create", join(home, "backup.hfb"));
+  const observed = {
+    [primaryRegion]: await observeRegion(primary),
+    [replicaRegion]: await observeRegion(replica),
+  };
+  await fleet.stop();
+  await fleet.ended();
+  const configuration = await writeFullConfiguration();
+  copyToTarget();
+  return { ...observed, configuration, files: await observeFiles(released.cli, home) };
+}
+
+async function writeInitializedNode(): Promise<object> {
+  const directory = join(home, "node");
+  const init = ["init", "--region", primaryRegion, "--advertise", "127.0.210.1"];
+  // Three days ago: the join tokens have expired and a rotation is due, whenever the tests run.
+  const earlier = "const{now}=Date;Date.now=()=>now()-3*864e5";
+  let credentials: Credentials;
+  {
+    const env = { NODE_OPTIONS: `--import=data:text/javascript,${earlier}` };
+    await using node = await startNode(released.cli, directory, init, env);
+    environment = { ...node.environment(), XDG_CONFIG_HOME: join(home, "config") };
+    using admin = clientOf(environment);
+    await cli("access user create guest");
+    await writeIdentities();
+    await writeSecrets(admin);
+    const clientWith = (token: string): HoldfastClient =>
+      clientOf({ ...environment, HOLDFAST_TOKEN: token });
+    credentials = await writeAccessContents({ admin, clientWith, cli });
+    await cli(
+      "login --profile alice --token-file",
+      inputFile(credentials.tokens["user/alice"] ?? ""),
+    );
+    await cli("backup create", join(home, "backup.hfb"));
+  }
+  // First, because observing compacts the database and adds audit records.
+  copyToTarget();
+  const files = await observeNodeFiles(released.cli, home);
+  await using node = await startNode(released.cli, directory, init);
+  return {
+    credentials,
+    files,
+    served: await observeNode(node.environment(), credentials, clientOf),
+  };
+}
+
+function clientOf(variables: Readonly<Record<string, string>>): HoldfastClient {
+  return new released.HoldfastClient(optionsFromEnvironment(variables));
+}
+
+function configOf(region: string): string {
+  return nodePlaces(home, region, `${region}-n1`).config;
 }
 
 function cli(words: string, ...more: readonly string[]): Promise<unknown> {
@@ -83,7 +138,7 @@ function cli(words: string, ...more: readonly string[]): Promise<unknown> {
   const args = [...words.split(" "), ...more].map((word) =>
     word.replace(/^--value=(.*)/, (_, value: string) => `--value-file=${inputFile(value)}`),
   );
-  return runCli(released.cli, args, fleet.environment(primaryRegion));
+  return runCli(released.cli, args, environment);
 }
 
 function inputFile(contents: object | string): string {
@@ -113,7 +168,7 @@ async function writeIdentities(): Promise<void> {
   await cli("access role create deployer --boundary read-app");
   await cli(
     "access role trust deployer --file",
-    policy({ Action: "sts:AssumeRole", Principal: { AWS: guestArn() } }),
+    policy({ Action: "sts:AssumeRole", Principal: { AWS: guestArn } }),
   );
   await cli("access policy attach read-app role/deployer");
   const key = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({
@@ -128,7 +183,7 @@ async function writeIdentities(): Promise<void> {
   await cli("key create --alias alias/payments --description payments --tag team=payments");
 }
 
-async function writeSecrets(): Promise<void> {
+async function writeSecrets(primary: HoldfastClient): Promise<void> {
   await primary.createSecret({
     name: "app/text",
     secretString: "one",
@@ -158,7 +213,7 @@ async function writeSecrets(): Promise<void> {
   const shared = {
     Action: "secretsmanager:GetSecretValue",
     Resource: "*",
-    Principal: { AWS: guestArn() },
+    Principal: { AWS: guestArn },
   };
   await cli("secret policy put shared/by-policy --policy-file", policy(shared));
   await cli("secret create private/denied --value=private");
@@ -176,7 +231,9 @@ async function writeSecrets(): Promise<void> {
     );
   }
   await cli("secret cancel-rotation app/rotated");
+}
 
+async function writeReplica(primary: HoldfastClient, replica: HoldfastClient): Promise<void> {
   await cli(`secret create app/replicated --value=old --replica ${replicaRegion}`);
   await cli("secret put app/replicated --value=new");
   await until("it has replicated", async () => {
@@ -186,10 +243,6 @@ async function writeSecrets(): Promise<void> {
       .catch(() => undefined);
     return copy?.secretString === "new" && /in.?sync/i.test(replicationStatus[0]?.status ?? "");
   });
-}
-
-function guestArn(): string {
-  return `arn:aws:iam::${readNodeConfig(configOf(primaryRegion)).account}:user/guest`;
 }
 
 /** A configuration with the optional keys too. Returns it as the released build loads it. */
@@ -229,10 +282,10 @@ async function writeFullConfiguration(): Promise<unknown> {
   return loaded;
 }
 
-/** Without certificates, which expire, and without logs, locks and reserved space. */
+/** Without logs, locks, reserved space, and the certificates that no node renews itself. */
 function copyToTarget(): void {
   const left =
-    /(^|\/)(input|LOCK|LOG(\.old)?|reserve|(node|supervisor)\.log|(?!root)[\w-]+\.(pem|key))$/;
+    /(^|\/)(input|LOCK|LOG(\.old)?|reserve|(node|supervisor)\.log|(?<!tls\/)(?!root|unseal)[\w-]+\.(pem|key))$/;
   for (const entry of readdirSync(home, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
     if (!entry.isFile() || left.test(path)) continue;
