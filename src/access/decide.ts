@@ -19,6 +19,7 @@ import {
   isMeantBy,
   isWebIdentity,
   type PolicyPrincipal,
+  isNamesake,
 } from "./policy-principal.ts";
 import type { AccessQuestion, ContextKeys } from "./policy-pattern.ts";
 
@@ -303,7 +304,8 @@ export function isDenied(
   named?: readonly string[],
 ): boolean {
   const covering = items.filter((principal) => isCoveredBy(caller, principal));
-  if (sense === "these") return covering.length > 0;
+  if (sense === "these")
+    return covering.length > 0 || items.some((principal) => isNamesake(caller, principal));
   if (covering.some(({ kind }) => kind === "anyone")) return false;
   const spared = covering
     .filter((principal) => isMeantBy(caller, principal, named))

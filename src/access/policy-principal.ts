@@ -134,6 +134,12 @@ export function isCoveredBy(caller: PolicyCaller, principal: PolicyPrincipal): b
   }
 }
 
+/** Whether it names the calling user or role under any path. Names are unique across paths. */
+export function isNamesake({ arn }: PolicyCaller, principal: PolicyPrincipal): boolean {
+  const withoutPath = (text: string): string => text.replace(/(:(?:user|role)\/).*\//s, "$1");
+  return principal.kind === "arn" && withoutPath(principal.arn) === withoutPath(arn);
+}
+
 /** Whether the caller is the holder of an OIDC token, and not yet in a session. */
 export function isWebIdentity({ arn }: PolicyCaller): boolean {
   return arn.startsWith(":oidc-provider/", "arn:aws:iam::000000000000".length);

@@ -46,6 +46,65 @@ function call<Name extends PublicOperationName>(
 const db = { name: "db", clientRequestToken: token(1), secretString: "hunter2" };
 
 describe("AuditGate", () => {
+  it("records a batch that changed nothing under each secret, with its outcome and no step", async () => {
+    const changes = ["a", "b"].map((name) => ({ name, action: "create" as const }));
+    const batch = { clientRequestToken: token(2), changes };
+    await call("ChangeSecrets", batch);
+    trail.events.length = 0;
+
+    await call("ChangeSecrets", batch);
+    await call("ChangeSecrets", {
+      ...batch,
+      dryRun: true,
+      changes: [{ name: "c", action: "create" }],
+    });
+    await assert.rejects(call("ChangeSecrets", { ...batch, clientRequestToken: token(3) }));
+
+    const recorded = trail.events.filter(
+      ({ requestParameters }) => requestParameters?.["secretId"] !== undefined,
+    );
+    assert.deepEqual(
+      recorded.map((each) => [
+        each.eventName,
+        each.requestParameters?.["secretId"],
+        each.errorCode,
+        each.additionalEventData?.["replayed"],
+      ]),
+      [
+        ["ChangeSecrets", "a", undefined, true],
+        ["ChangeSecrets", "b", undefined, true],
+        ["ChangeSecrets", "c", undefined, undefined],
+        ["ChangeSecrets", "a", "ResourceExistsException", undefined],
+        ["ChangeSecrets", "b", "ResourceExistsException", undefined],
+      ],
+    );
+  });
+
+  it("makes a grant traceable, also when the leader decided it, and records no query of a URL", async () => {
+    const follower = await serviceNode({ peer: node, seed: "follower" });
+    follower.group.follow((request) => node.dispatcher.serveForwarded(request));
+    const recorded = pipelineCalls({
+      audit: calls,
+      call: follower.dispatcher.call.bind(follower.dispatcher),
+    });
+    await node.call("CreatePrincipal", { principal: "user/bob" });
+
+    const { tokenId } = await recorded("CreateToken", callerOf(node.clock), {
+      principal: "user/bob",
+    });
+    await call("RegisterRotationFunction", {
+      name: "f",
+      url: "https://f.example.com/run?code=key",
+    });
+
+    const [created, registered] = trail.events;
+    assert.deepEqual(
+      [created?.responseElements?.["tokenId"], created?.additionalEventData?.["grantsAccessTo"]],
+      [tokenId, "user/bob"],
+    );
+    assert.equal(registered?.requestParameters?.["url"], "https://f.example.com/run");
+  });
+
   it("tells by which statement a change was allowed, on whichever node that was decided", async () => {
     const follower = await serviceNode({ peer: node, seed: "follower" });
     follower.group.follow((request) => node.dispatcher.serveForwarded(request));
@@ -84,6 +143,7 @@ describe("AuditGate", () => {
       userAgent: "curl/8",
       userIdentity: {
         type: "IAMUser",
+        person: "user/administrator",
         arn: administrator.arn,
         accountId: "000000000000",
         accessKeyId: "HFKAAAAAAAAAAAAAAAAA",

@@ -208,7 +208,7 @@ describe("callers of a real node", function () {
     const onWires = new Map(awsOperations.map(([operation, method]) => [method, operation]));
     for (const name of methodNames) {
       const [action, about] = askedActions[name];
-      if (about === "anybody" || about === "web identity") continue;
+      if (["anybody", "unless denied", "web identity"].includes(about)) continue;
       const further = [...Object.values(furtherActions), ...(alsoNeeded[name] ?? [])];
       const Action = [action, ...further, "holdfast:PutPolicy"];
       for (const [statement, wanted] of [

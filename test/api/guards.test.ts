@@ -45,7 +45,13 @@ function traced<Result>(step: string, result: Result): Result {
 /** On a follower, so that operations of the leader are forwarded. */
 async function tracedPipeline(): Promise<Pipeline> {
   const leader = await serviceNode();
-  const follower = await serviceNode({ peer: leader, seed: "follower" });
+  const follower = await serviceNode({
+    peer: leader,
+    seed: "follower",
+    authorize: () => undefined,
+  });
+  // The administrator assumes no role, whatever the policies say.
+  const kinds = { AssumeRole: "user", AssumeRoleWithWebIdentity: "web_identity" } as const;
   const handle = () => traced("handler", Promise.resolve({}));
   const handlers = Object.fromEntries(publicOperationNames.map((name) => [name, handle]));
   const atLeader = new Dispatcher(leader.parts, handlers);
@@ -84,8 +90,14 @@ async function tracedPipeline(): Promise<Pipeline> {
       trail,
     }),
     metrics: { countRequest: (_name, outcome) => trace.push(outcome), countLimit: () => undefined },
-    call: (name, caller, draft) =>
-      dispatcher.call(name, caller, situation === "invalid" ? {} : draft),
+    call: (name, caller, draft) => {
+      const kind = name in kinds ? kinds[name as keyof typeof kinds] : caller.principal.kind;
+      return dispatcher.call(
+        name,
+        { ...caller, principal: { ...caller.principal, kind } },
+        situation === "invalid" ? {} : draft,
+      );
+    },
     status: handle,
     streams: { Watch: stream, CreateBackup: stream },
   });

@@ -15,7 +15,7 @@ export interface ProvenKind {
 
 export function mayDo({ may }: Pick<ProvenKind, "may">, operation: AskedName): boolean {
   if (askedActions[operation][1] === "web identity") return false;
-  return askedActions[operation][1] === "anybody" || may(operation);
+  return ["anybody", "unless denied"].includes(askedActions[operation][1]) || may(operation);
 }
 
 /** The secrets that operations are asked about, and the team that all of them are of. */

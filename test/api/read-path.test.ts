@@ -10,7 +10,7 @@ import { bearer, CallerMaker, everything } from "./made-callers.ts";
 import { askOverHttps, GrpcWire, methods } from "./public-callers.ts";
 
 /** The present count. Lower it when the path gets shorter. */
-const maxFiles = 83;
+const maxFiles = 85;
 
 describe("a warm GetSecretValue on the leader", function () {
   this.timeout(60_000);

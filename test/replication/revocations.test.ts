@@ -143,7 +143,9 @@ describe("a revocation that the region which took over had not received", () => 
 
     await fleet.settle();
 
-    assert.deepEqual(access(), [everything, everything, everything]);
+    // The sessions that disabling ended stay ended.
+    const credentials = everything.filter((each) => each !== "sessions");
+    assert.deepEqual(access(), [credentials, credentials, credentials]);
     assert.ok(europe.parts.access.known.principal("user/bob"));
   });
 });

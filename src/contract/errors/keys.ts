@@ -49,7 +49,9 @@ export const keyErrors = {
   kms_key_in_use: error<{ secrets: readonly string[]; unnamed: number }>(
     invalidKeyState,
     ({ secrets, unnamed }) =>
-      `The key still encrypts ${secrets.join(", ")}${unnamed === 0 ? "" : ` and ${unnamed} more`}. ` +
+      (secrets.length === 0
+        ? `The key still encrypts secrets that you may not list (${unnamed}). `
+        : `The key still encrypts ${secrets.join(", ")}${unnamed === 0 ? "" : ` and ${unnamed} more`}. `) +
       "Their values would be lost with it. Move them to another key, or force the deletion.",
   ),
   kms_alias_exists: error<{ alias: string }>(

@@ -12,14 +12,18 @@ export type AskedName = PublicOperationName | "Create" | "Status" | "Watch";
 
 /**
  * `anybody`: any authenticated caller is served. `secret`: its tags and resource policy count.
+ * `unless denied`: only an explicit Deny denies it.
  * `web identity`: every caller but the holder of an OIDC token is denied, whatever its policies.
  */
-type Row = readonly [action: string, about: "anybody" | "nothing" | "secret" | "web identity"];
+type Row = readonly [
+  action: string,
+  about: "anybody" | "unless denied" | "nothing" | "secret" | "web identity",
+];
 
 const exceptions: Partial<Record<CallName, Row>> = {
   AssumeRole: ["sts:AssumeRole", "nothing"],
   AssumeRoleWithWebIdentity: ["sts:AssumeRoleWithWebIdentity", "web identity"],
-  ChangeSecrets: ["holdfast:ChangeSecrets", "anybody"],
+  ChangeSecrets: ["holdfast:ChangeSecrets", "unless denied"],
   CreatePolicy: ["holdfast:PutPolicy", "nothing"],
   CreatePolicyVersion: ["holdfast:PutPolicy", "nothing"],
   DeletePolicyVersion: ["holdfast:PutPolicy", "nothing"],
@@ -27,7 +31,7 @@ const exceptions: Partial<Record<CallName, Row>> = {
   TagPolicy: ["holdfast:PutPolicy", "nothing"],
   DescribeAccessKey: ["holdfast:ListCredentials", "nothing"],
   CheckPermissions: ["holdfast:CheckPermissions", "anybody"],
-  CreateConsoleLink: ["holdfast:CreateConsoleLink", "anybody"],
+  CreateConsoleLink: ["holdfast:CreateConsoleLink", "unless denied"],
   EndConsoleSession: ["holdfast:EndConsoleSession", "anybody"],
   RedeemConsoleLink: ["holdfast:RedeemConsoleLink", "anybody"],
   GetSecretHistory: ["secretsmanager:DescribeSecret", "secret"],

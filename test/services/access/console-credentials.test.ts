@@ -226,6 +226,11 @@ describe("the console's credentials", () => {
 
     node.clock.advance(20 * minuteMs);
     await call("RedeemConsoleLink", issue("link").principal);
-    assert.deepEqual([stored(), verdictOn(oldest)], [1, "rejected"]);
+    assert.deepEqual([stored(), verdictOn(oldest)], [1_000, "rejected"]);
+
+    // Only when every session that those credentials may have started is over.
+    node.clock.advance(19 * 60 * minuteMs);
+    await call("RedeemConsoleLink", issue("link").principal);
+    assert.equal(stored(), 1);
   });
 });

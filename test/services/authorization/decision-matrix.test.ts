@@ -42,6 +42,8 @@ interface Kind {
   readonly says: string;
   readonly principal: (node: ServiceNode, action: string) => Promise<Principal>;
   readonly expected: (operation: PublicOperationName) => Expected;
+  /** It is denied even what needs no Allow. */
+  readonly isBarred?: true;
 }
 
 const always = (expected: Expected) => () => expected;
@@ -95,11 +97,13 @@ const kinds: readonly Kind[] = [
   },
   {
     says: "a principal of a kind that is not known",
+    isBarred: true,
     principal: () => Promise.resolve(stranger),
     expected: always("access_denied"),
   },
   {
     says: "a node, which has its own operations",
+    isBarred: true,
     principal: () => Promise.resolve({ ...administrator, kind: "node" }),
     expected: always("access_denied"),
   },
@@ -121,6 +125,7 @@ const kinds: readonly Kind[] = [
   },
   {
     says: "a user with a Deny beside the Allow",
+    isBarred: true,
     principal: (node, action) =>
       userWith(node, statementOn(action), { Effect: "Deny", Action: action, Resource: "*" }),
     expected: always("access_denied"),
@@ -284,11 +289,13 @@ describe("the decision on every operation", () => {
     await node.call("CreateGroup", { group: "group/there" });
   });
 
-  for (const { says, principal, expected } of kinds) {
+  for (const { says, principal, expected, isBarred } of kinds) {
     it(`is as expected for ${says}`, async () => {
       for (const operation of operations) {
         const asking = await principal(node, askedActions[operation][0]);
-        const isForAnybody = askedActions[operation][1] === "anybody";
+        const [, about] = askedActions[operation];
+        const lacksOnlyAllow = expected(operation) === "access_denied" && !isBarred;
+        const isForAnybody = about === "anybody" || (about === "unless denied" && lacksOnlyAllow);
         const wanted = isForAnybody ? "allowed" : expected(operation);
         assert.equal(await decisionOn(node, operation, asking), wanted, operation);
       }
@@ -300,7 +307,8 @@ describe("the decision on every operation", () => {
   it("is made on the resource that the operation's row names", async () => {
     const asking = await userWith(node, { ...statementOn("*"), Resource: "arn:aws:*:*:*:*" });
     for (const operation of operations) {
-      const wanted = rows[operation].on === "*" ? "access_denied" : "allowed";
+      const needsAllow = askedActions[operation][1] !== "unless denied";
+      const wanted = rows[operation].on === "*" && needsAllow ? "access_denied" : "allowed";
       assert.equal(await decisionOn(node, operation, asking), wanted, operation);
     }
   });

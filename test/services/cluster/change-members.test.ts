@@ -73,6 +73,7 @@ describe("the operations on members", () => {
       region: "us-east-1",
       nodeId: "n4",
       token: "ticket",
+      tokenId: "14069429150abcbf",
       expiresAt: node.clock.now() + 900_000,
       through: ["h:1000", "h:2000", "h:3000"],
     });

@@ -296,7 +296,7 @@ describe("who may use a key", () => {
     assert.deepEqual(asked, [
       [
         "kms:Decrypt",
-        { named: id, arn: arnOf(id), key: storedKey(node, id) },
+        { named: id, arn: arnOf(id), arnIfAbsent: arnOf(id), key: storedKey(node, id) },
         {
           viaService: "secretsmanager.us-east-1.amazonaws.com",
           secretArn: arn,

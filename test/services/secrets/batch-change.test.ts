@@ -156,7 +156,7 @@ describe("ChangeSecrets", () => {
 
     const second = await node.call("ChangeSecrets", request);
 
-    assert.equal(JSON.stringify(second), JSON.stringify(first));
+    assert.equal(JSON.stringify(second), JSON.stringify({ ...first, replayed: true }));
     assert.equal(node.group.view.secret("db")?.description, "2");
     const other = { ...request, changes: [set("x", "create", "other")] };
     await assertRefused(node.call("ChangeSecrets", other), "batch_token_in_use");
