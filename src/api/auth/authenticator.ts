@@ -15,14 +15,14 @@ import type {
   ConsoleCredential,
   ConsoleCredentials,
 } from "../../services/access/console-credentials.ts";
-import { mayBeAsked } from "../../services/access/provider-check.ts";
+import { isFetchableUrl } from "../../services/access/provider-check.ts";
 import type { AuthorizationDeps } from "../../services/authorization/authorization.ts";
 import {
   principalFor,
   webIdentityOf,
   type OutsideIdentity,
 } from "../../services/authorization/outside-identity.ts";
-import { whyRefused } from "../../services/authorization/decisions.ts";
+import { whyRejected } from "../../services/authorization/decisions.ts";
 import type { FunctionRules } from "../../services/function-address.ts";
 import { identityIn } from "./client-certificates.ts";
 import type { CredentialStore } from "./credentials.ts";
@@ -102,7 +102,7 @@ export class Authenticator {
     const keys = new ProviderKeys({
       clock,
       fetchKeys: (url, ca) =>
-        mayBeAsked(url, rules)
+        isFetchableUrl(url, rules)
           ? fetchKeys(url, ca)
           : Promise.reject(new Error("The node's configuration does not allow this URL")),
       discoverKeys: (provider) => discoverKeys(provider, rules),
@@ -185,7 +185,7 @@ export class Authenticator {
   #reasonForToken(token: string): string {
     const { known, clock } = this.#deps;
     const id = readBearer(token)?.accessKeyId ?? readShownToken(token).claim?.id;
-    if (id !== undefined) return whyRefused(id, known, clock.now());
+    if (id !== undefined) return whyRejected(id, known, clock.now());
     if (!jwtForm.test(token)) return "The request has no credential in a recognized format.";
     const identity = this.#jwts.identityOf(token);
     if (identity !== undefined) return unbound(identity);
@@ -202,7 +202,7 @@ export class Authenticator {
     }
     // Any other string may be a secret that was pasted into the wrong field.
     const isSafeToRepeat = keyIdForm.test(id) || known.accessKey(id) !== undefined;
-    return isSafeToRepeat ? whyRefused(id, known, clock.now()) : "The access key ID is malformed.";
+    return isSafeToRepeat ? whyRejected(id, known, clock.now()) : "The access key ID is malformed.";
   }
 }
 

@@ -6,7 +6,10 @@ import type { TLSSocket } from "node:tls";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
-import { nodeNames, type OutsideIdentity } from "../../services/authorization/outside-identity.ts";
+import {
+  nodeNamePrefix,
+  type OutsideIdentity,
+} from "../../services/authorization/outside-identity.ts";
 
 interface FarEnd {
   readonly certificate: X509Certificate | undefined;
@@ -79,7 +82,7 @@ const kindOf: ReadonlyMap<string, string> = new Map([
  * of a node, is nobody's.
  */
 function namesIn(text: string): OutsideIdentity["claims"] | undefined {
-  if (text.includes('"') || text.includes(`URI:${nodeNames}`)) return undefined;
+  if (text.includes('"') || text.includes(`URI:${nodeNamePrefix}`)) return undefined;
   const claims = new Map<string, readonly string[]>();
   for (const name of text.split(", ")) {
     const colon = name.indexOf(":");

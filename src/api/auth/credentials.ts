@@ -7,8 +7,8 @@ import { readShownToken, readBearer, type SessionKeys } from "../../crypto/crede
 import { isSameSecret } from "../../base/same-secret.ts";
 import {
   oneTimeCredential,
-  endOf,
-  isSpent,
+  sessionEndReason,
+  isOneTimeCredentialSpent,
 } from "../../services/authorization/effective-policies.ts";
 import type { KnownPrincipals } from "../../services/authorization/known-principals.ts";
 import { scopeText, signingKey, UsedSignatures, type Scope } from "./signature.ts";
@@ -147,7 +147,7 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
       if (shown) return signerIn(shown, scope);
       const signer = administrator.signer(accessKeyId, scope);
       if (signer.principal !== undefined) {
-        const isOver = isSpent(signer.principal, known, clock.now());
+        const isOver = isOneTimeCredentialSpent(signer.principal, known, clock.now());
         return isOver ? { ...signer, principal: undefined } : signer;
       }
       const key = known.accessKey(accessKeyId);
@@ -166,7 +166,9 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
       const credential = provenToken(token, known);
       const holder = credential === undefined ? undefined : holderOfCredential(credential, deps);
       if (holder !== undefined) return principalOf(holder, { account, credential });
-      return first !== undefined && isSpent(first, known, clock.now()) ? undefined : first;
+      return first !== undefined && isOneTimeCredentialSpent(first, known, clock.now())
+        ? undefined
+        : first;
     },
   };
 }
@@ -199,7 +201,7 @@ function inSession(
   const opened = openSession(requireKeyring(keys), shown);
   if (opened === undefined) return undefined;
   const { session, secretAccessKey } = opened;
-  const end = endOf(session, known, clock.now());
+  const end = sessionEndReason(session, known, clock.now());
   if (end === "expired") throw refuseCall("credentials_expired", {});
   if (end !== undefined) return undefined;
   return { principal: sessionPrincipal(account, session, shown.accessKeyId), secretAccessKey };

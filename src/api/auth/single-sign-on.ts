@@ -10,7 +10,7 @@ import { epochMs } from "../../base/ids.ts";
 import { RefusedError, refuseCall, type RefusalFacts } from "../../contract/errors/errors.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 import type { Log } from "../../observability/log.ts";
-import { mayBeAsked } from "../../services/access/provider-check.ts";
+import { isFetchableUrl } from "../../services/access/provider-check.ts";
 import { sessionPrincipal } from "../../services/access/session-credentials.ts";
 import {
   bestBindings,
@@ -95,7 +95,7 @@ export class SingleSignOn {
         state,
         nonce,
       });
-      if (!mayBeAsked(url.href, this.#deps.functionRules)) {
+      if (!isFetchableUrl(url.href, this.#deps.functionRules)) {
         throw new Error("The authorization endpoint does not use https://");
       }
       return { url: url.href, attempt: { provider: name, state, nonce, verifier, principal } };

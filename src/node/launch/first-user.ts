@@ -6,7 +6,7 @@ import { renderEnvFile, variablesIn } from "../../base/env-file.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import type { LaunchOrder } from "../../contract/local/launch-order.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
-import { takeUp } from "../../services/access/first-start.ts";
+import { applyBootstrap } from "../../services/access/first-start.ts";
 import { neverImplied } from "../../services/authorization/effective-policies.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { connectionVariables, credentialVariables, trustVariables } from "../config/admin-env.ts";
@@ -55,7 +55,7 @@ export async function createFirstUser(
     accessKey: { accessKeyId, secretAccessKey },
   };
   const first = { policies, users: [user], groups: [], roles: [], keys: [], oneTime: false };
-  await takeUp(call, first, isRestored ? `restored${suffix}` : undefined);
+  await applyBootstrap(call, first, isRestored ? `restored${suffix}` : undefined);
   return user.name;
 }
 

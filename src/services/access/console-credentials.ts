@@ -31,7 +31,7 @@ export interface ConsoleSettings {
 export interface ConsoleCredential {
   readonly kind: ConsoleGrant["kind"];
   readonly token: string;
-  /** Of a `code`: the PKCE challenge of the command line that may redeem it. */
+  /** For a `code`: the PKCE challenge of the CLI process that may redeem it. */
   readonly challenge?: string | undefined;
 }
 
@@ -164,7 +164,7 @@ export function consoleHandlers(credentials: ConsoleCredentials): Handlers {
   };
 }
 
-/** Of one user or role. Beyond it, revoking one credential also revokes the oldest ones. */
+/** Per user or role. Beyond this limit, revoking one credential also revokes the oldest ones. */
 const maxRevocations = 1_000;
 /**
  * How long a revocation outlasts its credential: a session that the credential started lives up to

@@ -50,7 +50,7 @@ export interface FirstGroup {
 export interface FirstPrincipal extends FirstGroup {
   readonly groups: readonly string[];
   readonly tags: readonly AccessTag[];
-  /** One of `policies` too. */
+  /** The name of a policy in the bootstrap file. */
   readonly permissionsBoundary?: string | undefined;
 }
 
@@ -74,10 +74,10 @@ export interface FirstKey {
 
 const done = "done";
 /** The lifetime of one-time credentials. */
-const beginningMs = 60 * 60 * 1_000;
+const oneTimeLifetimeMs = 60 * 60 * 1_000;
 
 /** Whether the region was bootstrapped, with or without a bootstrap file. */
-export function isTakenUp(view: Parameters<typeof readRecord>[0]): boolean {
+export function isBootstrapped(view: Parameters<typeof readRecord>[0]): boolean {
   return readRecord(view, recordTables.firstStart, done) !== undefined;
 }
 
@@ -85,7 +85,7 @@ export function isTakenUp(view: Parameters<typeof readRecord>[0]): boolean {
  * Applies everything in one change, and only once. Throws `node_locked` and what `changeRecords`
  * throws. A restored region passes its own `marker`, because its backup already has the usual one.
  */
-export async function takeUp(
+export async function applyBootstrap(
   call: Pick<OperationCall, "deps" | "caller">,
   first: FirstStart,
   marker = done,
@@ -96,10 +96,10 @@ export async function takeUp(
     if (records.get(recordTables.firstStart, marker) !== undefined) return false;
     const setting = { account: identity.account, now: call.deps.group.stateTime(), entropy };
     planPrincipals(records, first, { ...setting, keyring });
-    for (const wish of first.keys) {
+    for (const spec of first.keys) {
       const id = entropy.uuid();
-      const key = newKey(records, wish, { id, createdAt: setting.now, keyring, identity });
-      putKey(records, giveAlias(records, key, wish.alias), setting.now);
+      const key = newKey(records, spec, { id, createdAt: setting.now, keyring, identity });
+      putKey(records, giveAlias(records, key, spec.alias), setting.now);
     }
     records.put(recordTables.firstStart, marker, { at: setting.now });
     return true;
@@ -131,11 +131,11 @@ function planPrincipals(
   for (const group of groups) planGroup(records, group, setting);
   for (const user of users) {
     const principal = planPrincipal(records, "user", user, setting);
-    const expiresAt = oneTime ? setting.now + beginningMs : undefined;
-    planSignIns(records, user, { ...setting, principal, expiresAt });
+    const expiresAt = oneTime ? setting.now + oneTimeLifetimeMs : undefined;
+    planCredentials(records, user, { ...setting, principal, expiresAt });
   }
   for (const role of roles) planPrincipal(records, "role", role, setting);
-  // They may name each other.
+  // Trust policies are set last, because roles may name each other.
   for (const { name, trustPolicy } of roles) {
     const id = entityId({ kind: "role", name });
     const trusting = withTrust(records, needPrincipal(records, id), trustPolicy);
@@ -155,7 +155,7 @@ function planGroup(
   records.put(recordTables.group, name, group);
 }
 
-/** Returns its ID. */
+/** Returns the principal's ID. */
 function planPrincipal(
   records: PlannedRecords,
   kind: "user" | "role",
@@ -170,15 +170,15 @@ function planPrincipal(
   return id;
 }
 
-interface SignInSetting extends FirstSetting {
+interface CredentialSetting extends FirstSetting {
   readonly principal: string;
   readonly expiresAt: number | undefined;
 }
 
-function planSignIns(
+function planCredentials(
   records: PlannedRecords,
   { accessKey, token }: FirstUser,
-  { principal, expiresAt, keyring, now: createdAt }: SignInSetting,
+  { principal, expiresAt, keyring, now: createdAt }: CredentialSetting,
 ): void {
   if (accessKey !== undefined) {
     const { accessKeyId: id, secretAccessKey } = accessKey;
@@ -207,42 +207,42 @@ export interface FirstStartDeps {
 
 const timeoutMs = 10_000;
 
-export class FirstStartUpkeep {
+export class BootstrapJob {
   readonly #deps: FirstStartDeps;
-  #isOver: boolean;
-  #underWay: Promise<void> | undefined;
+  #isFinished: boolean;
+  #inProgress: Promise<void> | undefined;
 
   constructor(deps: FirstStartDeps) {
     this.#deps = deps;
-    this.#isOver = deps.firstStart === undefined;
+    this.#isFinished = deps.firstStart === undefined;
   }
 
   /** Called when leadership may have changed, the node was unsealed, or entries were applied. */
   poll(): void {
     const { services, firstStart } = this.#deps;
-    if (this.#isOver || this.#underWay !== undefined || firstStart === undefined) return;
+    if (this.#isFinished || this.#inProgress !== undefined || firstStart === undefined) return;
     const { group, keys } = services;
-    this.#isOver = isTakenUp(group.view);
-    if (this.#isOver || group.leadership().kind !== "leader") return;
+    this.#isFinished = isBootstrapped(group.view);
+    if (this.#isFinished || group.leadership().kind !== "leader") return;
     if (keys.keyring() === undefined) return;
-    this.#underWay = this.#takeUp(firstStart).finally(() => {
-      this.#underWay = undefined;
+    this.#inProgress = this.#applyBootstrap(firstStart).finally(() => {
+      this.#inProgress = undefined;
     });
   }
 
   /** Resolves when no attempt is in progress. */
   async close(): Promise<void> {
-    this.#isOver = true;
-    await this.#underWay;
+    this.#isFinished = true;
+    await this.#inProgress;
   }
 
-  async #takeUp(firstStart: () => FirstStart): Promise<void> {
+  async #applyBootstrap(firstStart: () => FirstStart): Promise<void> {
     const { services, caller, onFatal } = this.#deps;
     const options = { deadlineMs: services.clock.monotonicMs() + timeoutMs };
     try {
-      await takeUp({ deps: services, caller: caller(options) }, firstStart());
+      await applyBootstrap({ deps: services, caller: caller(options) }, firstStart());
     } catch (error) {
-      // Such as lost leadership: the next poll retries.
+      // Expected errors, such as lost leadership, are retried by the next poll.
       if (!(error instanceof RefusedError)) onFatal(error);
     }
   }

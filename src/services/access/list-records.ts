@@ -21,7 +21,7 @@ type Table<Content> = Pick<RecordTable<Content>, "name" | "decode">;
 /** The ID of the last record read. In any table but the first, also that table's index. */
 type Position = string | readonly [table: number, id: string];
 
-const standardPageSize = 100;
+const defaultPageSize = 100;
 /** Bounds the cost of a filtered page, which may therefore be short or empty. */
 const maxScanned = 1_000;
 
@@ -30,7 +30,7 @@ export async function readPage<Content>(
   call: OperationCall,
   operation: AccessOperationName,
   from: Table<Content> | readonly Table<Content>[],
-  { maxResults = standardPageSize, nextToken, filter = {}, matches }: PageRequest<Content>,
+  { maxResults = defaultPageSize, nextToken, filter = {}, matches }: PageRequest<Content>,
 ): Promise<{ readonly records: readonly Content[]; readonly nextToken: string | undefined }> {
   const tables = "name" in from ? [from] : from;
   const conditions = Object.entries(filter).filter(([, value]) => value !== undefined);
@@ -56,7 +56,7 @@ async function* scan<Content>(
 ): AsyncGenerator<readonly [Position, Content]> {
   let [index, after] = typeof start === "object" ? start : [0, start];
   for (let table = tables[index]; table !== undefined; table = tables[index]) {
-    const range = { table: table.name, prefix: "", after, limit: standardPageSize };
+    const range = { table: table.name, prefix: "", after, limit: defaultPageSize };
     const found = await deps.group.view.records(range);
     for (const { id, content } of found) {
       yield [index === 0 ? id : [index, id], table.decode(content)];

@@ -1,4 +1,4 @@
-// The operations on what principals sign in with. Secrets are told once, to whoever made them.
+// Operations on access keys and tokens. A secret is returned only once, when it is created.
 import { utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -35,7 +35,7 @@ export const describeAccessKey: Handler<"DescribeAccessKey"> = async (
   if (key === undefined) throw refuseCall("access_key_not_found", { id });
   return {
     principal: key.principal,
-    credential: { kind: "access-key", ...shownCredential(call, key) },
+    credential: { kind: "access-key", ...credentialView(call, key) },
   };
 };
 
@@ -104,12 +104,12 @@ export const listCredentials: Handler<"ListCredentials"> = async (call, request)
     credentials: [
       ...accessKeys.flatMap((id) => {
         const key = records.get(recordTables.accessKey, id);
-        return key === undefined ? [] : [{ kind: "access-key", ...shownCredential(call, key) }];
+        return key === undefined ? [] : [{ kind: "access-key", ...credentialView(call, key) }];
       }),
       ...tokens.flatMap((id) => {
         const token = records.get(recordTables.accessToken, id);
         if (token === undefined) return [];
-        return [{ kind: "token", ...shownCredential(call, token), description: token.description }];
+        return [{ kind: "token", ...credentialView(call, token), description: token.description }];
       }),
     ],
   };
@@ -117,7 +117,7 @@ export const listCredentials: Handler<"ListCredentials"> = async (call, request)
 
 type CredentialRecord = AccessKeyRecord | AccessTokenRecord;
 
-function shownCredential({ deps }: OperationCall, credential: CredentialRecord) {
+function credentialView({ deps }: OperationCall, credential: CredentialRecord) {
   return {
     id: credential.id,
     active: credential.active,
@@ -130,7 +130,7 @@ function shownCredential({ deps }: OperationCall, credential: CredentialRecord) 
 interface CredentialChange<Credential extends CredentialRecord> {
   readonly table: RecordTable<Credential>;
   readonly id: string;
-  /** Nothing removes it. */
+  /** Returning undefined deletes the credential. */
   readonly change: (credential: Credential) => Credential | undefined;
 }
 
@@ -151,7 +151,7 @@ async function changeCredential<Credential extends CredentialRecord>(
   });
 }
 
-/** No wire has this operation: nodes tell the leader. A day in the state never goes back. */
+/** Internal: nodes report credential uses to the leader. The stored day never decreases. */
 export const noteCredentialUses: Handler<"NoteCredentialUses"> = async (call, request) => {
   const today = Math.floor(call.deps.clock.now() / dayMs);
   const day = Math.min(request.day, today);
@@ -165,7 +165,7 @@ export const noteCredentialUses: Handler<"NoteCredentialUses"> = async (call, re
   return {};
 };
 
-/** Gives what it wrote. */
+/** Returns the updated record, or undefined if nothing changed. */
 function noteUse<Record extends AccessKeyRecord | AccessTokenRecord>(
   records: PlannedRecords,
   table: RecordTable<Record>,

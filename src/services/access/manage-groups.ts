@@ -23,13 +23,13 @@ export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
   const named = parseEntity(call.deps.identity.account, "group", request.group);
   const target = { ...named, path: request.path ?? "/" };
   const group = await changeAccess(call, (records, setting) => addGroup(records, target, setting));
-  return { group: shownGroup(group, policyArns(call)) };
+  return { group: groupView(group, policyArns(call)) };
 };
 
 export const describeGroup: Handler<"DescribeGroup"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "group", request.group);
   const found = needGroup(new PlannedRecords(call.deps.group.view), target.name);
-  const group = shownGroup(found, policyArns(call));
+  const group = groupView(found, policyArns(call));
   if (found.memberCount === 0) return { group, members: [] };
   const { records, nextToken } = await readPage(call, "DescribeGroup", recordTables.principal, {
     ...request,
@@ -48,7 +48,7 @@ export const listGroups: Handler<"ListGroups"> = async (call, request) => {
     matches: (group) => (names?.includes(group.name) ?? true) && isUnder(pathPrefix, group),
   });
   const arnOf = policyArns(call);
-  return { groups: page.records.map((each) => shownGroup(each, arnOf)), nextToken: page.nextToken };
+  return { groups: page.records.map((each) => groupView(each, arnOf)), nextToken: page.nextToken };
 };
 
 function groupsOf(call: OperationCall, member: string): readonly string[] {
@@ -97,7 +97,7 @@ async function changeMembership(
 
 type GroupDescription = NonNullable<ResponseOf<"CreateGroup">["group"]>;
 
-function shownGroup(group: Group, arnOf: PolicyArns): GroupDescription {
+function groupView(group: Group, arnOf: PolicyArns): GroupDescription {
   const { name, arn, memberCount, policies, attachedPolicies } = group;
   return {
     group: entityId({ kind: "group", name }),

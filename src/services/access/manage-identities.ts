@@ -1,4 +1,4 @@
-// The operations on who is known elsewhere: whose word the region takes, and for whom.
+// Operations on identity providers, and on the bindings that map their identities to principals.
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -12,22 +12,22 @@ import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
-import { audiencesOf, issuerId, nodeNames } from "../authorization/outside-identity.ts";
+import { audiencesOf, issuerId, nodeNamePrefix } from "../authorization/outside-identity.ts";
 import { changedTags, needPrincipal } from "./plan-entities.ts";
 import {
-  describedProvider,
+  validatedProvider,
   invalid,
   requireAuthorities,
   storedAudiences,
 } from "./provider-check.ts";
 import { namedAfter, providerNamed } from "./entity-resource.ts";
 
-/** Of one provider: all are read with each of its tokens. */
-const identitiesMost = 200;
+/** Per provider. Authenticating a token scans all of its provider's bindings. */
+const maxBindings = 200;
 
 export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, request) => {
   const { functionRules, identity } = call.deps;
-  const described = describedProvider(request, functionRules);
+  const described = validatedProvider(request, functionRules);
   const isNew = request.provider === undefined;
   if (isNew && described.kind !== "oidc") throw invalid("provider", "not be null without issuer");
   const target = isNew
@@ -48,7 +48,7 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
     records.put(recordTables.identityIssuer, issuerId(described.issuer), { provider: name });
     return put;
   });
-  return { provider: shownProvider(call, provider) };
+  return { provider: providerView(call, provider) };
 };
 
 function carriedOver(
@@ -57,7 +57,7 @@ function carriedOver(
   now: number,
 ): Pick<IdentityProvider, "createdAt" | "changedAt" | "identities" | "tags"> {
   const { createdAt = now, changedAt = 0, identities = [], tags = [] } = before ?? {};
-  // Never the same again: it tells what was proved before from what is proved now.
+  // Strictly increasing, so that identities verified before this change become invalid.
   const next = Math.max(now, changedAt + 1);
   return { createdAt, changedAt: next, identities, tags: changedTags(tags, request) };
 }
@@ -69,7 +69,7 @@ export const describeIdentityProvider: Handler<"DescribeIdentityProvider"> = asy
   const target = providerNamed(call, request.provider);
   const provider = call.deps.access.known.identityProvider(target.name);
   if (provider === undefined) throw refuseCall("entity_not_found", target);
-  return { provider: shownProvider(call, provider) };
+  return { provider: providerView(call, provider) };
 };
 
 export const updateIdentityProvider: Handler<"UpdateIdentityProvider"> = async (call, request) => {
@@ -85,7 +85,7 @@ export const updateIdentityProvider: Handler<"UpdateIdentityProvider"> = async (
     records.put(recordTables.identityProvider, target.name, changed);
     return changed;
   });
-  return { provider: shownProvider(call, provider) };
+  return { provider: providerView(call, provider) };
 };
 
 type Update = Partial<RequestOf<"UpdateIdentityProvider">>;
@@ -116,7 +116,7 @@ function requireUpgraded({ deps }: OperationCall, provider: IdentityProvider): v
 export const listIdentityProviders: Handler<"ListIdentityProviders"> = async (call, request) => {
   const { identityProvider: table } = recordTables;
   const page = await readPage(call, "ListIdentityProviders", table, request);
-  const providers = page.records.map((each) => shownProvider(call, each));
+  const providers = page.records.map((each) => providerView(call, each));
   return { providers, nextToken: page.nextToken };
 };
 
@@ -140,8 +140,8 @@ export const bindIdentity: Handler<"BindIdentity"> = async (call, request) => {
   await changeAccess(call, (records, { now: createdAt }) => {
     const provider = needProvider(records, name);
     if (provider.kind === "certificates") requireOneName(claims);
-    if (provider.identities.length >= identitiesMost) {
-      throw refuseCall("access_limit", { what: "bound_identities", limit: identitiesMost });
+    if (provider.identities.length >= maxBindings) {
+      throw refuseCall("access_limit", { what: "bound_identities", limit: maxBindings });
     }
     const principal = entityId(target);
     const { uniqueId } = needPrincipal(records, principal);
@@ -178,11 +178,11 @@ function needProvider(records: PlannedRecords, name: string): IdentityProvider {
   return found;
 }
 
-/** Throws `validation_failed`. A certificate is known by one of its names, never by its subject. */
+/** Throws `validation_failed`. A certificate is bound by one URI or DNS name, not its subject. */
 function requireOneName(claims: readonly { readonly key: string; readonly value: string }[]): void {
   const [claim, ...others] = claims;
   const isName = claim !== undefined && (claim.key === "uri" || claim.key === "dns");
-  if (isName && others.length === 0 && !claim.value.startsWith(nodeNames)) return;
+  if (isName && others.length === 0 && !claim.value.startsWith(nodeNamePrefix)) return;
   throw refuseCall("validation_failed", {
     violations: [
       "Value at 'claims' failed to satisfy constraint: Member must be a single certificate name, " +
@@ -193,7 +193,7 @@ function requireOneName(claims: readonly { readonly key: string; readonly value:
 
 type ProviderDescription = NonNullable<ResponseOf<"PutIdentityProvider">["provider"]>;
 
-function shownProvider({ deps }: OperationCall, provider: IdentityProvider): ProviderDescription {
+function providerView({ deps }: OperationCall, provider: IdentityProvider): ProviderDescription {
   const { name, issuer, audience, keysUrl, identities } = provider;
   return {
     provider: entityId({ kind: "provider", name }),

@@ -1,4 +1,4 @@
-// The operations on policies: those that several holders may share, and the own ones of each.
+// Operations on managed (shared) policies and inline policies.
 import { lintPolicy as findMistakes } from "../../access/policy-lint.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -27,7 +27,7 @@ import {
   changePolicy,
   findingsIn,
   needVersion,
-  shownVersion,
+  policyVersionView,
   versionsOf,
 } from "./policy-versions.ts";
 import { policyTarget } from "./entity-resource.ts";
@@ -58,7 +58,7 @@ export const createPolicy: Handler<"CreatePolicy"> = async (call, request) => {
     records.put(recordTables.policy, name, policy);
     return policy;
   });
-  return { policy: shownPolicy(created), ...findingsIn(document) };
+  return { policy: policyView(created), ...findingsIn(document) };
 };
 
 export const tagPolicy: Handler<"TagPolicy"> = async (call, request) => {
@@ -69,7 +69,7 @@ export const tagPolicy: Handler<"TagPolicy"> = async (call, request) => {
   return {};
 };
 
-/** It reads nothing of the region, so every authenticated caller may use it. */
+/** Reads no state, so every authenticated caller may use it. */
 export const lintPolicy: Handler<"LintPolicy"> = async (_call, request) => {
   const kind = (request.policyKind ?? "identity") as PolicyKind;
   return { findings: findMistakes(request.policyDocument, kind, policyActions) };
@@ -83,9 +83,9 @@ export const describePolicy: Handler<"DescribePolicy"> = async (call, request) =
     const policy = needPolicy(records, name);
     const version = needVersion(policy, request.versionId);
     return {
-      policy: shownPolicy(policy),
+      policy: policyView(policy),
       policyDocument: version.document,
-      version: shownVersion(policy, version),
+      version: policyVersionView(policy, version),
     };
   }
   const own = needHolder(records, target).policies.find((policy) => policy.name === name);
@@ -101,7 +101,7 @@ export const listPolicies: Handler<"ListPolicies"> = async (call, request) => {
     filter: { pathPrefix, onlyUsed: request.onlyUsed },
     matches: (policy) => (!onlyUsed || policy.useCount > 0) && isUnder(pathPrefix, policy),
   });
-  return { policies: page.records.map(shownPolicy), nextToken: page.nextToken };
+  return { policies: page.records.map(policyView), nextToken: page.nextToken };
 };
 
 export const listPolicyHolders: Handler<"ListPolicyHolders"> = async (call, request) => {
@@ -176,9 +176,9 @@ function changeHolder(
 
 type PolicyDescription = NonNullable<ResponseOf<"DescribePolicy">["policy"]>;
 
-function shownPolicy(policy: SharedPolicy): PolicyDescription {
+function policyView(policy: SharedPolicy): PolicyDescription {
   const { name, arn, useCount, description, tags } = policy;
-  const versions = versionsOf(policy).map((version) => shownVersion(policy, version));
+  const versions = versionsOf(policy).map((version) => policyVersionView(policy, version));
   return {
     policyName: name,
     arn,

@@ -1,4 +1,4 @@
-// The operations on principals: who there is, who comes, who goes.
+// Operations that create, read, update and delete users and roles.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
@@ -22,7 +22,7 @@ import {
 import { personOf } from "../../access/principal.ts";
 import { boundaryOfCaller } from "./delegation.ts";
 
-/** Whoever is taken for somebody may know for whom. */
+/** Every authenticated caller may read its own identity. */
 export const whoAmI: Handler<"WhoAmI"> = async ({ caller }) => {
   const { arn, account, userId, credential } = caller.principal;
   return { arn, account, userId, credential, person: personOf(caller.principal) };
@@ -35,20 +35,20 @@ export const createPrincipal: Handler<"CreatePrincipal"> = async (call, request)
   const kind = target.kind === "role" ? "role" : "user";
   const record = await changeAccess(call, (records, setting) => {
     const added = addPrincipal(records, { kind, name: target.name, path, tags }, setting);
-    const made = withSettings(withTrust(records, added, request.trustPolicy), request);
+    const configured = withSettings(withTrust(records, added, request.trustPolicy), request);
     const inherited = boundaryOfCaller(call, records);
     const { permissionsBoundary: named = inherited } = request;
     const wanted = named && policyNameOf(records, named);
-    return put(records, withBoundary(records, made, wanted));
+    return put(records, withBoundary(records, configured, wanted));
   });
-  return { principal: shownPrincipal(record, policyArns(call)) };
+  return { principal: principalView(record, policyArns(call)) };
 };
 
 export const describePrincipal: Handler<"DescribePrincipal"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const found = readRecord(call.deps.group.view, recordTables.principal, entityId(target));
   if (found === undefined) throw refuseCall("entity_not_found", target);
-  return { principal: shownPrincipal(found, policyArns(call)) };
+  return { principal: principalView(found, policyArns(call)) };
 };
 
 export const listPrincipals: Handler<"ListPrincipals"> = async (call, request) => {
@@ -59,7 +59,7 @@ export const listPrincipals: Handler<"ListPrincipals"> = async (call, request) =
     matches: (record) => (kind ?? record.kind) === record.kind && isUnder(pathPrefix, record),
   });
   const arnOf = policyArns(call);
-  const principals = page.records.map((record) => shownPrincipal(record, arnOf));
+  const principals = page.records.map((record) => principalView(record, arnOf));
   return { principals, nextToken: page.nextToken };
 };
 
@@ -81,7 +81,7 @@ export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request)
       ...(disabled === !changed.disabled && { sessionsEnded: (changed.sessionsEnded ?? 0) + 1 }),
     });
   });
-  return { principal: shownPrincipal(record, policyArns(call)) };
+  return { principal: principalView(record, policyArns(call)) };
 };
 
 export const deletePrincipal: Handler<"DeletePrincipal"> = async (call, request) => {
@@ -127,7 +127,7 @@ function put(records: PlannedRecords, principal: PrincipalRecord): PrincipalReco
 
 type PrincipalDescription = NonNullable<ResponseOf<"DescribePrincipal">["principal"]>;
 
-function shownPrincipal(record: PrincipalRecord, arnOf: PolicyArns): PrincipalDescription {
+function principalView(record: PrincipalRecord, arnOf: PolicyArns): PrincipalDescription {
   const { arn, uniqueId, disabled, groups, policies, attachedPolicies, tags } = record;
   return {
     principal: entityId(record),

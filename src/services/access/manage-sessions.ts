@@ -1,4 +1,4 @@
-// The operations on sessions: somebody becomes a role for a while, and all such are ended at once.
+// Operations that start role sessions and revoke them.
 import type { FactTag } from "../../access/access-facts.ts";
 import { recordNamed } from "../../access/policy-principal.ts";
 import {
@@ -29,16 +29,18 @@ import { bindingIn, federatedPerson, issuerOf } from "../authorization/outside-i
 import { endPersonSessions } from "./revocations.ts";
 import { providerNamed } from "./entity-resource.ts";
 
-const usualSeconds = 3_600;
-/** Of a session that was begun in another one (AWS: role chaining). */
-const chainedSeconds = 3_600;
-/** So many roles, each by way of the one before: every one of them is looked up with each call. */
-const chainMost = 5;
+const defaultSeconds = 3_600;
+/** The maximum duration of a session started from another session (AWS: role chaining). */
+const maxChainedSeconds = 3_600;
+/** Bounds the length of a role chain, because every request looks up each role in it. */
+const maxChainLength = 5;
 
 export const assumeRole: Handler<"AssumeRole"> = (call, request) =>
   beginSession(call, withInherited(request, call.caller.principal.session));
 
-/** Only the trust policy has a say, and only a statement that names the token's provider. */
+/**
+ * Authorized by the trust policy alone, and only by a statement that names the token's provider.
+ */
 export const assumeRoleWithWebIdentity: Handler<"AssumeRoleWithWebIdentity"> = async (
   call,
   request,
@@ -66,28 +68,28 @@ async function beginSession(
   const session = newSession(call, role, request);
   requireUpgraded(call, session);
   const credentials = sessionCredentials(session, { keyring: call.keyring, entropy });
-  const made = sessionPrincipal(identity.account, session, credentials.accessKeyId);
+  const assumed = sessionPrincipal(identity.account, session, credentials.accessKeyId);
   return {
     ...credentials,
     expiresDate: session.expiresAt,
-    assumedRoleArn: made.arn,
-    assumedRoleId: made.userId,
+    assumedRoleArn: assumed.arn,
+    assumedRoleId: assumed.userId,
     sourceIdentity: session.sourceIdentity,
   };
 }
 
 function newSession(call: OperationCall, role: PrincipalRecord, request: SessionRequest): Session {
   const { principal } = call.caller;
-  const { durationSeconds = usualSeconds, sessionName: name, policy, sourceIdentity } = request;
+  const { durationSeconds = defaultSeconds, sessionName: name, policy, sourceIdentity } = request;
   const tags = completeTags(request.tags ?? []);
   requireDistinctKeys(tags);
-  const begunBy = beginnersOf(principal, call.deps.access.known);
+  const begunBy = initiatorsOf(principal, call.deps.access.known);
   requireShortChain(begunBy, durationSeconds, principal);
   requireWithinMaximum(role, durationSeconds);
   const issuedAt = call.deps.clock.now();
   return {
     name,
-    role: asNow(role),
+    role: sessionRoleOf(role),
     policy,
     managedPolicies: unlessEmpty(request.policyArns?.map((arn) => managedPolicy(call, arn))),
     begunBy,
@@ -187,7 +189,7 @@ function usableRole(known: KnownPrincipals, target: EntityName): PrincipalRecord
   return record?.disabled === false ? record : undefined;
 }
 
-/** Of a role, all sessions; of a user, or of a provider's subject, those that it has begun. */
+/** Revokes all sessions of a role, or those that a user or a provider's subject started. */
 export const endSessions: Handler<"EndSessions"> = async (call, { principal, subject }) => {
   const target =
     subject === undefined
@@ -207,18 +209,18 @@ export const endSessions: Handler<"EndSessions"> = async (call, { principal, sub
   return {};
 };
 
-/** Whose end is the end of the session too: the caller, and by whom it came to be what it is. */
-function beginnersOf(
+/** The caller and the principals before it in the chain. Revoking any of them ends the session. */
+function initiatorsOf(
   { arn, session, token }: Principal,
   known: KnownPrincipals,
 ): readonly SessionRole[] {
   if (token !== undefined) return [];
   if (session !== undefined) return [session.role, ...(session.begunBy ?? [])];
   const record = known.principal(recordNamed(arn))?.record;
-  return record === undefined ? [] : [asNow(record)];
+  return record === undefined ? [] : [sessionRoleOf(record)];
 }
 
-function asNow(record: PrincipalRecord): SessionRole {
+function sessionRoleOf(record: PrincipalRecord): SessionRole {
   const { uniqueId, sessionsEnded = 0 } = record;
   return { id: entityId(record), uniqueId, sessionsEnded };
 }
@@ -235,10 +237,10 @@ function requireShortChain(
   durationSeconds: number,
   { session }: Principal,
 ): void {
-  if (begunBy.length > chainMost) {
-    throw refuseCall("access_limit", { what: "chained_roles", limit: chainMost });
+  if (begunBy.length > maxChainLength) {
+    throw refuseCall("access_limit", { what: "chained_roles", limit: maxChainLength });
   }
-  if (session === undefined || durationSeconds <= chainedSeconds) return;
+  if (session === undefined || durationSeconds <= maxChainedSeconds) return;
   throw refuseCall("validation_failed", {
     violations: [
       "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role " +

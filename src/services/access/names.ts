@@ -1,5 +1,5 @@
-// How principals, groups and shared policies are called: by a short id such as `user/alice`, or by
-// the ARN that AWS would give them.
+// Names of principals, groups and shared policies: a short ID such as `user/alice`, or the ARN that
+// AWS would assign.
 import { iamName } from "../../base/arn.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import { entityNamePattern } from "../../contract/limits.ts";
@@ -13,11 +13,11 @@ const pathForm = /\/(?:[\w+=,.@-]+\/)+/;
 export interface EntityName {
   readonly kind: EntityKind;
   readonly name: string;
-  /** Only of an entity that is about to be created. Names are unique across paths. */
+  /** Set only for an entity that is about to be created. Names are unique across paths. */
   readonly path?: string | undefined;
 }
 
-/** What a member of a request may name. */
+/** The entity kinds that each request field accepts. */
 const kindsOf = {
   principal: ["user", "role"],
   group: ["group"],
@@ -26,7 +26,7 @@ const kindsOf = {
   holder: ["user", "role", "group"],
 } as const satisfies Readonly<Record<string, readonly EntityKind[]>>;
 
-/** What the record of a principal is found by, and what people call it. */
+/** The short ID, such as `user/alice`. Also the key of a principal's record. */
 export function entityId({ kind, name }: { readonly kind: string; readonly name: string }): string {
   return `${kind}/${name}`;
 }
@@ -48,27 +48,27 @@ export function derivedId(
   return prefix + digestOf(`${arn} ${createdAt}`).slice(0, 16).toUpperCase();
 }
 
-/** From `user/alice`, or the ARN. Throws `validation_failed` for what the member may not name. */
+/** Parses a short ID or ARN. Throws `validation_failed` unless the field accepts its kind. */
 export function parseEntity(
   account: string,
-  member: keyof typeof kindsOf,
+  field: keyof typeof kindsOf,
   text: string,
 ): EntityName {
   const found = entityNamed(account, text);
-  const kinds: readonly EntityKind[] = kindsOf[member];
+  const kinds: readonly EntityKind[] = kindsOf[field];
   if (found !== undefined && kinds.includes(found.kind)) return found;
   const expected = kinds.map((each) => `${each}/<name>`).join(" or ");
   const spelled = kinds.map((kind) => `${kind}/${text}`);
   const hint = spelled.every((id) => idForm.test(id)) ? `: write ${spelled.join(" or ")}` : "";
   throw refuseCall("validation_failed", {
     violations: [
-      `Value at '${member}' failed to satisfy constraint: Member must be ${expected}, or such an ` +
+      `Value at '${field}' failed to satisfy constraint: Member must be ${expected}, or such an ` +
         `ARN of this account${hint}`,
     ],
   });
 }
 
-/** The same, of whatever kind; nothing for a text that names none. */
+/** Parses a short ID or ARN of any kind. Undefined if the string is neither. */
 export function entityNamed(account: string, text: string): EntityName | undefined {
   const prefix = arnPrefix(account);
   const id = text.startsWith(prefix) ? text.slice(prefix.length).replace(pathForm, "/") : text;

@@ -31,7 +31,7 @@ export interface ChangeSetting {
   readonly entropy: Pick<Entropy, "bytes">;
 }
 
-/** Of one principal or group (AWS: IAM quotas). */
+/** Per principal or group (AWS: IAM quotas). */
 const maxPolicies = 10;
 const uniqueIdKinds = { user: "AIDA", role: "AROA" } as const;
 
@@ -70,7 +70,7 @@ export function addPrincipal(
   return record;
 }
 
-/** With its credentials, and its uses of policies and groups. */
+/** Also removes its credentials and group memberships, and releases its policy references. */
 export function removePrincipal(records: PlannedRecords, found: PrincipalRecord): void {
   for (const id of found.accessKeys) records.remove(recordTables.accessKey, id);
   for (const id of found.tokens) records.remove(recordTables.accessToken, id);
@@ -107,7 +107,7 @@ export function putSharedPolicy(
   { name, path, document }: NamedPolicy & Pick<EntityName, "path">,
   { account, now }: ChangeSetting,
 ): SharedPolicy {
-  requireSoundPolicy(document, "identity");
+  requireValidPolicy(document, "identity");
   const before = records.get(recordTables.policy, name);
   const arn = entityArn(account, { kind: "policy", name, path });
   const policy = {
@@ -165,7 +165,7 @@ export function changedTags(
   throw refuseCall("access_limit", { what: "principal_tags", limit: maxTags });
 }
 
-/** Throws `entity_not_empty` for the first list that has items. Its key names it. */
+/** Throws `entity_not_empty` for the first non-empty list, and names that list by its key. */
 export function requireEmpty(
   { kind, name }: EntityName,
   lists: Readonly<Record<string, readonly unknown[]>>,
@@ -196,7 +196,7 @@ export function withOwnPolicy<Holder extends PolicyHolder>(
   holder: Holder,
   policy: NamedPolicy,
 ): Holder {
-  requireSoundPolicy(policy.document, "identity");
+  requireValidPolicy(policy.document, "identity");
   const others = holder.policies.filter(({ name }) => name !== policy.name);
   if (others.length >= maxPolicies) {
     throw refuseCall("access_limit", { what: "own_policies", limit: maxPolicies });
@@ -274,13 +274,13 @@ export function withTrust(
     throw refuseCall("validation_failed", { violations: [violation] });
   }
   if (text === "") return { ...principal, trustPolicy: undefined, trusted: undefined };
-  requireSoundPolicy(text, "trust");
+  requireValidPolicy(text, "trust");
   const trusted = principalsNamedIn(records, text, "trust");
   return { ...principal, trustPolicy: text, trusted };
 }
 
 /** Throws `policy_malformed`. */
-export function requireSoundPolicy(document: string, kind: PolicyKind): void {
+export function requireValidPolicy(document: string, kind: PolicyKind): void {
   const compilation = compilePolicy(document, kind);
   if (compilation.ok) return;
   const problems = malformedFindings(compilation, "policy").map(({ sentence }) => sentence);

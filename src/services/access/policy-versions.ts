@@ -8,7 +8,7 @@ import type { PolicyVersion, PolicyVersions, SharedPolicy } from "../../generate
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, AuthorizedCall } from "../operation-call.ts";
 import { changeAccess } from "./change-access.ts";
-import { needPolicy, requireSoundPolicy } from "./plan-entities.ts";
+import { needPolicy, requireValidPolicy } from "./plan-entities.ts";
 
 /** AWS: IAM quotas. */
 const maxVersions = 5;
@@ -16,7 +16,7 @@ const maxVersions = 5;
 export const createPolicyVersion: Handler<"CreatePolicyVersion"> = async (call, request) => {
   const { policyName, policyDocument: document, setAsDefault = false } = request;
   const policy = await changePolicy(call, policyName, (before, now) => {
-    requireSoundPolicy(document, "identity");
+    requireValidPolicy(document, "identity");
     const versions = storedVersions(before);
     if (versions.others.length + 1 >= maxVersions) {
       throw refuseCall("access_limit", { what: "policy_versions", limit: maxVersions });
@@ -27,7 +27,7 @@ export const createPolicyVersion: Handler<"CreatePolicyVersion"> = async (call, 
     return setAsDefault ? withDefault(after, added, now) : after;
   });
   const version = needVersion(policy, `v${storedVersions(policy).lastNumber}`);
-  return { version: shownVersion(policy, version), ...findingsIn(document) };
+  return { version: policyVersionView(policy, version), ...findingsIn(document) };
 };
 
 export const setDefaultPolicyVersion: Handler<"SetDefaultPolicyVersion"> = async (
@@ -98,7 +98,7 @@ function withDefault(policy: SharedPolicy, version: PolicyVersion, now: EpochMs)
   return { ...policy, document: version.document, changedAt: now, versions };
 }
 
-export function shownVersion(
+export function policyVersionView(
   policy: SharedPolicy,
   { number, createdAt }: PolicyVersion,
 ): NonNullable<ResponseOf<"CreatePolicyVersion">["version"]> {

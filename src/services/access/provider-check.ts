@@ -1,4 +1,4 @@
-// Whether an identity provider can be trusted the way it is described.
+// Validates the configuration of an identity provider.
 import type { JsonWebKey } from "node:crypto";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
@@ -8,7 +8,7 @@ import { isAllowedHost, isLoopback, type FunctionRules } from "../function-addre
 import type { RequestOf } from "../../contract/operations.ts";
 
 type ProviderRequest = RequestOf<"PutIdentityProvider">;
-type Described = Pick<
+type ProviderSettings = Pick<
   IdentityProvider,
   | "kind"
   | "issuer"
@@ -21,15 +21,21 @@ type Described = Pick<
 >;
 
 /** Throws `validation_failed`. */
-export function describedProvider(request: ProviderRequest, rules: FunctionRules): Described {
+export function validatedProvider(
+  request: ProviderRequest,
+  rules: FunctionRules,
+): ProviderSettings {
   return request.issuer === undefined
-    ? ofCertificates(request)
-    : ofTokens({ ...request, issuer: request.issuer }, rules);
+    ? certificateSettings(request)
+    : oidcSettings({ ...request, issuer: request.issuer }, rules);
 }
 
-function ofTokens(request: ProviderRequest & { issuer: string }, rules: FunctionRules): Described {
+function oidcSettings(
+  request: ProviderRequest & { issuer: string },
+  rules: FunctionRules,
+): ProviderSettings {
   const { issuer, audience, audiences = [], keys, keysUrl, authorities = "" } = request;
-  if (!mayBeAsked(issuer, rules)) throw invalid("issuer", "be a URL that begins with https://");
+  if (!isFetchableUrl(issuer, rules)) throw invalid("issuer", "be a URL that begins with https://");
   const accepted = audience === undefined ? audiences : [audience, ...audiences];
   // IAM creates a provider first and may add its audiences later.
   if (accepted.length === 0 && request.provider !== undefined) {
@@ -61,7 +67,7 @@ function requireKeySource(
   if (keys !== undefined && keysUrl !== undefined) {
     throw invalid("keys", "not be set together with keysUrl");
   }
-  if (keysUrl !== undefined && !mayBeAsked(keysUrl, rules)) {
+  if (keysUrl !== undefined && !isFetchableUrl(keysUrl, rules)) {
     throw invalid("keysUrl", "be a URL that begins with https://");
   }
   if (keys !== undefined && !isKeySet(keys)) {
@@ -77,9 +83,9 @@ function requireDiscoverable(issuer: string, rules: FunctionRules): void {
   if (problem !== undefined) throw invalid("issuer", problem);
 }
 
-/** What a URL that discovery fetches must do and does not, if anything. */
+/** The constraint that a discovery URL violates, if any, worded to follow "Member must". */
 export function discoveryProblem(url: string, rules: FunctionRules): string | undefined {
-  if (!mayBeAsked(url, rules)) return "be a URL that begins with https://";
+  if (!isFetchableUrl(url, rules)) return "be a URL that begins with https://";
   if (isAllowedHost(hostOf(url), rules.hosts)) return undefined;
   return "have a host that rotation.functionHosts allows";
 }
@@ -88,10 +94,10 @@ export function hostOf(url: string): string {
   return new URL(url).hostname.replace(/^\[(.*)\]$/, "$1");
 }
 
-function ofCertificates(request: ProviderRequest): Described {
+function certificateSettings(request: ProviderRequest): ProviderSettings {
   const { authorities = "", audience, keys, keysUrl } = request;
   const lists = [request.audiences?.[0], request.thumbprints?.[0]];
-  if ([audience, keys, keysUrl, ...lists].some((member) => member !== undefined)) {
+  if ([audience, keys, keysUrl, ...lists].some((field) => field !== undefined)) {
     throw invalid("issuer", "not be null when audience or keys is set");
   }
   const issuer = requireAuthorities(authorities);
@@ -99,7 +105,7 @@ function ofCertificates(request: ProviderRequest): Described {
   return { kind: "certificates", issuer, ...none, keys, keysUrl, authorities };
 }
 
-/** The one name of them all. */
+/** Returns the subject that all the CA certificates share. Throws `validation_failed`. */
 export function requireAuthorities(pem: string): string {
   const names = new Set<string>();
   try {
@@ -108,7 +114,7 @@ export function requireAuthorities(pem: string): string {
       names.add(certificate.subject);
     }
   } catch {
-    // What cannot be read is said to be none, as what is no authority.
+    // Unparsable input and non-CA certificates get the same validation error, below.
     names.clear();
   }
   const [name, ...others] = names;
@@ -116,8 +122,8 @@ export function requireAuthorities(pem: string): string {
   throw invalid("authorities", "be PEM certificates of a single CA");
 }
 
-/** By TLS, or on this machine where the configuration lets rotation functions do without. */
-export function mayBeAsked(text: string, { plainOnLoopback }: FunctionRules): boolean {
+/** Requires HTTPS, or HTTP on loopback if `plainOnLoopback`. Rejects user info and fragments. */
+export function isFetchableUrl(text: string, { plainOnLoopback }: FunctionRules): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, username, password, hash } = new URL(text);
   if (username !== "" || password !== "" || hash !== "") return false;
@@ -130,13 +136,13 @@ function isKeySet(text: string): boolean {
     const { keys } = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
     return signingKeysOf(keys).length > 0 && !keys.some(hasSecretKey);
   } catch {
-    // Not JSON, or not keys: the answer is the same.
+    // Malformed JSON and malformed keys are both invalid.
     return false;
   }
 }
 
-export function invalid(member: string, what: string): Error {
+export function invalid(field: string, what: string): Error {
   return refuseCall("validation_failed", {
-    violations: [`Value at '${member}' failed to satisfy constraint: Member must ${what}`],
+    violations: [`Value at '${field}' failed to satisfy constraint: Member must ${what}`],
   });
 }

@@ -1,6 +1,6 @@
-// Where regions share identities, taking access away leaves a record. A region whose identities are
-// about to replace another's first applies that region's records, so neither a failover nor a
-// restore brings back a principal, a credential or a session that any region knows to be revoked.
+// When regions share identities, every revocation is recorded. A region whose identities are about
+// to replace another's first applies that region's records, so neither a failover nor a restore
+// brings back a principal, credential or session that any region knows to be revoked.
 import type { EpochMs } from "../../base/ids.ts";
 import type { PrincipalRecord, Revocation } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
@@ -54,7 +54,7 @@ function revocationId({ kind, subject }: Pick<Revocation, "kind" | "subject">): 
   return `${kind} ${subject}`;
 }
 
-/** Adds to a plan the records of what it takes away. `view` is the state before the plan. */
+/** Adds a record to the plan for each revocation in it. `view` is the state before the plan. */
 export function recordRevocations(
   records: PlannedRecords,
   view: Pick<StateView, "record">,
@@ -84,7 +84,7 @@ export function endPersonSessions(records: PlannedRecords, person: string, at: E
   if (home !== undefined) records.put(identityHome, identityHomeId, home);
 }
 
-/** Applies what another region has recorded, unless it is known here. */
+/** Applies another region's revocation, unless the local count is already as high. */
 export function mergeRevocation(records: PlannedRecords, revocation: Revocation): void {
   const id = revocationId(revocation);
   if (revocation.count <= (records.get(table, id)?.count ?? 0)) return;
@@ -147,7 +147,7 @@ function credentialChanges<Content extends Credential>(
   return [{ ...of, kind: `${kind}-disabled`, count: after.active ? lifted : revoked }];
 }
 
-/** A new principal of the same name is not meant. */
+/** Matches by unique ID, so a new principal with the same name is not affected. */
 function onPrincipal(
   enforce: (records: PlannedRecords, found: PrincipalRecord, revocation: Revocation) => void,
 ): Enforcement {

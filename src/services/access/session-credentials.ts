@@ -1,5 +1,5 @@
-// What somebody in a session signs in with. The region keeps nothing of it: all there is to know is
-// in the session token, under the region's keys, so that any node that has them can tell.
+// Credentials of a role session. The region stores nothing: the session token holds the whole
+// session, encrypted under the region's keys, so any unsealed node can verify it.
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
 import { type Principal, sessionCaller, type Session } from "../../access/principal.ts";
@@ -12,7 +12,7 @@ import { OpenError } from "../../crypto/open-error.ts";
 import { bearerOf, mintSessionKey, type SessionKeys } from "../../crypto/credential-text.ts";
 
 export interface SessionCredentials extends SessionKeys {
-  /** For gRPC: all of the above in one. */
+  /** For gRPC: the access key ID, secret key and session token as one bearer token. */
   readonly token: string;
 }
 
@@ -21,50 +21,48 @@ export interface SessionSetting {
   readonly entropy: Pick<Entropy, "bytes">;
 }
 
-/** What is sealed in a session token. */
+/** The plaintext of a session token. */
 interface TokenContent {
   readonly secretAccessKey: string;
   readonly session: Session;
 }
 
-/** It travels in a header of each request, beside what SDKs and proxies put there. */
-const contentBytes = 3_500;
-/** The caller does not choose who began the session, so that has an allowance of its own. */
+/** The token is sent in a header of every request, and must leave space for other headers. */
+const maxContentBytes = 3_500;
+/** An extra allowance for `signIn` and `person`, whose size the client does not control. */
 const maxOriginBytes = 500;
 
 /**
- * Makes credentials that prove the session for as long as it lasts. Whether somebody may have them
- * is for the caller to decide.
- *
- * Throws `policy_malformed`, and `access_limit` when its policy and tags are too long together.
+ * Issues credentials that are valid for the session's lifetime. Does not authorize the request.
+ * Throws `policy_malformed`, and `access_limit` if the policy and tags together are too long.
  */
 export function sessionCredentials(
   session: Session,
   { keyring, entropy }: SessionSetting,
 ): SessionCredentials {
-  requireSoundPolicy(session);
+  requireValidPolicy(session);
   const minted = mintSessionKey(entropy);
   const { secretAccessKey } = minted;
   const content: TokenContent = { secretAccessKey, session };
   using bytes = Plaintext.take(utf8(JSON.stringify(content)));
   const { signIn, person } = session;
   const originBytes = Buffer.byteLength(JSON.stringify({ signIn, person }));
-  if (bytes.reveal().length > contentBytes + Math.min(originBytes, maxOriginBytes)) {
-    throw refuseCall("access_limit", { what: "session_bytes", limit: contentBytes });
+  if (bytes.reveal().length > maxContentBytes + Math.min(originBytes, maxOriginBytes)) {
+    throw refuseCall("access_limit", { what: "session_bytes", limit: maxContentBytes });
   }
   const sessionToken = keyring.sealSession(minted.accessKeyId, bytes);
   const keys = { ...minted, sessionToken };
   return { ...keys, token: bearerOf(keys) };
 }
 
-/** What a session token says; nothing for one that this region never gave for the access key. */
+/** Decrypts a session token. Undefined unless this region issued it for that access key. */
 export function openSession(
   keyring: Keyring,
   { accessKeyId, sessionToken }: Omit<SessionKeys, "secretAccessKey">,
 ): TokenContent | undefined {
   try {
     using content = keyring.openSession(accessKeyId, sessionToken);
-    // What opens was sealed by a node of the region, in this form.
+    // The cast is safe: only a node of this region can have encrypted the content.
     return JSON.parse(textOf(content.reveal()) ?? "") as TokenContent;
   } catch (error) {
     if (error instanceof OpenError) return undefined;
@@ -72,7 +70,7 @@ export function openSession(
   }
 }
 
-/** As the rest sees who is in it. */
+/** The principal that requests with the session's credentials run as. */
 export function sessionPrincipal(
   account: string,
   session: Session,
@@ -87,7 +85,7 @@ export function sessionPrincipal(
   } as const;
 }
 
-function requireSoundPolicy({ policy }: Session): void {
+function requireValidPolicy({ policy }: Session): void {
   if (policy === undefined) return;
   const compilation = compilePolicy(policy, "session");
   if (compilation.ok) return;

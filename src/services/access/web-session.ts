@@ -19,14 +19,14 @@ export function withSessionClaims(
   const tags = [...claims.keys()]
     .filter((name) => name.startsWith(tagPrefix))
     .map((name) => ({ key: name.slice(tagPrefix.length), value: single(name) }));
-  const draft = {
+  const unvalidated = {
     ...request,
     tags: tags.length === 0 ? undefined : tags,
     transitiveTagKeys: claims.get(sessionClaims.transitiveTagKeys),
     sourceIdentity: single(sessionClaims.sourceIdentity),
   };
   try {
-    return validateRequest("AssumeRole", draft);
+    return validateRequest("AssumeRole", unvalidated);
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     throw refuseCall("identity_claim_rejected", { reason: error.message });

@@ -8,7 +8,7 @@ import type { Entropy } from "../../base/entropy.ts";
 import { type Refusal, type RefusalFacts, refuse } from "../../contract/errors/errors.ts";
 import type { Caller } from "./caller.ts";
 import { CredentialUses } from "./credential-uses.ts";
-import { Decisions, whyRefused, type Reasons } from "./decisions.ts";
+import { Decisions, whyRejected, type Reasons } from "./decisions.ts";
 import { effectivePolicies } from "./effective-policies.ts";
 import {
   evaluationOf,
@@ -210,7 +210,7 @@ function ended(
   const now = clock.now();
   const reasons = [
     `${arn} authenticated with a credential that is no longer valid.`,
-    whyRefused(credential, known, now),
+    whyRejected(credential, known, now),
   ];
   return refuse(code, { decision: decisions.keep(requester, { decidedAt: now, reasons }) }).refusal;
 }

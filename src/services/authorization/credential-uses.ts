@@ -1,5 +1,5 @@
-// When access keys and tokens were last used, to the day. Noted on the node that decided on a
-// request, and told to the leader many at a time: a request costs the log nothing.
+// Tracks the day on which each access key and token was last used. The authorizing node buffers
+// uses and reports them to the leader in batches, so a request does not write to the Raft log.
 import type { Principal } from "../../access/principal.ts";
 import type { Clock } from "../../base/clock.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
@@ -7,20 +7,20 @@ import type { AccessKeyRecord, AccessTokenRecord } from "../../generated/record-
 import { dayMs } from "../../secrets/limits.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
 
-/** Notes of one day, to be told to the leader. */
-export interface NotedUses {
+/** The credentials used on one day, to be reported to the leader. */
+export interface UsageBatch {
   /** In whole days since the Unix epoch. */
   readonly day: number;
   readonly credentials: readonly string[];
 }
 
-/** Beyond it the oldest notes are dropped, for a request must never wait. */
-const notedMost = 50_000;
+/** Beyond this limit the oldest entries are dropped, because a request must never block. */
+const maxBufferedUses = 50_000;
 
 export class CredentialUses {
   readonly #clock: Pick<Clock, "now">;
   readonly #known: Pick<KnownPrincipals, "accessKey" | "accessToken">;
-  /** By the public id of the credential, oldest first. */
+  /** Day of last use by the credential's public ID, oldest first. */
   readonly #days = new Map<string, number>();
 
   constructor(
@@ -31,7 +31,7 @@ export class CredentialUses {
     this.#known = known;
   }
 
-  /** Cheap, and nothing at all for the second time in a day. What no record is of is not noted. */
+  /** Buffers a use, at most once per credential and day. Ignores credentials without a record. */
   note({ credential, kind }: Principal): void {
     if (credential === undefined || kind !== "user") return;
     const today = Math.floor(this.#clock.now() / dayMs);
@@ -41,25 +41,25 @@ export class CredentialUses {
     this.#days.delete(credential);
     this.#days.set(credential, today);
     const [oldest] = this.#days.keys();
-    if (this.#days.size > notedMost && oldest !== undefined) this.#days.delete(oldest);
+    if (this.#days.size > maxBufferedUses && oldest !== undefined) this.#days.delete(oldest);
   }
 
-  /** Midnight of the day, as it will be once the state knows what is noted. */
+  /** Midnight UTC of the day of last use, including uses that this node has not yet reported. */
   lastUsed({ id, lastUsedDay = 0 }: AccessKeyRecord | AccessTokenRecord): EpochMs | undefined {
     const day = Math.max(lastUsedDay, this.#days.get(id) ?? 0);
     return day === 0 ? undefined : epochMs(day * dayMs);
   }
 
-  /** The oldest notes, of one day; they stay until `settle`. */
-  batch(most: number): NotedUses | undefined {
+  /** The oldest buffered uses, all from one day. They stay buffered until `settle`. */
+  batch(maxCount: number): UsageBatch | undefined {
     const [day] = this.#days.values();
     if (day === undefined) return undefined;
     const ofDay = [...this.#days].filter(([, each]) => each === day).map(([id]) => id);
-    return { day, credentials: ofDay.slice(0, most) };
+    return { day, credentials: ofDay.slice(0, maxCount) };
   }
 
-  /** The state that this node sees knows of these: what was used on a later day stays noted. */
-  settle({ day, credentials }: NotedUses): void {
+  /** Drops a batch that this node's state now reflects. Uses from a later day stay buffered. */
+  settle({ day, credentials }: UsageBatch): void {
     for (const id of credentials) if (this.#days.get(id) === day) this.#days.delete(id);
   }
 }

@@ -17,11 +17,11 @@ export interface Reasons {
     | undefined;
 }
 
-export interface KeptDecision extends Reasons {
+export interface StoredDecision extends Reasons {
   readonly decidedAt: EpochMs;
 }
 
-/** Some thousand decisions, with policies of an ordinary length. */
+/** A few thousand decisions, with policies of typical length. */
 const maxCharacters = 8_000_000;
 const maxReasons = 50;
 
@@ -30,11 +30,11 @@ interface DeniedCaller extends Pick<Caller, "onDenied"> {
   readonly principal: Caller["principal"] | undefined;
 }
 
-const strangers = "";
+const unauthenticatedShare = "";
 
-/** What is kept of one caller's denials, the oldest first. */
+/** One caller's stored denials, oldest first. */
 interface Share {
-  readonly decisions: Map<string, KeptDecision>;
+  readonly decisions: Map<string, StoredDecision>;
   characters: number;
 }
 
@@ -56,9 +56,9 @@ export class Decisions {
   /** Returns the decision's ID, which names the node that can explain it. */
   keep(
     { principal, onDenied }: DeniedCaller,
-    { decidedAt, reasons, restricted }: KeptDecision,
+    { decidedAt, reasons, restricted }: StoredDecision,
   ): string {
-    const whose = principal === undefined ? strangers : shareOf(principal);
+    const shareKey = principal === undefined ? unauthenticatedShare : shareOf(principal);
     const id = `${this.#nodeId}/${hex(this.#entropy.bytes(8))}`;
     const decision = {
       decidedAt,
@@ -67,16 +67,16 @@ export class Decisions {
         restricted: { ...restricted, redacted: restricted.redacted.slice(0, maxReasons) },
       }),
     };
-    const share = this.#shares.get(whose) ?? { decisions: new Map(), characters: 0 };
-    this.#shares.set(whose, share);
+    const share = this.#shares.get(shareKey) ?? { decisions: new Map(), characters: 0 };
+    this.#shares.set(shareKey, share);
     share.decisions.set(id, decision);
     this.#count(share, charactersOf(decision));
-    while (this.#characters > maxCharacters) this.#forgetOne();
+    while (this.#characters > maxCharacters) this.#evictOne();
     onDenied?.(id);
     return id;
   }
 
-  find(id: string): KeptDecision | undefined {
+  find(id: string): StoredDecision | undefined {
     for (const { decisions } of this.#shares.values()) {
       const found = decisions.get(id);
       if (found !== undefined) return found;
@@ -84,16 +84,16 @@ export class Decisions {
     return undefined;
   }
 
-  #forgetOne(): void {
-    const [whose, share] = [...this.#shares].reduce((most, other) =>
-      other[1].characters > most[1].characters ? other : most,
+  #evictOne(): void {
+    const [shareKey, share] = [...this.#shares].reduce((largest, other) =>
+      other[1].characters > largest[1].characters ? other : largest,
     );
     const [oldest] = share.decisions;
     if (oldest === undefined) return;
     const [id, decision] = oldest;
     share.decisions.delete(id);
     this.#count(share, -charactersOf(decision));
-    if (share.decisions.size === 0) this.#shares.delete(whose);
+    if (share.decisions.size === 0) this.#shares.delete(shareKey);
   }
 
   #count(share: Share, characters: number): void {
@@ -103,21 +103,21 @@ export class Decisions {
 }
 
 /** At least one, so that every decision counts against the limit. */
-function charactersOf({ reasons, restricted }: KeptDecision): number {
+function charactersOf({ reasons, restricted }: StoredDecision): number {
   return [...reasons, ...(restricted?.redacted ?? [])].reduce(
     (sum, reason) => sum + reason.length,
     1,
   );
 }
 
-// Why a credential is rejected, for those who may explain decisions. The caller gets one generic
-// error, so that it cannot learn which credentials exist.
+// Explains a rejected credential to principals that may explain decisions. The rejected caller gets
+// one generic error, so that it cannot learn which credentials exist.
 
 /** By public ID. For a credential without a record, such as a session, lists likely causes. */
-export function whyRefused(id: string, known: KnownPrincipals, now: EpochMs): string {
-  const kept = known.accessKey(id) ?? known.accessToken(id);
-  if (kept === undefined) return whyUnknown(id, known);
-  const { principal, active, expiresAt = Infinity } = kept;
+export function whyRejected(id: string, known: KnownPrincipals, now: EpochMs): string {
+  const record = known.accessKey(id) ?? known.accessToken(id);
+  if (record === undefined) return whyUnknown(id, known);
+  const { principal, active, expiresAt = Infinity } = record;
   const named = `The credential ${id} of ${principal}`;
   if (!active) return `${named} is deactivated.`;
   if (expiresAt <= now) return `${named} expired at ${new Date(expiresAt).toISOString()}.`;

@@ -24,19 +24,19 @@ export interface EffectivePolicies {
   readonly identity: readonly AttachedPolicy[];
   readonly boundary: AttachedPolicy | undefined;
   readonly tags: readonly FactTag[];
-  /** What a session was limited to when it was begun. */
+  /** The session policies, which limit the session to what was requested when it started. */
   readonly session?: readonly AttachedPolicy[] | undefined;
-  /** Of a session, its role's. */
+  /** For a session: the ARN of its role. */
   readonly roleArn?: string | undefined;
 }
 
 /**
- * `revoked`: it lost what it signed in with. `expired`: that was good for a while only. `unknown`:
- * of a kind that only a newer release has.
+ * `revoked`: the credential or principal is no longer valid. `expired`: the credential's lifetime
+ * is over. `unknown`: policies cannot be determined for this kind of principal.
  */
 type InvalidPrincipal = "expired" | "revoked" | "unknown";
 
-/** By which a value would leave the region, or somebody would be somebody else. */
+/** Actions that disclose a secret value or assume a role. Administrators need an explicit grant. */
 export const neverImplied = [
   "secretsmanager:GetSecretValue",
   "secretsmanager:BatchGetSecretValue",
@@ -45,8 +45,8 @@ export const neverImplied = [
 ];
 
 /**
- * The administrator of the configuration file has one policy, which allows everything but to read
- * values. As with anybody else, a policy of a secret may still deny.
+ * The built-in policy of the configuration file's administrator allows everything except
+ * `neverImplied`. A resource policy can still deny, as for any other principal.
  */
 const administrator = { name: "Administrator", policy: allowingAllBut(neverImplied) };
 
@@ -55,7 +55,7 @@ export function effectivePolicies(
   known: KnownPrincipals,
   now: EpochMs,
 ): EffectivePolicies | InvalidPrincipal {
-  const end = principal.console && endOfGrant(principal.console, principal, known, now);
+  const end = principal.console && grantEndReason(principal.console, principal, known, now);
   return end ?? policiesByKind(principal, known, now);
 }
 
@@ -66,14 +66,16 @@ function policiesByKind(
 ): EffectivePolicies | InvalidPrincipal {
   switch (principal.kind) {
     case "administrator":
-      return isSpent(principal, known, now) ? "revoked" : asAdministrator(principal, known);
+      return isOneTimeCredentialSpent(principal, known, now)
+        ? "revoked"
+        : administratorPolicies(principal, known);
     case "session":
-      return inSession(principal, known, now);
+      return roleSessionPolicies(principal, known, now);
     case "user":
-      return asUser(principal, known, now);
+      return userPolicies(principal, known, now);
     case "web_identity":
       return principal.token && isTrusted(principal.token.identity, known) ? noPolicies : "revoked";
-    // What a node may is asked before, and a newer release has kinds that are not known here.
+    // Nodes are authorized before policies are consulted. A newer release may add other kinds.
     case "node":
     default:
       return "unknown";
@@ -86,7 +88,7 @@ function isTrusted({ provider, providerCreatedAt }: WebIdentity, known: KnownPri
   return known.identityProvider(provider)?.createdAt === providerCreatedAt;
 }
 
-function endOfGrant(
+function grantEndReason(
   grant: ConsoleGrant,
   principal: Principal,
   known: KnownPrincipals,
@@ -100,7 +102,7 @@ function endOfGrant(
   const { credential = "" } = principal;
   const isIdentity = credential.startsWith("identity:");
   if (isIdentity && known.holderOf(credential, now) === undefined) return "revoked";
-  return grant.parent && endOfGrant(grant.parent, principal, known, now);
+  return grant.parent && grantEndReason(grant.parent, principal, known, now);
 }
 
 export function isRevoked(
@@ -123,7 +125,7 @@ export function sessionsEndedOf({ arn, credential }: Principal, known: KnownPrin
   );
 }
 
-function asUser(
+function userPolicies(
   principal: Principal,
   known: KnownPrincipals,
   now: EpochMs,
@@ -138,29 +140,29 @@ function asUser(
 }
 
 /**
- * Whoever shall read values with these credentials is granted it as a user of the same name: the
- * policies of that user count too. One under a permissions boundary grants nothing.
+ * The administrator also gets the policies of the user with the same ARN, which is how it can be
+ * allowed to read values. A user that is disabled or has a permissions boundary adds nothing.
  */
-function asAdministrator(principal: Principal, known: KnownPrincipals): EffectivePolicies {
+function administratorPolicies(principal: Principal, known: KnownPrincipals): EffectivePolicies {
   const granted = known.principal(recordIdOf(principal.arn));
-  const isNamesake = granted?.record.arn === principal.arn;
-  const counts = isNamesake && !granted.record.disabled && granted.boundary === undefined;
+  const hasSameArn = granted?.record.arn === principal.arn;
+  const counts = hasSameArn && !granted.record.disabled && granted.boundary === undefined;
   const identity = [administrator, ...(counts ? granted.identity : [])];
   return { identity, boundary: undefined, tags: [] };
 }
 
 /**
- * Of a session, what its role is now. What a record names for later outlives the session, as long
- * as there is the role: it may still no more than the session did.
+ * A session has its role's current policies, limited by its session policies. A session stored in a
+ * record for later use has no credential: it stays valid while the role exists and is enabled.
  */
-function inSession(
+function roleSessionPolicies(
   { credential, session }: Principal,
   known: KnownPrincipals,
   now: EpochMs,
 ): EffectivePolicies | InvalidPrincipal {
-  const role = session && stillThere(session.role, known);
+  const role = session && activePrincipal(session.role, known);
   if (session === undefined || role === undefined) return "revoked";
-  const end = credential === undefined ? undefined : endOf(session, known, now);
+  const end = credential === undefined ? undefined : sessionEndReason(session, known, now);
   if (end !== undefined) return end;
   const { tags = [] } = session;
   return {
@@ -185,13 +187,13 @@ function sessionPolicies(
   return [known.compiled("session policy", policy, "session"), ...managed];
 }
 
-/** Those of the session take the place of those of the role with the same key. */
-function mergedTags(ofRole: readonly AccessTag[], given: readonly FactTag[]): readonly FactTag[] {
+/** Session tags override role tags with the same key, ignoring case. */
+function mergedTags(roleTags: readonly AccessTag[], given: readonly FactTag[]): readonly FactTag[] {
   const replaced = new Set(given.map(({ key }) => key?.toLowerCase()));
-  return [...ofRole.filter(({ key }) => !replaced.has(key.toLowerCase())), ...given];
+  return [...roleTags.filter(({ key }) => !replaced.has(key.toLowerCase())), ...given];
 }
 
-export function endOf(
+export function sessionEndReason(
   session: Session,
   known: KnownPrincipals,
   now: EpochMs,
@@ -204,7 +206,7 @@ export function endOf(
 export function isSessionRevoked(session: Session, known: KnownPrincipals): boolean {
   const { role, begunBy = [], webIdentity, signIn } = session;
   const isUnchanged = (then: SessionRole): boolean => {
-    const found = stillThere(then, known);
+    const found = activePrincipal(then, known);
     return found !== undefined && (found.record.sessionsEnded ?? 0) === then.sessionsEnded;
   };
   if (webIdentity !== undefined && !isTrusted(webIdentity, known)) return true;
@@ -227,7 +229,7 @@ export function isSignInRevoked({ binding, console }: SignIn, known: KnownPrinci
   return console?.grants.some((grant) => isRevoked(grant, revocations)) === true;
 }
 
-function stillThere(
+function activePrincipal(
   { id, uniqueId }: Pick<SessionRole, "id" | "uniqueId">,
   known: KnownPrincipals,
 ): KnownPrincipal | undefined {
@@ -237,15 +239,19 @@ function stillThere(
 }
 
 /**
- * What the administrator of the configuration file signs in with, if only for the start: until
- * somebody else has taken over, or the time that is said in ISO 8601.
+ * The ID of the administrator's bootstrap-only credential. It is valid until another administrator
+ * takes over, or until `until` (ISO 8601) if that is earlier.
  */
 export function oneTimeCredential(until: string | undefined): string {
   return until === undefined ? "one-time" : `one-time until ${until}`;
 }
 
-/** Whether it was for the start only, and that is over. */
-export function isSpent({ credential }: Principal, known: KnownPrincipals, now: EpochMs): boolean {
+/** Whether the credential is bootstrap-only and has expired or been superseded. */
+export function isOneTimeCredentialSpent(
+  { credential }: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): boolean {
   if (credential === undefined) return false;
   const [isOneTime, until] = /^one-time(?: until (.+))?$/.exec(credential) ?? [];
   if (isOneTime === undefined) return false;

@@ -1,5 +1,5 @@
-// A question to access/ as it is asked about a call: the facts that conditions may rest on, and the
-// policies that have a say.
+// Builds the input of the policy engine (access/) for one request: the context keys that conditions
+// can test, and the policies that apply.
 import { remembering } from "../../base/lru-cache.ts";
 import type { CallerFacts, RequestFacts, SecretFacts } from "../../access/access-facts.ts";
 import { contextKeysOf } from "../../access/context-keys.ts";
@@ -45,14 +45,14 @@ export interface Evaluation {
   readonly policies: AccessPolicies;
 }
 
-/** The question as `region` would ask it. `deciding-region.ts` chooses the region. */
+/** The evaluation as `region` would build it. `evaluationOf` chooses the region. */
 function evaluationIn(
   permission: PermissionRequest,
   state: EvaluationState,
   region: string,
 ): Evaluation {
   const { effective, known, now } = state;
-  const { requester, action, resource } = seenFrom(permission, state.region, region);
+  const { requester, action, resource } = translateToRegion(permission, state.region, region);
   const { principal, sourceIp, userAgent, context = {}, awsActions, simulation } = requester;
   const keys = contextKeysOf(action, {
     caller: callerFactsOf(principal, effective),
@@ -69,7 +69,7 @@ function evaluationIn(
       context: simulation === undefined ? keys : (key) => simulation.keys.get(key) ?? keys(key),
       otherActions: awsActions,
       otherResource: resource?.otherArn,
-      needsResourcePolicy: isLetInByPolicy(resource, attached),
+      needsResourcePolicy: requiresResourcePolicy(resource, attached),
     },
     policies: {
       identity: effective.identity,
@@ -99,7 +99,11 @@ function callerFactsOf(principal: Principal, { tags, roleArn }: EffectivePolicie
 }
 
 /** The same request with the ARNs and service names of another region. */
-function seenFrom(permission: PermissionRequest, here: string, region: string): PermissionRequest {
+function translateToRegion(
+  permission: PermissionRequest,
+  here: string,
+  region: string,
+): PermissionRequest {
   if (region === here) return permission;
   const { requester, action, resource } = permission;
   const there = (arn: string): string => arnIn(arn, here, region);
@@ -152,8 +156,11 @@ function secretFactsOf(resource: Resource, context: RequestFacts, regions: Regio
   };
 }
 
-/** A role without a trust policy lets in nobody; a key that has none yet is as any resource. */
-function isLetInByPolicy(
+/**
+ * Whether the resource's own policy must allow the caller. Always true for a role, so one without a
+ * trust policy cannot be assumed; true for a key only if its key policy applies.
+ */
+function requiresResourcePolicy(
   { role, key }: Pick<Resource, "role" | "key"> = {},
   attached: AttachedPolicy | undefined,
 ): boolean {
@@ -180,7 +187,7 @@ function policyOf(
   return { ...known.compiled("resource policy", keptPolicy, "resource"), named: keptPrincipals };
 }
 
-/** What is about to be made has the tags that it is asked with. */
+/** A resource that the request creates has the request's tags. */
 function tagsOf(
   { secret, key, role, entity, keptTags, isNew }: Resource,
   { tags }: RequestFacts,
@@ -190,8 +197,8 @@ function tagsOf(
 
 const userNameOf = remembering((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1]);
 
-/** What a resource policy is put right with. */
-const repairs: ReadonlySet<string> = new Set([
+/** The actions needed to repair a resource policy or key policy. */
+const repairActions: ReadonlySet<string> = new Set([
   ...["Get", "Put", "Delete"].map((verb) => `secretsmanager:${verb}ResourcePolicy`),
   ...["kms:GetKeyPolicy", "kms:PutKeyPolicy"],
   // Only its service can change a managed secret's policy.
@@ -199,34 +206,35 @@ const repairs: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A policy may lock out everybody, its author too. The administrator of the configuration file can
- * put it right, and nothing else: the policy denies that one too whatever it denies.
+ * A policy can lock out every principal, including its author. The configuration file's
+ * administrator therefore bypasses it for repair actions. For all other actions it applies.
  */
 function isRepair({ principal }: Requester, action: string): boolean {
-  return principal.kind === "administrator" && repairs.has(action);
+  return principal.kind === "administrator" && repairActions.has(action);
 }
 
-// As which region a request is authorized. Policies name regions in ARNs and conditions, so the
-// same policies can give different answers in two regions. Two features must not change an answer:
+// Chooses the region as which a request is authorized. Policies name regions in ARNs and
+// conditions, so their result can differ between regions. Two features must not change the result:
 //
 //   a rule's replica    is authorized as its origin would; an explicit deny for this region wins
 //   a stand-in          authorizes what is addressed to the lost region as that region would
 
-/** The question whose answer is the decision. */
+/** The evaluation that decides the request. */
 export function evaluationOf(permission: PermissionRequest, state: EvaluationState): Evaluation {
   const { known, region: here } = state;
   const { requester, resource } = permission;
   const secret = secretOf(permission, state);
-  const ask = (region: string): Evaluation => evaluationIn(permission, state, region);
+  const evaluate = (region: string): Evaluation => evaluationIn(permission, state, region);
   const addressed = addressedRegion(known, requester.principal, resource?.named);
-  if (secret === undefined) return ask(addressed ?? here);
-  if (secret.placement === undefined) return ask(here);
+  if (secret === undefined) return evaluate(addressed ?? here);
+  if (secret.placement === undefined) return evaluate(here);
   if (addressed === undefined || !isHolder(secret, addressed)) {
-    return askedHere(secret, state, ask);
+    return evaluateLocally(secret, state, evaluate);
   }
-  // Under another key, the lost region's policies alone no longer keep out whom its key did.
-  const own = hasSameKeyIn(secret, addressed) ? undefined : askedIn(secret, here, ask);
-  return own === undefined || isAllowed(own) ? askedIn(secret, addressed, ask) : own;
+  // If the key differs here, the lost region's key policy no longer restricts access, so the
+  // request must also be allowed as this region.
+  const own = hasSameKeyIn(secret, addressed) ? undefined : evaluateAs(secret, here, evaluate);
+  return own === undefined || isAllowed(own) ? evaluateAs(secret, addressed, evaluate) : own;
 }
 
 /** The use of a key is decided in the same region as the secret that it is used for. */
@@ -239,22 +247,29 @@ function secretOf(
   return resource?.secret ?? resource?.placed;
 }
 
-type Ask = (region: string) => Evaluation;
+type Evaluate = (region: string) => Evaluation;
 
-/** gRPC callers sign for no region: what they may do in the lost region, they may do here. */
-function askedHere(secret: SecretRecord, { known, region }: EvaluationState, ask: Ask): Evaluation {
-  const own = askedIn(secret, region, ask);
+/**
+ * gRPC requests are not signed for a region. Absent an explicit deny here, a request is allowed if
+ * a lost region that used the same key would allow it.
+ */
+function evaluateLocally(
+  secret: SecretRecord,
+  { known, region }: EvaluationState,
+  evaluate: Evaluate,
+): Evaluation {
+  const own = evaluateAs(secret, region, evaluate);
   const lost = known.standsInFor().filter((each) => hasSameKeyIn(secret, each));
   if (lost.length === 0 || outcomeOf(own) !== "no_allow") return own;
-  return lost.map((each) => askedIn(secret, each, ask)).find(isAllowed) ?? own;
+  return lost.map((each) => evaluateAs(secret, each, evaluate)).find(isAllowed) ?? own;
 }
 
-function askedIn({ placement }: SecretRecord, region: string, ask: Ask): Evaluation {
-  const evaluation = ask(region);
+function evaluateAs({ placement }: SecretRecord, region: string, evaluate: Evaluate): Evaluation {
+  const evaluation = evaluate(region);
   const origin = ruleOrigin(placement, region);
   if (origin === undefined) return evaluation;
   const outcome = outcomeOf(evaluation);
-  return outcome === "allowed" || outcome === "no_allow" ? ask(origin) : evaluation;
+  return outcome === "allowed" || outcome === "no_allow" ? evaluate(origin) : evaluation;
 }
 
 function isAllowed(evaluation: Evaluation): boolean {

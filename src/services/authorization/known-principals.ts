@@ -1,6 +1,5 @@
-// Whom the region's records know, as decisions need them: with every policy that has a say, made
-// ready once. All of it is forgotten whenever any record changes; what a text was compiled to is
-// kept, since texts hardly ever change.
+// Caches the region's access records for authorization, with their policies compiled. Any record
+// change invalidates the cached records. Compiled policies are keyed by their text, so they stay.
 import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
 import type { AttachedPolicy } from "../../access/decide.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
@@ -27,79 +26,76 @@ type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "s
 
 export interface KnownPrincipal {
   readonly record: PrincipalRecord;
-  /** Its own policies and those of its groups. */
+  /** Its inline and attached policies, and those of its groups. */
   readonly identity: readonly AttachedPolicy[];
   readonly boundary: AttachedPolicy | undefined;
 }
 
-/** The id of the record that says so, in table `first-start`. */
+/** The ID of the record in table `first-start` that marks the administrator as replaced. */
 export const administratorReplaced = "handed-over";
 
 /** The id of the only record of table `region-stand-in`. */
 export const standInId = "regions";
 
-const rememberedRecords = 10_000;
-const rememberedTexts = 10_000;
-const rememberedProviders = 100;
+const maxCachedRecords = 10_000;
+const maxCompiledPolicies = 10_000;
+const maxCachedProviders = 100;
 
 export class KnownPrincipals {
   readonly #view: () => RecordsView;
-  /** Of the records that the first three were made of. */
+  /** The record revision at which the cached records were read. */
   #revision: number | undefined;
-  readonly #principals = new LruCache<string, KnownPrincipal | "none">(rememberedRecords);
-  readonly #keys = new LruCache<string, AccessKeyRecord | "none">(rememberedRecords);
-  readonly #tokens = new LruCache<string, AccessTokenRecord | "none">(rememberedRecords);
-  readonly #providers = new LruCache<string, IdentityProvider | "none">(rememberedProviders);
-  readonly #policies = new LruCache<string, SharedPolicy | "none">(rememberedRecords);
-  readonly #revocations = new LruCache<string, ConsoleRevocations | "none">(rememberedProviders);
-  readonly #persons = new LruCache<string, number | "none">(rememberedRecords);
+  readonly #principals = new LruCache<string, KnownPrincipal | "none">(maxCachedRecords);
+  readonly #keys = new LruCache<string, AccessKeyRecord | "none">(maxCachedRecords);
+  readonly #tokens = new LruCache<string, AccessTokenRecord | "none">(maxCachedRecords);
+  readonly #providers = new LruCache<string, IdentityProvider | "none">(maxCachedProviders);
+  readonly #policies = new LruCache<string, SharedPolicy | "none">(maxCachedRecords);
+  readonly #revocations = new LruCache<string, ConsoleRevocations | "none">(maxCachedProviders);
+  readonly #persons = new LruCache<string, number | "none">(maxCachedRecords);
   #standsInFor: readonly string[] | undefined;
-  readonly #compiled = new LruCache<string, CompiledPolicy>(rememberedTexts);
+  readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
 
   constructor(view: () => RecordsView) {
     this.#view = view;
   }
 
-  /** By its id, such as `user/alice`. */
+  /** Looks up a principal by ID, such as `user/alice`. */
   principal(id: string): KnownPrincipal | undefined {
-    return this.#remembered(this.#principals, id, (view) => {
+    return this.#cached(this.#principals, id, (view) => {
       const record = readRecord(view, recordTables.principal, id);
       return record && this.#known(view, record);
     });
   }
 
   accessKey(id: string): AccessKeyRecord | undefined {
-    return this.#remembered(this.#keys, id, (view) => readRecord(view, recordTables.accessKey, id));
+    return this.#cached(this.#keys, id, (view) => readRecord(view, recordTables.accessKey, id));
   }
 
   managedPolicy(name: string): SharedPolicy | undefined {
-    return this.#remembered(this.#policies, name, (view) =>
+    return this.#cached(this.#policies, name, (view) =>
       readRecord(view, recordTables.policy, name),
     );
   }
 
-  /** Who vouches for callers, by name. */
   identityProvider(name: string): IdentityProvider | undefined {
-    return this.#remembered(this.#providers, name, (view) =>
+    return this.#cached(this.#providers, name, (view) =>
       readRecord(view, recordTables.identityProvider, name),
     );
   }
 
-  /** The same, by how its tokens or certificates name it. */
+  /** Looks up a provider by the issuer that its tokens or certificates name. */
   identityProviderOf(issuer: string): IdentityProvider | undefined {
     const found = readRecord(this.#view(), recordTables.identityIssuer, issuerId(issuer));
     return found && this.identityProvider(found.provider);
   }
 
   accessToken(id: string): AccessTokenRecord | undefined {
-    return this.#remembered(this.#tokens, id, (view) =>
-      readRecord(view, recordTables.accessToken, id),
-    );
+    return this.#cached(this.#tokens, id, (view) => readRecord(view, recordTables.accessToken, id));
   }
 
   /** By the principal's `shareOf`. */
   consoleRevocations(id: string): ConsoleRevocations | undefined {
-    return this.#remembered(this.#revocations, id, (view) =>
+    return this.#cached(this.#revocations, id, (view) =>
       readRecord(view, recordTables.consoleRevocations, id),
     );
   }
@@ -107,7 +103,7 @@ export class KnownPrincipals {
   /** How often a person's sessions were ended, by subject or by name. It only rises. */
   sessionsEndedOfPerson({ issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">): number {
     const countOf = (id: string): number =>
-      this.#remembered(
+      this.#cached(
         this.#persons,
         id,
         (view) => readRecord(view, recordTables.revocation, personRevocation(id).id)?.count,
@@ -116,7 +112,7 @@ export class KnownPrincipals {
     return countOf(personId({ issuer, subject })) + byName;
   }
 
-  /** Whether somebody besides the administrator of the configuration file looks after access. */
+  /** Whether another principal has taken over from the configuration file's administrator. */
   isAdministratorReplaced(): boolean {
     return readRecord(this.#view(), recordTables.firstStart, administratorReplaced) !== undefined;
   }
@@ -124,7 +120,7 @@ export class KnownPrincipals {
   /** The regions whose requests this one accepts. */
   standsInFor(): readonly string[] {
     const view = this.#view();
-    this.#forgetOld(view.counters().recordRevision ?? 0);
+    this.#invalidateIfStale(view.counters().recordRevision ?? 0);
     this.#standsInFor ??= readRecord(view, recordTables.standIn, standInId)?.regions ?? [];
     return this.#standsInFor;
   }
@@ -135,7 +131,7 @@ export class KnownPrincipals {
     return secret?.arn === arn ? secret : undefined;
   }
 
-  /** The policy that is attached to a secret; `kept` of one that is gone. */
+  /** A secret's resource policy. For a deleted secret, pass its last policy as `kept`. */
   resourcePolicy(secret: SecretRecord, kept: string | undefined): AttachedPolicy | undefined {
     const { name, hasResourcePolicy, policyPrincipals: named } = secret;
     if (hasResourcePolicy !== true) return undefined;
@@ -144,7 +140,9 @@ export class KnownPrincipals {
     return { ...this.compiled("resource policy", text, "resource"), named };
   }
 
-  /** Whose the credential with this public id is, as long as it is good. */
+  /**
+   * The ID of the principal that owns a credential, or undefined unless the credential is valid.
+   */
   holderOf(credential: string, now: EpochMs): string | undefined {
     const kept = this.accessKey(credential) ?? this.accessToken(credential);
     if (kept === undefined) {
@@ -154,8 +152,8 @@ export class KnownPrincipals {
   }
 
   /**
-   * A policy was checked when it was put. One that this release cannot read may deny something: it
-   * is taken for one that denies everything.
+   * Policies are validated when they are stored. One that this release cannot compile may contain a
+   * Deny, so it is treated as denying everything.
    */
   compiled(name: string, text: string, kind: PolicyKind): AttachedPolicy {
     const key = `${kind} ${text}`;
@@ -167,21 +165,21 @@ export class KnownPrincipals {
     return { name, policy };
   }
 
-  #remembered<Found>(
-    memory: LruCache<string, Found | "none">,
+  #cached<Found>(
+    cache: LruCache<string, Found | "none">,
     id: string,
     read: (view: RecordsView) => Found | undefined,
   ): Found | undefined {
     const view = this.#view();
-    this.#forgetOld(view.counters().recordRevision ?? 0);
-    const known = memory.get(id);
+    this.#invalidateIfStale(view.counters().recordRevision ?? 0);
+    const known = cache.get(id);
     if (known !== undefined) return known === "none" ? undefined : known;
     const found = read(view);
-    memory.set(id, found ?? "none");
+    cache.set(id, found ?? "none");
     return found;
   }
 
-  #forgetOld(revision: number): void {
+  #invalidateIfStale(revision: number): void {
     if (revision !== this.#revision) this.#standsInFor = undefined;
     if (this.#revision === revision) return;
     this.#revision = revision;
@@ -220,9 +218,9 @@ export function personRevocation(
 }
 
 function denyingAll(kind: PolicyKind): CompiledPolicy {
-  const whom = kind === "resource" || kind === "trust" ? { Principal: "*" } : {};
-  const what = kind === "trust" ? {} : { Resource: "*" };
-  const statement = { Effect: "Deny", ...whom, Action: "*", ...what };
+  const principal = kind === "resource" || kind === "trust" ? { Principal: "*" } : {};
+  const resource = kind === "trust" ? {} : { Resource: "*" };
+  const statement = { Effect: "Deny", ...principal, Action: "*", ...resource };
   const compilation = compilePolicy(JSON.stringify({ Statement: statement }), kind);
   assert(compilation.ok, "the policy that denies everything is one");
   return compilation.policy;

@@ -1,6 +1,5 @@
-// Somebody who is known elsewhere: a workload with a token of its own platform, or with a client
-// certificate. An identity provider proves who it is, and the region's records say who that is
-// here.
+// External identities: workloads that present their platform's OIDC token or a client certificate.
+// An identity provider authenticates the workload, and a binding maps it to a principal.
 import { createHash } from "node:crypto";
 import type { Principal, SignIn, FederatedPerson } from "../../access/principal.ts";
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
@@ -9,26 +8,26 @@ import { epochMs, type EpochMs } from "../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
 
-/** What was proved, by a provider that the region trusts. */
+/** An identity verified by a provider that the region trusts. */
 export interface OutsideIdentity {
   readonly provider: IdentityProvider;
   /** Such as `sub`; each may have several values, as a certificate may have several names. */
   readonly claims: ReadonlyMap<string, readonly string[]>;
-  /** Nothing is proved from then on. */
+  /** The identity is invalid from this time on. */
   readonly expiresAt: EpochMs;
 }
 
-/** The id in table `identity-issuer`: issuers are longer than ids may be. */
+/** The key in table `identity-issuer`. Hashed, because an issuer can exceed the ID length limit. */
 export function issuerId(issuer: string): string {
   return createHash("sha256").update(utf8(issuer)).digest("hex");
 }
 
-/** Names that only nodes have, whoever issued their certificate: nobody else is one. */
-export const nodeNames = "spiffe://holdfast/cluster/";
+/** The URI prefix reserved for nodes. No such name identifies a principal, whatever its CA. */
+export const nodeNamePrefix = "spiffe://holdfast/cluster/";
 
 /**
- * Whom the region takes it for: by the binding all of whose claims it has, letter by letter. Of
- * several, the one with the most claims counts; of two with as many, neither does.
+ * The principal of the binding whose claims all match exactly. If several match, the one with the
+ * most claims wins. Undefined on a tie, or if the principal is deleted or disabled.
  */
 export function principalFor(
   identity: OutsideIdentity,
@@ -40,13 +39,13 @@ export function principalFor(
   const record = known.principal(best.principal)?.record;
   if (record?.uniqueId !== best.uniqueId || record.disabled) return undefined;
   const credential = credentialOf({ provider, identity: best.id, expiresAt });
-  // A certificate has no subject claim: it is known by the one name that its binding requires.
+  // A certificate has no `sub` claim, so its subject is the one name that its binding requires.
   const subject = identity.claims.get("sub")?.[0] ?? best.claims[0]?.value ?? "";
   const person = federatedPerson(known, { issuer: issuerOf(provider), subject });
   return { arn: record.arn, kind: "user", userId: record.uniqueId, account, credential, person };
 }
 
-/** As a person's ID has it. A CA's name has a line for each attribute. */
+/** The issuer as it appears in a person's ID. A CA's name has one line per attribute. */
 export function issuerOf({ issuer }: IdentityProvider): string {
   return withoutScheme(issuer).replaceAll("\n", ",");
 }
@@ -63,7 +62,7 @@ export function audiencesOf({ audience, moreAudiences }: IdentityProvider): stri
   return audience === "" ? [] : [audience, ...moreAudiences];
 }
 
-/** The holder of a verified OIDC token, whatever is bound to it. */
+/** The principal for the holder of a verified OIDC token, regardless of bindings. */
 export function webIdentityOf({ provider, claims }: OutsideIdentity, account: string): Principal {
   const accepted = audiencesOf(provider);
   const identity = {
@@ -77,7 +76,7 @@ export function webIdentityOf({ provider, claims }: OutsideIdentity, account: st
   return { arn, account, kind: "web_identity", token: { identity, claims } };
 }
 
-/** Of the bindings that match, those with the most claims. */
+/** The matching bindings that have the most claims. */
 export function bestBindings({ provider, claims }: OutsideIdentity): readonly BoundIdentity[] {
   const matching = provider.identities.filter((bound) =>
     bound.claims.every(({ key, value }) => claims.get(key)?.includes(value) === true),
@@ -86,7 +85,7 @@ export function bestBindings({ provider, claims }: OutsideIdentity): readonly Bo
   return matching.filter((bound) => bound.claims.length === most);
 }
 
-/** Tells all that has to be looked up again with each decision. */
+/** A credential ID that encodes everything `holderOfIdentity` rechecks on each decision. */
 function credentialOf({
   provider: { name, changedAt },
   identity,
@@ -97,7 +96,7 @@ function credentialOf({
 
 const credentialForm = /^identity:([^:]+):(\w+):(\d+):(\d+)$/;
 
-/** Whose the credential is, as long as it is bound and its provider has not been changed. */
+/** The bound principal's ID, unless the credential expired, was unbound or its provider changed. */
 export function holderOfIdentity(
   credential: string,
   now: EpochMs,

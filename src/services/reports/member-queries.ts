@@ -7,10 +7,10 @@ import type { ForwardedAnswer, ReceivedRequest } from "../../consensus/raft-grou
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { CallBatch, CallCounts } from "../access-notes.ts";
 import type { OperationCall } from "../operation-call.ts";
-import type { Decisions, KeptDecision } from "../authorization/decisions.ts";
+import type { Decisions, StoredDecision } from "../authorization/decisions.ts";
 
 interface Queries {
-  readonly FindDecision: { readonly query: string; readonly result: KeptDecision | null };
+  readonly FindDecision: { readonly query: string; readonly result: StoredDecision | null };
   readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };
   readonly PendingCalls: { readonly query: object; readonly result: readonly CallBatch[] };
 }

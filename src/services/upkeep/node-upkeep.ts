@@ -6,7 +6,7 @@ import type { NodeId } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/curve-keys.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { FirstStartUpkeep, type FirstStartDeps } from "../access/first-start.ts";
+import { BootstrapJob, type FirstStartDeps } from "../access/first-start.ts";
 import { featureLevel, usageFeatureLevel } from "../../machine/feature-level.ts";
 import { startCensus } from "../reports/count-secrets.ts";
 import { AccessReport, type CallBatch } from "../access-notes.ts";
@@ -102,7 +102,7 @@ export function startUpkeep(parts: NodeUpkeepParts): NodeUpkeep {
     onFatal,
   });
   const caller = (options: WaitOptions): Caller => nodeCaller(services, nodeId, options);
-  const beginning = new FirstStartUpkeep({ services, firstStart, caller, onFatal });
+  const beginning = new BootstrapJob({ services, firstStart, caller, onFatal });
   const leading = {
     services,
     caller,

@@ -12,7 +12,7 @@ import {
 } from "../../../src/api/auth/credentials.ts";
 import { signingKey } from "../../../src/api/auth/signature.ts";
 import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
-import { takeUp } from "../../../src/services/access/first-start.ts";
+import { applyBootstrap } from "../../../src/services/access/first-start.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { addUser, callOn, changeUser } from "../../services/access/known-user.ts";
@@ -43,7 +43,7 @@ beforeEach(async () => {
   node = await serviceNode();
   store = storeOf(node);
   const alice = { name: "alice", policies: [], groups: [], tags: [], accessKey, token };
-  await takeUp(callOn(node), { ...nothing, users: [alice] });
+  await applyBootstrap(callOn(node), { ...nothing, users: [alice] });
 });
 
 const arn = "arn:aws:iam::000000000000:user/alice";
@@ -211,7 +211,7 @@ describe("regionCredentials", () => {
       }),
     });
     const bob = { name: "bob", policies: [], groups: [], tags: [], accessKey: key, token: first };
-    await takeUp(callOn(beginning), { ...nothing, users: [bob], oneTime: true });
+    await applyBootstrap(callOn(beginning), { ...nothing, users: [bob], oneTime: true });
     const signIns = () => [
       once.signer(key.accessKeyId, scope).principal?.arn,
       once.bearerToken(first)?.arn,

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import {
-  FirstStartUpkeep,
-  isTakenUp,
-  takeUp,
+  BootstrapJob,
+  isBootstrapped,
+  applyBootstrap,
   type FirstStart,
 } from "../../../src/services/access/first-start.ts";
 import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
@@ -29,8 +29,8 @@ const first: FirstStart = {
   users: [alice],
 };
 
-function upkeepOf(node: ServiceNode, firstStart: () => FirstStart): FirstStartUpkeep {
-  return new FirstStartUpkeep({
+function upkeepOf(node: ServiceNode, firstStart: () => FirstStart): BootstrapJob {
+  return new BootstrapJob({
     services: node.parts,
     firstStart,
     caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
@@ -44,8 +44,8 @@ describe("takeUp", () => {
   it("makes everybody, counts who has what, and does it once", async () => {
     const node = await serviceNode();
 
-    await takeUp(callOn(node), first);
-    await takeUp(callOn(node), { ...first, users: [{ ...alice, name: "mallory" }] });
+    await applyBootstrap(callOn(node), first);
+    await applyBootstrap(callOn(node), { ...first, users: [{ ...alice, name: "mallory" }] });
 
     const { view } = node.group;
     const user = readRecord(view, recordTables.principal, "user/alice");
@@ -54,7 +54,7 @@ describe("takeUp", () => {
     assert.equal(readRecord(view, recordTables.policy, "all")?.useCount, 2);
     assert.equal(readRecord(view, recordTables.group, "readers")?.memberCount, 1);
     assert.equal(readRecord(view, recordTables.principal, "user/mallory"), undefined);
-    assert.ok(isTakenUp(view));
+    assert.ok(isBootstrapped(view));
     const names = { policies: ["all"], groups: ["readers"], users: ["alice"], roles: [], keys: [] };
     assert.deepEqual(node.parts.trail.told, [["TakeUpFirstStart", names]]);
   });
@@ -72,7 +72,7 @@ describe("takeUp", () => {
     const uses = { ...principalOf(`${iam}:user/alice`), Action: "kms:*", Resource: "*" };
     const key = { alias: "alias/app", description: "", tags: [], policy: policyText(uses) };
 
-    await takeUp(callOn(node), { ...first, roles, keys: [key] });
+    await applyBootstrap(callOn(node), { ...first, roles, keys: [key] });
 
     const { view } = node.group;
     const a = readRecord(view, recordTables.principal, "role/a");
@@ -89,10 +89,10 @@ describe("takeUp", () => {
   it("makes nobody when one of them has a policy that is not there", async () => {
     const node = await serviceNode();
 
-    const taken = takeUp(callOn(node), { ...first, policies: [] });
+    const taken = applyBootstrap(callOn(node), { ...first, policies: [] });
 
     await assertRefused(taken, "entity_not_found", { kind: "policy", name: "all" });
-    assert.equal(isTakenUp(node.group.view), false);
+    assert.equal(isBootstrapped(node.group.view), false);
   });
 });
 
@@ -116,7 +116,7 @@ describe("FirstStartUpkeep", () => {
     await upkeep.close();
 
     assert.equal(asked, 1);
-    assert.ok(isTakenUp(node.group.view));
+    assert.ok(isBootstrapped(node.group.view));
     const next = upkeepOf(node, () => assert.fail("the file is not looked at again"));
     next.poll();
     await next.close();
@@ -130,6 +130,6 @@ describe("FirstStartUpkeep", () => {
     await upkeep.close();
 
     const open = await serviceNode({ peer: node, unsealKey: unsealKeyOf(9) });
-    assert.equal(isTakenUp(open.group.view), false);
+    assert.equal(isBootstrapped(open.group.view), false);
   });
 });

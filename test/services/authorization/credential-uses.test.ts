@@ -9,7 +9,7 @@ import { OpenError } from "../../../src/crypto/open-error.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { AccessReport } from "../../../src/services/access-notes.ts";
-import type { NotedUses } from "../../../src/services/authorization/credential-uses.ts";
+import type { UsageBatch } from "../../../src/services/authorization/credential-uses.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { SetTimers } from "../../support/set-timers.ts";
@@ -25,7 +25,7 @@ beforeEach(async () => {
   timers = new SetTimers();
 });
 
-function report(): AccessReport<NotedUses> {
+function report(): AccessReport<UsageBatch> {
   return new AccessReport({
     notes: node.parts.access.uses,
     tell: (batch, options) => {
