@@ -304,8 +304,9 @@ export function isDenied(
   named?: readonly string[],
 ): boolean {
   const covering = items.filter((principal) => isCoveredBy(caller, principal));
-  if (sense === "these")
+  if (sense === "these") {
     return covering.length > 0 || items.some((principal) => isNamesake(caller, principal));
+  }
   if (covering.some(({ kind }) => kind === "anyone")) return false;
   const spared = covering
     .filter((principal) => isMeantBy(caller, principal, named))

@@ -102,7 +102,7 @@ export function requestEvent(
     errorMessage,
     requestID: asked.requestId,
     eventID: entropy.uuid(),
-    resources: resourcesOf(secrets?.[0] ?? asked.subject?.secret, account),
+    resources: resourcesOf(asked, secrets, account),
     readOnly: asked.readOnly,
     tlsDetails: clientCertificate === undefined ? undefined : { clientCertificate },
   };
@@ -196,9 +196,11 @@ function errorMembers(error: unknown): Pick<AuditEvent, "errorCode" | "errorMess
 }
 
 function resourcesOf(
-  ARN: string | undefined,
+  { subject }: AuditedRequest,
+  secrets: readonly string[] | undefined,
   accountId: string,
 ): readonly AuditedResource[] | undefined {
+  const ARN = secrets?.[0] ?? subject?.secret;
   return ARN === undefined ? undefined : [{ ARN, accountId, type: "AWS::SecretsManager::Secret" }];
 }
 
@@ -276,13 +278,7 @@ export function answeredWith(
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {
   const answer: Answer = response;
   const own = [asked, toldOf(asked, answer)] as const;
-  if (asked.changes !== undefined) {
-    const { replayed }: ResponseOf<"ChangeSecrets"> = response;
-    if (replayed !== true && asked.parameters?.["dryRun"] !== true)
-      return [own, ...stepsOf(asked, response)];
-    const outcome = { additionalEventData: replayed === true ? { replayed } : undefined };
-    return [own, ...attemptsOf(asked).map((each) => [each, outcome] as const)];
-  }
+  if (asked.changes !== undefined) return [own, ...recordsOfBatch(asked, response)];
   const operation = publicOperationNamed(asked.eventName ?? "");
   const each = operation && operations[operation].auditEach;
   if (each === undefined) return [own];
@@ -300,6 +296,16 @@ export function answeredWith(
         ] as const,
     ),
   ];
+}
+
+function recordsOfBatch(
+  batch: AuditedRequest,
+  response: ResponseOf<"ChangeSecrets">,
+): readonly (readonly [AuditedRequest, RequestOutcome])[] {
+  const { replayed } = response;
+  if (replayed !== true && batch.parameters?.["dryRun"] !== true) return stepsOf(batch, response);
+  const outcome = { additionalEventData: replayed === true ? { replayed } : undefined };
+  return attemptsOf(batch).map((each) => [each, outcome] as const);
 }
 
 /** For a batch that changed nothing: one record for each secret that it names. */

@@ -15,7 +15,7 @@ type Row = readonly [names: string, operation: PublicOperationName, fields?: str
 
 const ofPrincipals = (kind: "User" | "Role"): readonly Row[] => [
   [`Create${kind}`, "CreatePrincipal"],
-  [`Tag${kind}`, "CreatePrincipal", "tags"],
+
   [
     `Get${kind} List${kind}Tags List${kind}Policies ListAttached${kind}Policies`,
     "DescribePrincipal",
@@ -23,6 +23,7 @@ const ofPrincipals = (kind: "User" | "Role"): readonly Row[] => [
   [`List${kind}s`, "ListPrincipals"],
   [`Delete${kind}`, "DeletePrincipal"],
   [`Tag${kind}`, "UpdatePrincipal", "tags"],
+  [`Tag${kind}`, "CreatePrincipal", "tags"],
   [`Untag${kind}`, "UpdatePrincipal", "removeTags"],
   [
     `Put${kind}PermissionsBoundary Delete${kind}PermissionsBoundary`,
@@ -92,6 +93,12 @@ const iamRows: Readonly<Record<string, readonly Row[]>> = {
     [`AddClientIDTo${oidc}`, "UpdateIdentityProvider", "addAudiences"],
     [`RemoveClientIDFrom${oidc}`, "UpdateIdentityProvider", "removeAudiences"],
     [`Update${oidc}Thumbprint`, "UpdateIdentityProvider", "thumbprints clearThumbprints"],
+    // Putting a named provider may replace one.
+    [
+      `AddClientIDTo${oidc} RemoveClientIDFrom${oidc} Update${oidc}Thumbprint`,
+      "PutIdentityProvider",
+      "provider",
+    ],
     ["PassRole", "RotateSecret", "externalSecretRotationRoleArn"],
   ],
 };

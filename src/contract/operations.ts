@@ -159,8 +159,9 @@ for (const name of callNames.filter((each) => each !== "Status")) {
   // Watch shares the action of ListSecrets, whose row comes first.
   if (!actionNamed(action)) actions.set(action.toLowerCase(), { action, about });
 }
-for (const action of furtherActions)
+for (const action of furtherActions) {
   actions.set(action.toLowerCase(), { action, about: "resource" });
+}
 
 /** Every action that some request is authorized for. */
 export const policyActions: readonly PolicyAction[] = [...actions.values()];

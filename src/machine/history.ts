@@ -84,7 +84,7 @@ export function authorOf(
   return `${principal.arn} ${personOf(principal)}`;
 }
 
-/** An author is an ARN, which has no space, and then the person if that is not the caller itself. */
+/** An author is an ARN, which has no space, then the person if that is not the caller. */
 export function parseAuthor(
   by: string,
 ): Readonly<Record<"principal" | "person", string | undefined>> {

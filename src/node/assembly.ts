@@ -184,10 +184,9 @@ async function startComponents(context: NodeContext): Promise<Components> {
     onProgress,
     isLocked: () => running?.keys.keyring() === undefined,
     requireLiveToken: (digest) => {
-      if (running === undefined) throw refuseCall("no_leader", {});
-      requireLiveJoinToken(running.services, digest);
+      requireLiveJoinToken(started(running).services, digest);
     },
-    onForwarded: (request) => answerForwarded(configuration, running, request),
+    onForwarded: (request) => answerForwarded(configuration, started(running), request),
   });
   // The lock on the data is the lock on the trail.
   const audit = await openNodeAudit({ ...context, entropy: systemEntropy });
@@ -202,12 +201,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
   const services = servicesOn({ configuration, clock: node.regionClock, node, keys, trail: audit });
   const regions = nodeRegions({ ...context, certificates: context.certificates.peer, services });
   const consoleCredentials = consoleCredentialsOf(configuration, services);
-  const handlers = {
-    ...handlersOf(services),
-    ...regions.handlers,
-    ...consoleHandlers(consoleCredentials),
-  };
-  const dispatcher = new Dispatcher(services, handlers);
+  const dispatcher = dispatcherOf(services, regions, consoleCredentials);
   running = {
     node,
     keys,
@@ -240,13 +234,29 @@ async function startComponents(context: NodeContext): Promise<Components> {
   return running;
 }
 
+function dispatcherOf(
+  services: ServiceDeps,
+  regions: NodeRegions,
+  credentials: ConsoleCredentials,
+): Dispatcher {
+  return new Dispatcher(services, {
+    ...handlersOf(services),
+    ...regions.handlers,
+    ...consoleHandlers(credentials),
+  });
+}
+
+function started(running: Components | undefined): Components {
+  if (running === undefined) throw refuseCall("no_leader", {});
+  return running;
+}
+
 /** A request that a member sent to this node: a query, or a call for the leader. */
 function answerForwarded(
   configuration: Configuration,
-  running: Components | undefined,
+  running: Components,
   request: ReceivedRequest,
 ): Promise<ForwardedAnswer> {
-  if (running === undefined) throw refuseCall("no_leader", {});
   if (isEnrollment(request)) return enrollNode(configuration, running.services, request);
   return isSealProposal(request)
     ? answerSealProposal(running.node, request)

@@ -81,7 +81,8 @@ export async function changeRecords<Reply>(
 
 /**
  * Plans a command and proposes it, anew as long as what it was planned on has changed before it is
- * applied. Each further attempt is authorized again. Throws what `planAndPropose` throws, and `records_changed` when others were faster each
+ * applied. Each further attempt is authorized again.
+ * Throws what `planAndPropose` throws, and `records_changed` when others were faster each
  * time.
  */
 export async function planUntilApplied<Reply>(

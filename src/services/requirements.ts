@@ -1,6 +1,6 @@
 // What a request requires, and its evaluation. Each operation has one function that yields its
-// requirements; dispatch/requirements.ts has them all. The call itself, TestAccess, CheckPermissions,
-// the delegation guard and the audit record use that function, so they cannot disagree.
+// requirements; dispatch/requirements.ts has them all. The call itself, TestAccess,
+// CheckPermissions, the delegation guard and the audit record use it, so they cannot disagree.
 //
 // A function reads whatever state the requirements depend on, and changes nothing. It yields
 // permissions in the order in which a caller may learn of them. For a rule that no policy decides,
@@ -88,7 +88,7 @@ export function required<Name extends Scope["operation"], Result = Iterable<Requ
     get: (each, id) => readRecord(deps.group.view, each, id),
   };
   const context = request as RequestFacts;
-  const requirements = (table as RequirementTable<Name, Result>)[operation];
+  const requirements = table[operation];
   return requirements({ deps, caller, records: reader, operation, context }, request);
 }
 
@@ -156,8 +156,9 @@ export function requirePermission(
   };
   const refusal = authorize(requester, action, resource);
   if (refusal === undefined) return;
-  if (context?.keyUse === undefined || refusal.code !== "access_denied")
+  if (context?.keyUse === undefined || refusal.code !== "access_denied") {
     throw new RefusedError(refusal);
+  }
   const { decision } = refusal.facts;
   throw refuseCall("kms_access_denied", decision === undefined ? {} : { decision });
 }
@@ -170,22 +171,26 @@ export function enforce(
 ): void {
   try {
     for (const requirement of requirements) {
-      if ("grantsAccessTo" in requirement) {
-        if (subject !== undefined) subject.grantsAccessTo = requirement.grantsAccessTo;
-        continue;
-      }
-      if (subject !== undefined) subject.secret ??= requirement.resource?.secret?.arn;
-      requirePermission(deps.authorize, caller, requirement);
+      if (subject !== undefined) noteSubject(subject, requirement);
+      if ("action" in requirement) requirePermission(deps.authorize, caller, requirement);
     }
   } catch (error) {
-    if (!isDenial(error)) throw error;
-    const { code, facts } = error.refusal;
-    if (denials.get(code) !== true || "decision" in facts || deps.isSimulated) throw error;
-    // No policy decided it, so it has no decision ID yet.
-    const kept = { decidedAt: deps.clock.now(), reasons: [describeRefusal(error.refusal)] };
-    const decision = deps.access.decisions.keep(caller, kept);
-    throw new RefusedError({ code, facts: { ...facts, decision } } as Refusal);
+    throw isDenial(error) ? explainable({ deps, caller }, error) : error;
   }
+}
+
+function noteSubject(subject: RequestSubject, requirement: Requirement): void {
+  if ("action" in requirement) subject.secret ??= requirement.resource?.secret?.arn;
+  else subject.grantsAccessTo = requirement.grantsAccessTo;
+}
+
+/** Gives a decision ID to a denial that no policy decided. */
+function explainable({ deps, caller }: CallerInState, denial: RefusedError): RefusedError {
+  const { code, facts } = denial.refusal;
+  if (denials.get(code) !== true || "decision" in facts || deps.isSimulated) return denial;
+  const kept = { decidedAt: deps.clock.now(), reasons: [describeRefusal(denial.refusal)] };
+  const decision = deps.access.decisions.keep(caller, kept);
+  return new RefusedError({ code, facts: { ...facts, decision } } as Refusal);
 }
 
 /** Whether `enforce` would pass, without recording a denial. */
@@ -213,7 +218,7 @@ export interface Operation<Name extends OperationName> {
   readonly handler: Handler<NoInfer<Name>>;
 }
 
-/** The only way to a handler: waits for the read barrier, enforces the requirements, and runs it. */
+/** The only way to a handler: the read barrier, the requirements, then the handler. */
 export async function perform<Name extends OperationName>(
   call: OperationCall,
   { name, table, handler }: Operation<Name>,
@@ -228,12 +233,13 @@ export async function perform<Name extends OperationName>(
       isPage ? { deadlineMs: caller.deadlineMs, isForPage: true } : caller,
     );
   }
+  const fields: object = request;
   const authorized = new CheckedCall(call, subject, (records) =>
     required<Name, PendingRequirements>(
       table,
       { deps, caller, records },
       name,
-      request as object as PartialRequest<Name>,
+      fields as PartialRequest<Name>,
     ),
   );
   const pending = authorized.reauthorize();

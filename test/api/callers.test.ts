@@ -73,6 +73,7 @@ let callers: CallerMaker;
 
 /** Operations that do what another one does, and so need its action too. */
 const alsoNeeded: Partial<Record<AskedName, readonly string[]>> = {
+  ProtectRegion: ["holdfast:ShareIdentities"],
   RecreateSecret: ["secretsmanager:CreateSecret"],
   CheckReadiness: ["secretsmanager:ListSecrets"],
 };

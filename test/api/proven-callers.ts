@@ -11,11 +11,17 @@ export interface ProvenKind {
   readonly make: (callers: CallerMaker, client: HoldfastClient) => Promise<MadeCaller>;
   /** What it may do of what not everybody may. */
   readonly may: (operation: AskedName) => boolean;
+  /** An explicit Deny covers every action. */
+  readonly isDenied?: true;
 }
 
-export function mayDo({ may }: Pick<ProvenKind, "may">, operation: AskedName): boolean {
+export function mayDo(
+  { may, isDenied }: Pick<ProvenKind, "may" | "isDenied">,
+  operation: AskedName,
+): boolean {
   if (askedActions[operation][1] === "web identity") return false;
-  return ["anybody", "unless denied"].includes(askedActions[operation][1]) || may(operation);
+  const [, about] = askedActions[operation];
+  return about === "anybody" || (about === "unless denied" && !isDenied) || may(operation);
 }
 
 /** The secrets that operations are asked about, and the team that all of them are of. */
@@ -35,6 +41,7 @@ export const provenKinds: readonly ProvenKind[] = [
   { who: "a user with a policy", make: (callers) => callers.user(everything), may: all },
   {
     who: "a user with a Deny beside the policy",
+    isDenied: true,
     make: (callers) => callers.user(everything, nothingAtAll),
     may: none,
   },

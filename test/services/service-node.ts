@@ -25,8 +25,19 @@ import { numberedEntropy } from "../support/numbered-entropy.ts";
 import { SetClock } from "../support/set-clock.ts";
 import { SoloRaftGroup } from "../support/solo-raft-group.ts";
 import { servicePartsOf, type ServedParts } from "../support/service-parts.ts";
+import {
+  ConsoleCredentials,
+  consoleHandlers,
+} from "../../src/services/access/console-credentials.ts";
 
 const identity = { region: "us-east-1", account: "000000000000" };
+const consoleSettings = {
+  enabled: true,
+  url: "",
+  idleMs: 1e7,
+  lifetimeMs: 1e7,
+  administrator: undefined,
+};
 export const home = { clusterId: clusterId("cluster-1"), region: identity.region };
 export const administrator: Principal = {
   arn: "arn:aws:iam::000000000000:user/administrator",
@@ -91,6 +102,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     ...serviceHandlers,
     ...nodeHandlers,
     ...webhookHandlers,
+    ...consoleHandlers(new ConsoleCredentials(parts, consoleSettings)),
     ...checkHandlers((place) => functionAt(place, parts.functionRules)),
   };
   const dispatcher = new Dispatcher(parts, handlers);

@@ -93,7 +93,9 @@ export const commands = [
     }, changeTimeout),
 
   command("cluster tokens", "list unused join and peering tokens", "").call(async (client) =>
-    reply("ListJoinTokensResponse", await client.listJoinTokens({})),
+    reply("ListJoinTokensResponse", await client.listJoinTokens({}), {
+      columns: ["Tokens", "TokenId", "Kind", "NodeId", "CreatedBy", "ExpiresAt", "Usable"],
+    }),
   ),
 
   command("cluster revoke-token", "revoke an unused join or peering token", "9f2c41d07be3a685")

@@ -298,16 +298,7 @@ async function answerForwarded(
       deadlineMs: parts.monotonicMs() + (request.remainingMs ?? 0),
       ...sender,
     });
-    const { secret: secretArn, grantsAccessTo } = answer.subject ?? {};
-    return answer.ok
-      ? {
-          body: answer.body,
-          logIndex: answer.index,
-          allowedBy: answer.allowedBy,
-          secretArn,
-          grantsAccessTo,
-        }
-      : { refusal: refusalTo(answer.refusal), secretArn, grantsAccessTo };
+    return replyOf(answer);
   } catch (error) {
     if (error instanceof RefusedError) return { refusal: refusalTo(error.refusal) };
     throw error;
@@ -316,4 +307,14 @@ async function answerForwarded(
 
 function refusalTo({ code, facts }: Refusal): { code: string; factsJson: string } {
   return { code, factsJson: JSON.stringify(facts) };
+}
+
+function replyOf(answer: ForwardedAnswer): HandOverReply {
+  const subject = {
+    secretArn: answer.subject?.secret,
+    grantsAccessTo: answer.subject?.grantsAccessTo,
+  };
+  return answer.ok
+    ? { body: answer.body, logIndex: answer.index, allowedBy: answer.allowedBy, ...subject }
+    : { refusal: refusalTo(answer.refusal), ...subject };
 }

@@ -138,8 +138,10 @@ export const accessErrors = {
   beyond_boundary: error<Decided & { target: string; boundary: string }>(
     accessDenied,
     ({ target, boundary, decision }) =>
-      `You have the permissions boundary ${boundary}, so you can only change principals that ` +
-      `have the same boundary, and ${target} would not have it${decisionNote(decision)}.`,
+      target === "the region"
+        ? `You have the permissions boundary ${boundary}, and this call needs unlimited rights${decisionNote(decision)}.`
+        : `You have the permissions boundary ${boundary}, so you can only change principals that ` +
+          `have the same boundary, and ${target} would not have it${decisionNote(decision)}.`,
   ),
   limited_session: error<Decided & { target: string }>(
     accessDenied,

@@ -18,6 +18,7 @@ const newToken = 'get a new one with "holdfast cluster add"';
 const rejections: Readonly<Record<string, string>> = {
   unknown: `The region does not know this join token, which is mistyped, replaced or long expired: ${newToken}`,
   expired: `The join token has expired: ${newToken}`,
+  revoked: `The join token has ended, because its creator was signed out or lost the permission: ${newToken}`,
   used:
     `The join token has already been used: for a further node ${newToken}; if this node lost ` +
     `its data directory, ${replacementSteps}`,

@@ -10,8 +10,8 @@ import {
   required,
   type CallerInState,
   type Requirement,
-  type Requirements,
   type Scope,
+  type PartialRequest,
 } from "../requirements.ts";
 import { onEntity, policyTarget } from "./entity-resource.ts";
 import { entityId, type EntityName } from "./names.ts";
@@ -45,11 +45,15 @@ export function* toGrant(scope: Scope, target: EntityName | undefined): Generato
     yield* toChangeOwnPolicies(scope);
     return;
   }
-  const isPrincipal = target === undefined || target.kind === "user" || target.kind === "role";
-  const known = target && isPrincipal ? records.get(recordTables.principal, id) : undefined;
-  // A new principal inherits the boundary when it is created.
-  if (isPrincipal && (known === undefined || known.boundary === boundary)) return;
+  if (target === undefined || isUnder(boundary, target, records)) return;
   throw refuseCall("beyond_boundary", { target: id, boundary });
+}
+
+function isUnder(boundary: string, target: EntityName, records: RecordReader): boolean {
+  if (target.kind !== "user" && target.kind !== "role") return false;
+  const known = records.get(recordTables.principal, entityId(target));
+  // A new principal inherits the boundary when it is created.
+  return known === undefined || known.boundary === boundary;
 }
 
 /** For a change that gives access to the whole region, which only an unlimited caller may make. */
@@ -65,11 +69,14 @@ export function* toGrantAll(scope: Scope): Generator<Requirement> {
 }
 
 /** Also for deleting one: a policy may have denied something. */
-export const toChangePolicy: Requirements<"PutPolicy"> = function* (scope, request) {
+export function* toChangePolicy(
+  scope: Scope,
+  request: PartialRequest<"PutPolicy">,
+): Generator<Requirement> {
   const target = policyTarget(scope, request);
   yield onEntity(scope, target);
   yield* toGrant(scope, target);
-};
+}
 
 /** The permissions of a real PutPolicy on the caller, which shares nothing with this request. */
 function* toChangeOwnPolicies(scope: Scope): Generator<Requirement> {

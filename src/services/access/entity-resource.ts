@@ -5,6 +5,7 @@ import { issuerId } from "../authorization/outside-identity.ts";
 import type { Resource } from "../authorization/resource.ts";
 import { own, type CallerInState, type Permission, type Scope } from "../requirements.ts";
 import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
+import type { IdentityProvider } from "../../generated/record-types.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 
@@ -16,17 +17,29 @@ export function entityResource({ deps, records }: Scope, target: EntityName): Re
   // It is about to be created, whether or not the name is taken.
   if (path !== undefined) return { named, arn: named };
   if (kind === "provider") {
-    const entity = records.get(recordTables.identityProvider, name);
-    const otherArn = entity?.kind === "oidc" ? oidcProviderArn(account, entity.issuer) : undefined;
-    return { named, arn: named, otherArn, entity };
+    return withProvider(
+      { named, arn: named },
+      account,
+      records.get(recordTables.identityProvider, name),
+    );
   }
-  if (kind === "group")
+  if (kind === "group") {
     return { named, arn: records.get(recordTables.group, name)?.arn ?? named, arnIfAbsent: named };
+  }
   const entity =
     kind === "policy"
       ? records.get(recordTables.policy, name)
       : records.get(recordTables.principal, entityId(target));
   return { named, arn: entity?.arn ?? named, arnIfAbsent: named, entity };
+}
+
+function withProvider(
+  resource: Resource,
+  account: string,
+  entity: IdentityProvider | undefined,
+): Resource {
+  const otherArn = entity?.kind === "oidc" ? oidcProviderArn(account, entity.issuer) : undefined;
+  return { ...resource, otherArn, entity };
 }
 
 /** The ARN of a managed policy, by its name or ARN. */
@@ -72,8 +85,9 @@ export function policyTarget(
 export function providerNamed({ deps }: Deps, text: string): EntityName {
   const { account } = deps.identity;
   const issuer = issuerInArn(text);
-  if (issuer === undefined || text !== oidcProviderArn(account, issuer))
+  if (issuer === undefined || text !== oidcProviderArn(account, issuer)) {
     return parseEntity(account, "provider", text);
+  }
   const { known } = deps.access;
   const found =
     known.identityProviderOf(`https://${issuer}`) ?? known.identityProviderOf(`http://${issuer}`);

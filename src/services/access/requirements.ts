@@ -1,4 +1,4 @@
-// What each operation on principals, groups, policies, credentials, sessions and providers requires.
+// What each operation on principals, policies, credentials, sessions and providers requires.
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { iamName } from "../../base/arn.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -69,8 +69,9 @@ function* toWritePrincipal(
   yield* toGrant(scope, target);
   // A caller with a boundary cannot remove or replace anyone's.
   const callers = boundaryOfCaller(scope, scope.records);
-  if (target === undefined || callers === undefined || iamName(boundary ?? callers) === callers)
+  if (target === undefined || callers === undefined || iamName(boundary ?? callers) === callers) {
     return;
+  }
   throw refuseCall("beyond_boundary", { target: entityId(target), boundary: callers });
 }
 
@@ -79,20 +80,26 @@ function onGroup(scope: Scope, { group }: { readonly group?: string }): readonly
 }
 
 /** On the group and on the principal: a policy may protect either. */
-const toChangeMembership: Requirements<"AddToGroup"> = function* (scope, request) {
+function* toChangeMembership(
+  scope: Scope,
+  request: PartialRequest<"AddToGroup">,
+): Generator<Requirement> {
   const member = entity(scope, "principal", request.principal);
   if (request.group !== undefined || member === undefined) yield* onGroup(scope, request);
   // AWS's action is on the group alone.
   if (member !== undefined) yield { ...onEntity(scope, member), awsActions: undefined };
   yield* toGrant(scope, member);
-};
+}
 
-const toChangeAttachment: Requirements<"AttachPolicy"> = function* (scope, { holder, policyName }) {
+function* toChangeAttachment(
+  scope: Scope,
+  { holder, policyName }: PartialRequest<"AttachPolicy">,
+): Generator<Requirement> {
   const target = entity(scope, "holder", holder);
   const context = { ...scope.context, policyArn: policyName && policyArn(scope, policyName) };
   yield onEntity({ ...scope, context }, target);
   yield* toGrant(scope, target);
-};
+}
 
 const onPolicy: Requirements<"DescribePolicy"> = (scope, request) => [
   onEntity(scope, policyTarget(scope, request)),
@@ -135,10 +142,12 @@ function* toAssume(scope: Scope, request: PartialRequest<"AssumeRole">): Generat
     });
   }
   yield { action, resource, context: request };
-  if ((request.tags ?? []).length > 0)
+  if ((request.tags ?? []).length > 0) {
     yield { action: "sts:TagSession", resource, context: request };
-  if (request.sourceIdentity !== undefined)
+  }
+  if (request.sourceIdentity !== undefined) {
     yield { action: "sts:SetSourceIdentity", resource, context: request };
+  }
 }
 
 function onProvider(
@@ -149,10 +158,10 @@ function onProvider(
 }
 
 /** A caller that changes whom a provider trusts can become any principal that is bound to it. */
-const putIdentityProvider: Requirements<"PutIdentityProvider"> = function* (
-  scope,
-  { provider, issuer },
-) {
+function* putIdentityProvider(
+  scope: Scope,
+  { provider, issuer }: PartialRequest<"PutIdentityProvider">,
+): Generator<Requirement> {
   const target =
     entity(scope, "provider", provider) ??
     (issuer === undefined ? undefined : namedAfter(withoutScheme(issuer)));
@@ -162,7 +171,7 @@ const putIdentityProvider: Requirements<"PutIdentityProvider"> = function* (
   yield own(scope, before && { ...before, otherArn: otherArn ?? before.otherArn });
   if (before?.entity !== undefined) yield own(scope, before);
   yield* toGrant(scope, target);
-};
+}
 
 /** A binding is authorized on its principal. A Deny on the provider applies too. */
 function unlessProviderDenied(
@@ -179,7 +188,10 @@ export function* unlimited(scope: Scope): Generator<Requirement> {
   yield* toGrantAll(scope);
 }
 
-const releaseSecret: Requirements<"ReleaseSecret"> = function* (scope, request) {
+function* releaseSecret(
+  scope: Scope,
+  request: PartialRequest<"ReleaseSecret">,
+): Generator<Requirement> {
   const resource = secretResource(scope, request);
   yield own(scope, resource);
   const secret = resource?.secret;
@@ -189,7 +201,7 @@ const releaseSecret: Requirements<"ReleaseSecret"> = function* (scope, request) 
     yield own({ operation: "UntagResource", context: { tagKeys: [owningServiceTag] } }, resource);
   }
   requireOwnerOrNone(scope, secret);
-};
+}
 
 export const accessRequirements: RequirementTable<AccessOperationName> = {
   WhoAmI: nothing,
@@ -213,10 +225,11 @@ export const accessRequirements: RequirementTable<AccessOperationName> = {
   DescribeGroup: onGroup,
   *ListGroups(scope, { member }) {
     yield own(scope);
-    if (member !== undefined)
+    if (member !== undefined) {
       yield* required({ DescribePrincipal: onPrincipal }, scope, "DescribePrincipal", {
         principal: member,
       });
+    }
   },
   DeleteGroup: onGroup,
   AddToGroup: toChangeMembership,

@@ -17,7 +17,7 @@ import {
   type PermissionRequest,
 } from "./evaluation.ts";
 import { KnownPrincipals } from "./known-principals.ts";
-import { asIfAbsent, checksToDescribe, type Resource } from "./resource.ts";
+import { asIfAbsent, checksToDescribe, type Resource, checksForContext } from "./resource.ts";
 import { nodeRows } from "../../contract/operation-table.ts";
 
 /** The caller, and how one permission is evaluated for it. */
@@ -99,20 +99,29 @@ function authorization(deps: AuthorizationDeps): Authorize {
     const effective = effectivePolicies(principal, known, now);
     // A newer node may forward a kind of principal that this one does not know.
     if (effective === "unknown") return denied(deps, permission, ofUnknownKind);
-    if (effective === "expired" || effective === "revoked")
+    if (effective === "expired" || effective === "revoked") {
       return ended(deps, requester, effective);
-    uses.note(principal);
-    const state = { known, effective, region, now };
-    const decision = decisionOf(evaluationOf(permission, state), requester);
-    if (decision?.allowed === false) {
-      requester.simulation?.onDecision(reasonsFor(permission, state), "denied");
-      return denied(deps, permission, byPolicies(permission, state, decision));
     }
-    if (decision === undefined) return undefined;
-    requester.simulation?.onDecision(reasonsFor(permission, state), "allowed");
-    requester.onAllowed?.(action, nameOf(decision.by));
-    return undefined;
+    uses.note(principal);
+    return byDecision(deps, permission, { known, effective, region, now });
   };
+}
+
+function byDecision(
+  deps: AuthorizationDeps,
+  permission: PermissionRequest,
+  state: EvaluationState,
+): Refusal | undefined {
+  const { requester, action } = permission;
+  const decision = decisionOf(evaluationOf(permission, state), requester);
+  if (decision === undefined) return undefined;
+  requester.simulation?.onDecision(
+    reasonsFor(permission, state),
+    decision.allowed ? "allowed" : "denied",
+  );
+  if (!decision.allowed) return denied(deps, permission, byPolicies(permission, state, decision));
+  requester.onAllowed?.(action, nameOf(decision.by));
+  return undefined;
 }
 
 /** Nothing if the action is allowed by default and no statement applies. */
@@ -182,17 +191,25 @@ function reasonsFor(permission: PermissionRequest, state: EvaluationState): Reas
   const { requester, action, resource } = permission;
   const actual = explain(permission);
   const reasons = describeExplanation(actual);
-  if (resource === undefined) return { reasons };
-  const secretArn = requester.context?.keyUse?.secretArn;
-  const secret =
-    secretArn === undefined ? [] : checksToDescribe({ named: secretArn, arn: secretArn });
-  const needs = [...checksToDescribe(resource), ...secret];
+  const needs = [
+    ...(resource === undefined ? [] : checksToDescribe(resource)),
+    ...checksForContext(requester.context, reasons),
+  ];
   if (needs.length === 0) return { reasons };
-  const ifAbsent = explain(withoutResource(permission));
+  const isKeyUse = requester.context?.keyUse !== undefined;
+  const context = {
+    ...requester.context,
+    kmsKeyArn: undefined,
+    policyArn: undefined,
+    boundaryArn: undefined,
+  };
+  const ifAbsent = explain(
+    withoutResource({ ...permission, requester: { ...requester, context } }),
+  );
   const { allowed } = actual.decision;
-  const target = secretArn === undefined ? resource.named : "the secret's key";
+  const target = isKeyUse ? "the secret's key" : (resource?.named ?? "*");
   const redacted =
-    secretArn === undefined && ifAbsent.decision.allowed === allowed
+    !isKeyUse && ifAbsent.decision.allowed === allowed
       ? describeExplanation(ifAbsent)
       : [`${requester.principal.arn} may ${allowed ? "" : "not "}call ${action} on ${target}.`];
   return { reasons, restricted: { needs, redacted } };

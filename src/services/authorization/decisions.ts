@@ -11,7 +11,7 @@ import type { Check } from "./resource.ts";
 export interface Reasons {
   /** The decision, then one message for each statement on the action. */
   readonly reasons: readonly string[];
-  /** Set if `reasons` has a resource's ARN, tags or policy. A reader without `needs` gets `redacted`. */
+  /** Set if `reasons` describe a resource. A reader without `needs` gets `redacted`. */
   readonly restricted?:
     | { readonly needs: readonly Check[]; readonly redacted: readonly string[] }
     | undefined;

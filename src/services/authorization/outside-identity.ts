@@ -39,10 +39,16 @@ export function principalFor(
   const record = known.principal(best.principal)?.record;
   if (record?.uniqueId !== best.uniqueId || record.disabled) return undefined;
   const credential = credentialOf({ provider, identity: best.id, expiresAt });
-  // A certificate has no `sub` claim, so its subject is the one name that its binding requires.
-  const subject = identity.claims.get("sub")?.[0] ?? best.claims[0]?.value ?? "";
-  const person = federatedPerson(known, { issuer: issuerOf(provider), subject });
+  const person = federatedPerson(known, {
+    issuer: issuerOf(provider),
+    subject: subjectOf(identity, best),
+  });
   return { arn: record.arn, kind: "user", userId: record.uniqueId, account, credential, person };
+}
+
+/** A certificate has no `sub` claim, so its subject is the one name that its binding requires. */
+function subjectOf({ claims }: OutsideIdentity, binding: BoundIdentity): string {
+  return claims.get("sub")?.[0] ?? binding.claims[0]?.value ?? "";
 }
 
 /** The issuer as it appears in a person's ID. A CA's name has one line per attribute. */

@@ -1,11 +1,12 @@
 // What an action is authorized on, and what a caller may learn of it.
 import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
+import type { RequestFacts } from "../../access/access-facts.ts";
 
 export interface Resource {
   /** As the caller wrote it. A denial repeats only this, so that it does not reveal what exists. */
   readonly named: string;
-  /** The ARN that policies match. For a resource that does not exist, the ARN that it might have. */
+  /** The ARN that policies match. If the resource does not exist, the one it might have. */
   readonly arn: string;
   /** What `arn` would be if the resource did not exist. Default: `arn`. */
   readonly arnIfAbsent?: string | undefined;
@@ -67,4 +68,21 @@ export function checksToDescribe({
   const hasPolicy = secret?.hasResourcePolicy === true || key !== undefined;
   const actions = hasPolicy && getPolicy !== undefined ? [describe, getPolicy] : [describe];
   return actions.map((action) => ({ action, resource: named }));
+}
+
+/** The same for the ARNs that condition keys have looked up, if `reasons` quote those keys. */
+export function checksForContext(
+  context: RequestFacts | undefined,
+  reasons: readonly string[],
+): readonly Check[] {
+  const quoted = reasons.join().toLowerCase();
+  const lookedUp = [
+    ["", "secretsmanager:DescribeSecret", context?.keyUse?.secretArn],
+    ["kmskeyarn", "kms:DescribeKey", context?.kmsKeyId],
+    ["iam:policyarn", "holdfast:DescribePolicy", context?.policyArn],
+    ["iam:permissionsboundary", "holdfast:DescribePolicy", context?.boundaryArn],
+  ] as const;
+  return lookedUp.flatMap(([key, action, resource]) =>
+    resource !== undefined && quoted.includes(key) ? [{ action, resource }] : [],
+  );
 }

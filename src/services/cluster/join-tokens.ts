@@ -26,6 +26,7 @@ import {
 } from "../principal-codec.ts";
 import { isMet, required } from "../requirements.ts";
 import { clusterRequirements } from "./requirements.ts";
+import type { KnownPrincipals } from "../authorization/known-principals.ts";
 
 const { tokenCreator: creators, "region-ticket": tickets } = recordTables;
 
@@ -49,7 +50,11 @@ export async function recordCreator(
   const binding = bindingIn(caller.principal.credential);
   const creator = {
     principal: encodePrincipal(principal, caller),
-    sessionsEnded: sessionsEndedOf(principal, access.known),
+    sessionsEnded: sessionsEndedOf(caller.principal, access.known),
+    credential:
+      caller.principal.kind === "user" && binding === undefined
+        ? caller.principal.credential
+        : undefined,
     provider: binding?.provider,
     bindingId: binding?.id,
     expiresAt,
@@ -76,12 +81,13 @@ export function hasEndedWithCreator(
   const creator = readRecord(deps.group.view, creators, digest);
   if (creator === undefined) return false;
   const { known } = deps.access;
-  const { provider, bindingId: id } = creator;
+  const { provider, bindingId: id, credential } = creator;
   const principal = decodePrincipal(creator.principal);
   const binding = provider === undefined || id === undefined ? undefined : { provider, id };
   const call = { deps, caller: { principal, ...decodeOrigin(creator.principal) } };
   return (
-    sessionsEndedOf(principal, known) !== creator.sessionsEnded ||
+    sessionsEndedOf({ ...principal, credential }, known) !== creator.sessionsEnded ||
+    isRevokedCredential(known, credential) ||
     (principal.session !== undefined && isSessionRevoked(principal.session, known)) ||
     isPersonRevoked(principal.person, known) ||
     isSignInRevoked({ binding }, known) ||
@@ -89,16 +95,28 @@ export function hasEndedWithCreator(
   );
 }
 
+/** Deactivated or deleted. Its expiry does not end what it created. */
+function isRevokedCredential(known: KnownPrincipals, id: string | undefined): boolean {
+  return id !== undefined && (known.accessToken(id) ?? known.accessKey(id))?.active !== true;
+}
+
 /** Throws `join_token_refused`. */
 export function requireLiveJoinToken(deps: ServiceDeps, digest: Uint8Array): void {
   if (!hasEndedWithCreator(deps, "InviteMember", hex(digest))) return;
-  throw refuseCall("join_token_refused", { reason: "revoked" });
+  const error = refuseCall("join_token_refused", { reason: "revoked" });
+  deps.trail.tell(
+    "EnrollNode",
+    { tokenId: publicId(hex(digest)) },
+    { errorMessage: error.message },
+  );
+  throw error;
 }
 
 type Token = NonNullable<ResponseOf<"ListJoinTokens">["tokens"]>[number];
 
 /** Also those that have ended with their creator, which a restored permission would revive. */
-async function unexpiredTokens({ group }: ServiceDeps): Promise<ReadonlyMap<string, Token>> {
+async function unexpiredTokens(deps: ServiceDeps): Promise<ReadonlyMap<string, Token>> {
+  const { group } = deps;
   const { view } = group;
   const ofNodes = view
     .joinTokens()
@@ -117,7 +135,19 @@ async function unexpiredTokens({ group }: ServiceDeps): Promise<ReadonlyMap<stri
     unexpired.map(([digest, token]) => {
       const creator = readRecord(view, creators, digest);
       const createdBy = creator && personOf(decodePrincipal(creator.principal));
-      return [digest, { tokenId: publicId(digest), ...token, createdBy }];
+      return [
+        digest,
+        {
+          tokenId: publicId(digest),
+          ...token,
+          createdBy,
+          usable: !hasEndedWithCreator(
+            deps,
+            token.kind === "node" ? "InviteMember" : "InviteRegion",
+            digest,
+          ),
+        },
+      ];
     }),
   );
 }

@@ -56,8 +56,9 @@ export const orphanRequirements = {
     yield onSecret("GetSecretValue", { versionId: orphan.versionId });
     if (orphan.settings === undefined) yield* toDecryptOrphan(scope, orphan);
     else yield onSecret("DescribeSecret");
-    if (orphan.settings !== undefined && orphan.policy !== undefined)
+    if (orphan.settings !== undefined && orphan.policy !== undefined) {
       yield onSecret("GetResourcePolicy");
+    }
   }),
   AdoptOrphan: onOrphan(function* (scope, orphan, onSecret) {
     yield onSecret("PutSecretValue");

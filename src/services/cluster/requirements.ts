@@ -73,8 +73,9 @@ export const clusterRequirements: RequirementTable<Name> = {
   *ProtectRegion(scope, { to = "" }) {
     yield* unlimited(scope);
     const home = scope.records.get(recordTables.identityHome, identityHomeId);
-    if (home?.regions.includes(to) !== true)
+    if (home?.regions.includes(to) !== true) {
       yield own({ operation: "ShareIdentities", context: {} });
+    }
   },
   UnprotectRegion: onRegion,
   ListProtection: onRegion,

@@ -87,8 +87,9 @@ export class Dispatcher {
       const response = await this.#answerForwarded(request, subject);
       return { ok: true, ...response, ...subjectField(subject) };
     } catch (error) {
-      if (error instanceof RefusedError)
+      if (error instanceof RefusedError) {
         return { ok: false, refusal: error.refusal, ...subjectField(subject) };
+      }
       throw error;
     } finally {
       request.body.fill(0);
@@ -238,9 +239,12 @@ class CallInHand implements OperationCall {
 function requireTokenAndName(operation: OperationName, request: object): void {
   const { secretId, name, clientRequestToken } = request as DraftOf<"UpdateSecret"> &
     DraftOf<"CreateSecret">;
-  if (operation === "RotateSecret" && clientRequestToken === undefined)
+  if (operation === "RotateSecret" && clientRequestToken === undefined) {
     throw refuseCall("rotation_token_missing", {});
-  if (operations[operation].retry.startsWith("token")) requireToken(clientRequestToken);
+  }
+  if (isSecretOperation(operation) && operations[operation].retry.startsWith("token")) {
+    requireToken(clientRequestToken);
+  }
   if (secretId !== undefined) requireAllowedSecretId(secretId);
   if (operation === "CreateSecret") requireAllowedName(name ?? "");
 }
@@ -277,8 +281,9 @@ class BilledCall {
 
   /** Only the first call counts. A caller without rights cannot charge a tag, or invent one. */
   count(outcome: "authorized" | "not authorized"): void {
-    for (const tags of this.#calls)
+    for (const tags of this.#calls) {
       this.#deps.callCounts.count(this.#principal, outcome === "authorized" ? tags : undefined);
+    }
     this.#calls = [];
   }
 }

@@ -24,6 +24,7 @@ import { planAll } from "../secrets/batch-change.ts";
 import { addressedCaller } from "../stand-in.ts";
 import { requirements } from "./requirements.ts";
 import { operationOf, simulatedRequest, type AccessQuery } from "./simulated-request.ts";
+import { unqualified } from "../../access/secret-actions.ts";
 
 export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisionId }) => {
   // A write is decided on the leader, and a browser or a load balancer cannot choose its node.
@@ -61,33 +62,34 @@ export const testAccess: Handler<"TestAccess"> = async (call, query) => {
       if (outcome === "denied") decisions.denial = reasons;
     },
   );
-  const { first } = decisions;
-  // Any later requirement reveals something of the first one's resource, such as its key.
-  const redacted = first && (await redactedFor(call, first));
-  if (denial === undefined) {
-    return {
-      allowed: true,
-      reasons: redacted ??
-        first?.reasons ?? [`${arn} may call ${query.action}: no statement has to allow it.`],
-    };
-  }
-  const isByPolicy = ["access_denied", "kms_access_denied"].includes(denial.refusal.code);
-  const cause = isByPolicy ? decisions.denial : undefined;
-  const headline = `${arn} may not call ${query.action}.`;
-  if (redacted !== undefined && cause === first) return { allowed: false, reasons: redacted };
-  if (
-    redacted !== undefined &&
-    first !== undefined &&
-    (denial.refusal.code === "kms_access_denied" || denial.refusal.code === "secret_managed")
-  ) {
-    return { allowed: false, reasons: [headline, redactionNote(first)] };
-  }
-  const reasons =
-    cause === undefined
-      ? [headline, describeRefusal(denial.refusal)]
-      : ((await redactedFor(call, cause)) ?? cause.reasons);
-  return { allowed: false, reasons };
+  const headline = `${arn} may ${denial === undefined ? "" : "not "}call ${query.action}.`;
+  return {
+    allowed: denial === undefined,
+    reasons: await explanation(call, { ...decisions, headline }, denial),
+  };
 };
+
+interface Simulated {
+  readonly headline: string;
+  /** Of the first permission that a policy decided, and of the one that was denied. */
+  readonly first?: Reasons;
+  readonly denial?: Reasons;
+}
+
+async function explanation(
+  call: OperationCall,
+  { headline, first, denial }: Simulated,
+  error: RefusedError | undefined,
+): Promise<readonly string[]> {
+  const shown = async (reasons: Reasons) => (await redactedFor(call, reasons)) ?? reasons.reasons;
+  if (error === undefined) return first === undefined ? [headline] : shown(first);
+  // These reveal something of the first resource: its key, or its service.
+  const isRevealing = ["kms_access_denied", "secret_managed"].includes(error.refusal.code);
+  if (isRevealing && first !== undefined && (await redactedFor(call, first)) !== undefined) {
+    return [headline, redactionNote(first)];
+  }
+  return denial === undefined ? [headline, describeRefusal(error.refusal)] : shown(denial);
+}
 
 /** Reveals no more than making the calls would. A denial is not kept for ExplainDecision. */
 export const checkPermissions: Handler<"CheckPermissions"> = async (call, { checks = [] }) => {
@@ -143,25 +145,27 @@ async function simulate(
 }
 
 /**
- * Plans a batch, which authorizes each step. Its values are replaced, because the planner would
- * reveal whether one equals a stored value. An error other than a denial ends the plan, as it would
- * end the real one.
+ * Plans a batch, which authorizes each step. The planner would reveal whether a value equals that
+ * of an existing version, so such a version gets a new ID. An error other than a denial ends the
+ * plan, as it would end the real one.
  */
 async function rehearse(
   call: OperationCall,
   { changes = [], clientRequestToken }: Partial<RequestOf<"ChangeSecrets">>,
 ): Promise<void> {
-  const random = call.deps.entropy.uuid();
-  const blinded = changes.map((change) => ({
+  const { entropy, group } = call.deps;
+  const token = clientRequestToken ?? entropy.uuid();
+  const renamed = changes.map((change) => ({
     ...change,
     versions: change.versions?.map((version) => {
-      const hasValue = (version.secretString ?? version.secretBinary) !== undefined;
-      return { ...version, secretString: hasValue ? random : undefined, secretBinary: undefined };
+      const isTaken = group.view.secret(change.name)?.versions.has(version.versionId ?? token);
+      return isTaken === true ? { ...version, versionId: entropy.uuid() } : version;
     }),
   }));
-  await planAll(call, blinded, clientRequestToken ?? random).catch((error: unknown) => {
-    if (isDenial(error) || !(error instanceof RefusedError) || error.refusal.code === "timed_out")
+  await planAll(call, renamed, token).catch((error: unknown) => {
+    if (isDenial(error) || !(error instanceof RefusedError) || error.refusal.code === "timed_out") {
       throw error;
+    }
   });
 }
 
@@ -172,7 +176,7 @@ function resourceOfAction(call: OperationCall, action: string, named = "*"): Res
   const search = keySearch(call.deps);
   return action.startsWith("kms:")
     ? keyResource(search.identity, named, findKey(search, named))
-    : { named, arn: named };
+    : { named, arn: unqualified(named) };
 }
 
 /** What the caller gets instead of the reasons, unless it may describe their resource. */
@@ -194,7 +198,7 @@ async function redactedFor(
 /** The same whether or not the resource exists or has a policy. */
 function redactionNote({ restricted }: Reasons): string {
   const action = restricted?.needs[0]?.action ?? "";
-  return `The resource's own ARN, tags and policy are left out. Seeing them needs ${action}, and permission to get its policy.`;
+  return `The statements are explained as if the resource had no tags or policy. Seeing its own needs ${action}, and permission to get its policy.`;
 }
 
 /** Whether statements allow the action for some resource or under some condition. */

@@ -1,6 +1,5 @@
 // Builds the request that an action, a resource and condition keys stand for. What that request
 // requires is for its operation's own function to say.
-import { parseSecretId } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { awsActions } from "../../contract/aws-actions.ts";
 import { decodeConsoleRequest } from "../../contract/codec.ts";
@@ -26,7 +25,7 @@ export type AccessQuery = Pick<
 
 type Fields = Record<string, unknown>;
 
-/** By lower-case name: every action, `holdfast:` and every operation's name, and AWS's other names. */
+/** By lower-case name: each action, `holdfast:OPERATION`, and AWS's other names. */
 const operationsByAction = new Map<string, CallName>([
   ...awsActions
     .toReversed()
@@ -44,8 +43,9 @@ operationsByAction.delete("iam:passrole");
 export function operationOf(action: string): CallName | undefined {
   const operation = operationsByAction.get(action.toLowerCase());
   const isOfOurServices = /^(?:secretsmanager|kms|sts|holdfast|iam):(?!PassRole$)/i.test(action);
-  if (operation !== undefined || actionNamed(action) !== undefined || !isOfOurServices)
+  if (operation !== undefined || actionNamed(action) !== undefined || !isOfOurServices) {
     return operation;
+  }
   throw invalid("action", "be a known action, such as secretsmanager:GetSecretValue");
 }
 
@@ -83,35 +83,48 @@ export function simulatedRequest(
 ): SimulatedRequest {
   const { context = [], request: json } = query;
   const keys = new Map<string, readonly string[]>();
-  for (const { key, value = "" } of context)
+  for (const { key, value = "" } of context) {
     keys.set(key.toLowerCase(), [...(keys.get(key.toLowerCase()) ?? []), value]);
+  }
   if (operation === undefined) return { request: {}, keys };
 
+  const given = json === undefined ? {} : validFields(operation, json);
+  const target = targetField(deps, operation, query.resource ?? "*");
+  const clash = Object.keys(target).find(
+    (field) => field in given && field !== "changes" && Reflect.get(given, field) !== target[field],
+  );
+  if (clash !== undefined) {
+    throw invalid("request", `not set ${clash} to another value than the resource`);
+  }
+  const request = {
+    ...impliedFields(query.action, operation),
+    ...fieldsFromKeys(operation, query, keys),
+    ...target,
+    ...given,
+  };
+  return { request, keys };
+}
+
+/** Takes out of `keys` those that come from the request, so that no other request has them. */
+function fieldsFromKeys(
+  operation: CallName,
+  { context = [], request }: AccessQuery,
+  keys: Map<string, readonly string[]>,
+): Fields {
   const tags = context
     .filter(({ key }) => tagPrefix.test(key))
     .map(({ key, value }) => ({ key: key.replace(tagPrefix, ""), value }));
-  const derived: Fields = { tags: tags.length === 0 ? undefined : tags };
+  const derived: Fields = tags.length === 0 ? {} : { tags };
   // Without a request, an operation that may bring a value is taken to bring one.
-  if (json === undefined) derived["secretString"] = "value";
+  if (request === undefined) derived["secretString"] = "value";
   for (const [key, values] of keys) {
     const fields = fieldsOfKeys.get(key)?.(values);
     Object.assign(derived, fields);
     if (fields !== undefined || tagPrefix.test(key)) keys.delete(key);
   }
-  const { input } = operations[operation];
-  const known = Object.entries(derived).filter(
-    ([field, value]) => field in input && value !== undefined,
+  return Object.fromEntries(
+    Object.entries(derived).filter(([field]) => field in operations[operation].input),
   );
-  const given = json === undefined ? {} : validFields(operation, json);
-  return {
-    request: {
-      ...impliedFields(query.action, operation),
-      ...Object.fromEntries(known),
-      ...targetField(deps, operation, query),
-      ...given,
-    },
-    keys,
-  };
 }
 
 /** What makes a request the one that AWS calls by this name, such as a trust policy. */
@@ -119,11 +132,11 @@ function impliedFields(action: string, operation: CallName): Fields {
   const row = awsActions.find(
     (each) => each.operation === operation && each.action.toLowerCase() === action.toLowerCase(),
   );
-  const [field] = row?.fields ?? [];
-  if (field === undefined || field === "member") return {};
-  const { input } = operations[operation];
-  const item = field === "tags" ? { key: "" } : "";
-  return { [field]: input[field]?.shape.kind === "list" ? [item] : "" };
+  if (row === undefined) return {};
+  const { kind, fields: [field] = [] } = row;
+  if (field === undefined || field === "member") return { kind };
+  const isList = operations[operation].input[field]?.shape.kind === "list";
+  return { kind, [field]: isList ? [field === "tags" ? { key: "" } : ""] : "" };
 }
 
 /** The request fields that may hold each kind of resource. */
@@ -136,47 +149,50 @@ const targetFields: Readonly<Record<string, readonly string[]>> = {
   alias: ["aliasName", "keyId"],
 };
 
+const otherTargetFields = [
+  "keyId",
+  "targetKeyId",
+  "accessKeyId",
+  "provider",
+  "principal",
+  "role",
+  "group",
+  "name",
+  "policyName",
+];
+
 /** Nothing for an operation that is authorized on `*`, whatever it names. */
-function targetField(
-  { identity }: ServiceDeps,
-  operation: CallName,
-  { resource = "*" }: AccessQuery,
-): Fields {
+function targetField(deps: ServiceDeps, operation: CallName, resource: string): Fields {
   const { input, on } = operations[operation];
   if (resource === "*") return {};
-  if ("secretId" in input) return { secretId: resource };
-  if (operation === "ChangeSecrets")
+  const plain = ["secretId", "id", "member"].find((field) => field in input);
+  if (plain !== undefined) return { [plain]: resource };
+  if (operation === "ChangeSecrets") {
     return {
       changes: [{ name: nameIn(resource), action: "put", versions: [{ secretString: "value" }] }],
     };
-  if (operation === "RecreateSecret" || operation === "CreateSecret") {
-    const reference = parseSecretId(identity, resource);
-    const arn = reference.kind === "arn" && "arn" in input ? { arn: resource } : {};
-    return { name: nameIn(resource), ...arn };
   }
-  if ("id" in input) return { id: resource };
-  if (on === "*" || on === "anyone") return {};
+  if (operation === "CreateSecret") return { name: nameIn(resource) };
+  if (operation === "RecreateSecret") {
+    return { name: nameIn(resource), ...(resource.startsWith("arn:") && { arn: resource }) };
+  }
+  return on === "arn" ? fieldOfKind(deps, operation, resource) : {};
+}
+
+function fieldOfKind({ identity }: ServiceDeps, operation: CallName, resource: string): Fields {
   const alias = /^(?:arn:aws:kms:[^/]*:)?(alias\/.*)$/s.exec(resource)?.[1];
-  const entity = entityNamed(identity.account, resource);
-  const kind = entity?.kind ?? (alias === undefined ? "" : "alias");
-  const fields = [
-    ...(targetFields[kind] ?? []),
-    "keyId",
-    "targetKeyId",
-    "accessKeyId",
-    "provider",
-    "principal",
-    "role",
-    "group",
-    "name",
-    "policyName",
-  ];
-  const field = fields.find((each) => each in input);
-  if (field === "policyName")
-    return { policyName: entity?.kind === "policy" ? entity.name : resource };
-  if (field === "name") return { name: resource.replace(/^arn:.*:webhook\//, "") };
+  const { kind = alias === undefined ? "" : "alias", name } =
+    entityNamed(identity.account, resource) ?? {};
+  const field = [...(targetFields[kind] ?? []), ...otherTargetFields].find(
+    (each) => each in operations[operation].input,
+  );
   if (field === undefined) throw invalid("resource", "be of a kind that the action applies to");
-  return { [field]: field === "aliasName" ? alias : resource };
+  const values: Fields = {
+    aliasName: alias,
+    policyName: kind === "policy" ? name : resource,
+    name: resource.replace(/^arn:.*:webhook\//, ""),
+  };
+  return { [field]: values[field] ?? resource };
 }
 
 function nameIn(secretId: string): string {
@@ -185,7 +201,16 @@ function nameIn(secretId: string): string {
 
 /** The fields are validated as in the real request, but none is required. */
 function validFields(operation: CallName, json: string): object {
-  const draft = decodeConsoleRequest(operation, utf8(json));
+  const draft = withoutEmptyLists(decodeConsoleRequest(operation, utf8(json)));
+  const unknown = Object.keys(JSON.parse(json) as object).find(
+    (field) => !Object.hasOwn(operations[operation].input, field),
+  );
+  if (unknown !== undefined) {
+    throw invalid(
+      "request",
+      `have only fields of ${operation}: ${Object.keys(operations[operation].input).join(", ")}`,
+    );
+  }
   const name = publicOperationNamed(operation);
   try {
     if (name !== undefined) validateRequest(name, draft);
@@ -198,4 +223,15 @@ function validFields(operation: CallName, json: string): object {
     if (violations.length > 0) throw refuseCall("validation_failed", { violations });
   }
   return draft;
+}
+
+/** As over gRPC, where an empty list cannot be told from an absent one. */
+function withoutEmptyLists(fields: object): object {
+  const cleaned = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(cleaned);
+    const isStructure = value instanceof Object && value.constructor === Object;
+    return isStructure ? withoutEmptyLists(value) : value;
+  };
+  const entries = Object.entries(fields).map(([name, value]) => [name, cleaned(value)] as const);
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }

@@ -11,8 +11,9 @@ import {
   own,
   type Permission,
   type RequirementTable,
-  type Requirements,
   type Scope,
+  type PartialRequest,
+  type Requirement,
 } from "../requirements.ts";
 import { findKey, keyResource, keySearch } from "./find-key.ts";
 import { holderOf } from "./key-aliases.ts";
@@ -47,7 +48,10 @@ function* changeAlias(
 }
 
 /** The new key has no ID yet, so it is authorized as `key/*`. */
-const createKey: Requirements<"CreateKey"> = function* (scope, { tags = [], aliasName, policy }) {
+function* createKey(
+  scope: Scope,
+  { tags = [], aliasName, policy }: PartialRequest<"CreateKey">,
+): Generator<Requirement> {
   const { deps, records } = scope;
   yield own(scope);
   const arn = keyArn(deps.identity, "*");
@@ -64,7 +68,7 @@ const createKey: Requirements<"CreateKey"> = function* (scope, { tags = [], alia
   const policyPrincipals = principalsNamedIn(records, text, "resource");
   const key = { policy: text, policyPrincipals, tags: completeTags(tags), aliases: [] };
   yield own(aliasing, { named: arn, arn, key });
-};
+}
 
 export const keyRequirements: RequirementTable<KeyOperationName> = {
   CreateKey: createKey,

@@ -10,9 +10,9 @@ import {
   own,
   type PartialRequest,
   type Permission,
-  type Requirements,
   type RequirementTable,
   type Scope,
+  type Requirement,
 } from "../requirements.ts";
 import { requireOwner, rotatorOf } from "../secrets/ownership.ts";
 import { onSecret, secretResource, toChange, toRotate } from "../secrets/requirements.ts";
@@ -24,8 +24,9 @@ function* toInvoke(given: string | undefined): Generator<Permission> {
   if (given?.startsWith("arn:") !== true) return;
   const [action, arn] = ["lambda:InvokeFunction", unqualified(given)];
   yield { action, resource: { named: arn, arn } };
-  if (arn !== given)
+  if (arn !== given) {
     yield { action, resource: { named: given, arn: given }, allowedByDefault: true };
+  }
 }
 
 /** Continuing an unfinished rotation turns a cancelled one on again. */
@@ -58,7 +59,10 @@ function* asRotator(
   for (const permission of permissions) yield { ...permission, principal };
 }
 
-const rotateSecret: Requirements<"RotateSecret"> = function* (scope, request) {
+function* rotateSecret(
+  scope: Scope,
+  request: PartialRequest<"RotateSecret">,
+): Generator<Requirement> {
   const rotationLambdaArn = resolveFunctionName(scope.deps, request.rotationLambdaArn);
   const resource = secretResource(scope, request);
   yield {
@@ -67,13 +71,14 @@ const rotateSecret: Requirements<"RotateSecret"> = function* (scope, request) {
     awsActions: undefined,
   };
   const { externalSecretRotationRoleArn: role, externalSecretRotationMetadata: metadata } = request;
-  if (role !== undefined)
+  if (role !== undefined) {
     yield { action: "iam:PassRole", resource: { named: role, arn: role }, allowedByDefault: true };
+  }
   const secret = resource?.secret;
   if (secret === undefined) return;
   if ((rotationLambdaArn ?? role ?? metadata) !== undefined) requireOwner(scope, secret);
   yield* asRotator(scope, secret, toBegin(scope, secret, request));
-};
+}
 
 export const rotationRequirements: RequirementTable<
   OperationOf<"Rotation"> | "RotateSecret" | "CancelRotateSecret"
@@ -90,8 +95,9 @@ export const rotationRequirements: RequirementTable<
   *RetryRotation(scope, request) {
     const resource = secretResource(scope, request);
     yield own(scope, resource);
-    if (resource?.secret !== undefined)
+    if (resource?.secret !== undefined) {
       yield* asRotator(scope, resource.secret, toContinue(resource.secret));
+    }
   },
   AbandonRotation: toChange,
   RegisterRotationFunction: onRegion,

@@ -71,10 +71,7 @@ export async function planChange(
   const deleted = change.action === "delete" ? await remove(staged, change) : undefined;
   if (deleted === undefined) await write(staged, change);
 
-  // After the steps, so that a caller without rights learns nothing from it.
-  enforce(call, [
-    inBatch(secretResource(staged.secret && !before ? staged.call : call, { secretId: name })),
-  ]);
+  staged.requireBatching();
 
   const { secret, steps, events, done } = staged;
   const expectedArn = before?.arn ?? "";
@@ -238,8 +235,9 @@ async function moveLabels(
     const step = { operation: "UpdateSecretVersionStage", versionId, label } as const;
     if (holder !== versionId) await staged.run(step, updateSecretVersionStage, request);
     // Skipping the first step reveals where the label is, and whether the secret exists.
-    else if (staged.done.length === 0 && !staged.mayDescribe())
+    else if (staged.done.length === 0 && !staged.mayDescribe()) {
       staged.require(step.operation, request);
+    }
   }
 }
 
@@ -289,6 +287,7 @@ class StagedSecret {
   readonly done: ResultStep[] = [];
   readonly events: Parameters<NodeTrail["tell"]>[] = [];
   secret: SecretRecord | undefined;
+  readonly #unstaged: OperationCall;
   readonly #group: RaftGroup;
   readonly #added: number;
 
@@ -297,6 +296,7 @@ class StagedSecret {
     this.name = name;
     this.token = token;
     this.secret = group.view.secret(name);
+    this.#unstaged = call;
     this.#group = group;
     this.#added = added;
     const index = logIndex(0);
@@ -323,6 +323,12 @@ class StagedSecret {
     );
   }
 
+  /** Call it after the steps, so that a caller without rights learns nothing from it. */
+  requireBatching(): void {
+    const call = this.#group.view.secret(this.name) === undefined ? this.call : this.#unstaged;
+    enforce(call, [inBatch(secretResource(call, { secretId: this.name }))]);
+  }
+
   mayDescribe(): boolean {
     return isMet(
       this.call,
@@ -337,11 +343,7 @@ class StagedSecret {
     request: RequestOf<NoInfer<Name>>,
   ): Promise<ResponseOf<Name>> {
     const table = secretRequirements as RequirementTable<Name>;
-    const response = await perform(
-      this.call,
-      { name: step.operation as Name, table, handler },
-      request,
-    );
+    const response = await perform(this.call, { name: step.operation, table, handler }, request);
     this.done.push(step);
     return response;
   }

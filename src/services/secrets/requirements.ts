@@ -28,7 +28,7 @@ import {
   type RequirementTable,
   type Scope,
 } from "../requirements.ts";
-import { requireAllowedName, requireAllowedSecretId, resourceNamed } from "./find-secret.ts";
+import { requireAllowedSecretId, resourceNamed } from "./find-secret.ts";
 import { ownerOfNew, requireOwner } from "./ownership.ts";
 
 interface OfSecret {
@@ -106,16 +106,15 @@ function* toCreate(
   chosenArn?: string,
 ): Generator<Requirement> {
   const scope = { ...given, context: withKeyArn(given.deps, given.context) };
-  const { name, tags, kmsKeyId, addReplicaRegions, clientRequestToken: versionId } = request;
-  if (name !== undefined) requireAllowedName(name);
-  const unminted = unmintedArn(scope.deps.identity, name ?? "");
+  const { name = "", tags, kmsKeyId, addReplicaRegions, clientRequestToken: versionId } = request;
+  const unminted = unmintedArn(scope.deps.identity, name);
   for (const arn of chosenArn === undefined ? [unminted] : [chosenArn, unminted]) {
-    const resource = name === undefined ? undefined : ({ named: name, arn, isNew: true } as const);
+    const resource = name === "" ? undefined : ({ named: name, arn, isNew: true } as const);
     yield also(scope, "CreateSecret", resource);
     if (tags !== undefined) yield also(scope, "TagResource", resource);
     if (addReplicaRegions !== undefined) yield also(scope, "ReplicateSecretToRegions", resource);
   }
-  ownerOfNew(scope, name ?? "");
+  ownerOfNew(scope, name);
   const arn = chosenArn ?? unminted;
   yield* toEncrypt(scope, kmsKeyId, { arn });
   if (hasValue(request)) yield* toEncrypt(scope, kmsKeyId, { arn, versionId });
@@ -127,13 +126,16 @@ function hasValue({ secretString, secretBinary }: PartialRequest<"PutSecretValue
 }
 
 /** Policies and applications trust an ARN, so choosing one is a permission of its own. */
-const recreateSecret: Requirements<"RecreateSecret"> = function* (scope, request) {
+function* recreateSecret(
+  scope: Scope,
+  request: PartialRequest<"RecreateSecret">,
+): Generator<Requirement> {
   yield own(scope);
   if (request.name === undefined) return;
   const reference = parseSecretId(scope.deps.identity, request.arn ?? "");
   const isOwn = reference.kind === "arn" && reference.name === request.name;
   yield* toCreate(scope, request, isOwn ? reference.arn : undefined);
-};
+}
 
 const getSecretValue: Requirements<"GetSecretValue"> = (scope, request) => {
   const resource = secretResource(scope, request);
@@ -146,16 +148,22 @@ const getSecretValue: Requirements<"GetSecretValue"> = (scope, request) => {
   return [permission, ...toDecrypt(scope, version.keyRef, { arn: secret.arn, versionId })];
 };
 
-const putSecretValue: Requirements<"PutSecretValue"> = function* (scope, request) {
+function* putSecretValue(
+  scope: Scope,
+  request: PartialRequest<"PutSecretValue">,
+): Generator<Requirement> {
   const { secret } = (yield* toChange(scope, request)) ?? {};
   if (secret === undefined) return;
   yield* toEncrypt(scope, secret.kmsKeyId, {
     arn: secret.arn,
     versionId: request.clientRequestToken,
   });
-};
+}
 
-const updateSecret: Requirements<"UpdateSecret"> = function* (given, request) {
+function* updateSecret(
+  given: Scope,
+  request: PartialRequest<"UpdateSecret">,
+): Generator<Requirement> {
   const scope = { ...given, context: withKeyArn(given.deps, given.context) };
   const { secret } = (yield* toChange(scope, request)) ?? {};
   if (secret === undefined) return;
@@ -166,14 +174,17 @@ const updateSecret: Requirements<"UpdateSecret"> = function* (given, request) {
     if (secret.rotation !== undefined) yield* toRotate(scope, { ...secret, kmsKeyId });
   }
   if (hasValue(request)) yield* toEncrypt(scope, kmsKeyId, { arn, versionId });
-};
+}
 
-const updateVersionStage: Requirements<"UpdateSecretVersionStage"> = function* (scope, request) {
+function* updateVersionStage(
+  scope: Scope,
+  request: PartialRequest<"UpdateSecretVersionStage">,
+): Generator<Requirement> {
   const { secret } = (yield* toChange(scope, request)) ?? {};
   const { versionStage = "", moveToVersionId } = request;
   if (secret?.rotation === undefined || moveToVersionId === undefined) return;
   if (rotatedLabels.includes(versionStage)) yield* toRotate(scope, secret, [moveToVersionId]);
-};
+}
 
 /** Policies may depend on tags, so the caller must still be allowed the call afterwards. */
 function* toRetag(
@@ -188,17 +199,21 @@ function* toRetag(
 }
 
 /** Replication re-encrypts every version, and future values under the secret's chosen key. */
-const replicate: Requirements<"ReplicateSecretToRegions"> = function* (scope, request) {
+function* replicate(
+  scope: Scope,
+  request: PartialRequest<"ReplicateSecretToRegions">,
+): Generator<Requirement> {
   const { secret } = (yield* toChange(scope, request)) ?? {};
   if (secret === undefined) return;
   const { arn, versions } = secret;
   const chosen = chosenKey(scope, secret.kmsKeyId);
   const isInUse = [...versions.values()].some(({ keyRef }) => keyIdOf(keyRef) === chosen?.id);
   if (!isInUse) yield* keyUse(scope, chosen, ["Decrypt"], { arn });
-  for (const [versionId, { keyRef }] of versions)
+  for (const [versionId, { keyRef }] of versions) {
     yield* toDecrypt(scope, keyRef, { arn, versionId });
+  }
   yield* toEncryptReplicas(scope, arn, request);
-};
+}
 
 /** What Watch and webhooks require for each event about a secret, beside `listing`. */
 export function toSeeEvent(resource: Resource): Permission {

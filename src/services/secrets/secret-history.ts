@@ -125,13 +125,13 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
       const { name, arn, createdAt, deletedAt, by } = JSON.parse(
         textOf(content) ?? "",
       ) as PurgedSecret;
-      const { principal } = parseAuthor(by);
+
       return {
         name,
         arn,
         createdDate: epochMs(createdAt),
         deletedDate: epochMs(deletedAt),
-        principal,
+        ...parseAuthor(by),
       };
     }),
     nextToken: last === undefined ? undefined : sealPosition(call, listing, last),

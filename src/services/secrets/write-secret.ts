@@ -21,7 +21,7 @@ import {
   type AuthorizedCall,
 } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { findOwnSecret } from "./find-secret.ts";
+import { findOwnSecret, requireAllowedName } from "./find-secret.ts";
 import { ownerOfNew, requireOwner } from "./ownership.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
@@ -47,6 +47,7 @@ async function createSecretWithArn(
   const token = requireToken(request.clientRequestToken);
   const { name, description, type, addReplicaRegions } = request;
 
+  requireAllowedName(name);
   const tags = request.tags === undefined ? undefined : completeTags(request.tags);
 
   const { group, limits } = call.deps;

@@ -10,6 +10,7 @@ import { openSession, sessionPrincipal } from "../../../src/services/access/sess
 import { federatedPerson } from "../../../src/services/authorization/outside-identity.ts";
 import { hasEndedWithCreator } from "../../../src/services/cluster/join-tokens.ts";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
+import { announceAll } from "../announced-members.ts";
 import { policyText } from "../../access/example-policy.ts";
 import {
   assertRefused,
@@ -32,7 +33,7 @@ let alice: Principal;
 let credentials: ConsoleCredentials;
 
 beforeEach(async () => {
-  node = await serviceNode();
+  node = await serviceNode({ peer: { group: { view: announceAll() } } as ServiceNode });
 
   await withSecret(node);
   ({ principal: alice } = await addUser(node, "alice", { statements: [all] }));
@@ -69,8 +70,9 @@ const read = (caller: Principal) => node.call("GetSecretValue", { secretId: "db"
 const assertEnded = (caller: Principal) => assertRefused(read(caller), "unrecognized_client");
 
 async function toggleAlice(): Promise<void> {
-  for (const disabled of [true, false])
+  for (const disabled of [true, false]) {
     await node.call("UpdatePrincipal", { principal: "user/alice", disabled });
+  }
 }
 
 describe("an ended session", () => {
@@ -176,6 +178,14 @@ describe("a join token", () => {
 
     await assertRefused(node.call("InviteMember", {}, inviter.principal), "access_denied");
     await assertRefused(node.call("InviteMember", {}, limited), "limited_session");
+  });
+
+  it("ends with the token that created it", async () => {
+    const { token: text } = await node.call("InviteMember", {}, alice);
+
+    await node.call("DeleteToken", { principal: "user/alice", tokenId: alice.credential });
+
+    assert.equal(hasEnded(text), true);
   });
 
   for (const how of ["directly", "in a session"]) {

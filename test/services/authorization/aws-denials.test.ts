@@ -5,6 +5,7 @@ import { isMet } from "../../../src/services/requirements.ts";
 import { resourceOfEvent } from "../../../src/services/secrets/find-secret.ts";
 import { toSeeEvent } from "../../../src/services/secrets/requirements.ts";
 import { decodeOrigin } from "../../../src/services/principal-codec.ts";
+import { announceAll } from "../announced-members.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { someKeys } from "../access/known-identity.ts";
 import { addUser } from "../access/known-user.ts";
@@ -25,7 +26,7 @@ const functionArn = "arn:aws:lambda:us-east-1:000000000000:function:random-value
 let node: ServiceNode;
 let arn: string;
 beforeEach(async () => {
-  node = await serviceNode();
+  node = await serviceNode({ peer: { group: { view: announceAll() } } as ServiceNode });
 
   ({ arn } = await withSecret(node));
 });
