@@ -2,11 +2,11 @@
 // A Deny that never matches fails open, so each finding names its cause and the likely fix.
 import { closestWord } from "../base/closest-word.ts";
 import { isKnownConditionKey, knownConditionKeys } from "./context-keys.ts";
-import type { PolicyDocument, PolicyStatement } from "./policy-document.ts";
+import { covers, type PolicyDocument, type PolicyStatement } from "./policy-document.ts";
 import { malformedFindings } from "./policy-findings.ts";
 import { shownText } from "./policy-json.ts";
 import { parsePolicy, type PolicyKind } from "./policy-parse.ts";
-import { isCovered, patternOf, type MatchingAllowance } from "./policy-pattern.ts";
+import { isCovered, matchesPattern, patternOf, type MatchingAllowance } from "./policy-pattern.ts";
 import { isClaimKey } from "./web-identity.ts";
 
 export interface LintFinding {
@@ -18,19 +18,31 @@ export interface LintFinding {
     | "UnknownConditionKey"
     | "VariableWithoutVersion"
     | "UnrestrictedIssuer"
-    | "NoEffect";
+    | "MissingAlias"
+    | "QualifiedFunction"
+    | "NoEffect"
+    | "AppliedDifferently";
   readonly message: string;
 }
 
 /** Every action that is ever authorized, and whether on a resource or only on `*`. */
-export type Actions = readonly {
+type Actions = readonly {
   readonly action: string;
   readonly about: "nothing" | "resource";
 }[];
 
-interface Context {
-  readonly policy: PolicyDocument;
+/** Every name that a policy may list as an action. */
+export interface ActionCatalog {
   readonly actions: Actions;
+  /** The actions of operations that every authenticated caller may use. */
+  readonly neverEvaluated: readonly string[];
+  /** AWS's names of calls that are authorized as another `action`. They only restrict. */
+  readonly awsNames: readonly { readonly name: string; readonly action: string }[];
+}
+
+export interface Context extends ActionCatalog {
+  readonly policy: PolicyDocument;
+  readonly kind: PolicyKind;
   /** Shared by all comparisons of one policy, which bounds the work. */
   readonly allowance: MatchingAllowance;
 }
@@ -40,18 +52,21 @@ type Found = readonly [LintFinding["check"], string];
 
 const maxFindings = 25;
 
+export const aliasActions = ["kms:CreateAlias", "kms:UpdateAlias", "kms:DeleteAlias"];
+export const invokeFunction = "lambda:InvokeFunction";
+
 /** At most `maxFindings`, in the order of the statements. */
 export function lintPolicy(
   text: string,
   kind: PolicyKind,
-  actions: Actions,
+  catalog: ActionCatalog,
 ): readonly LintFinding[] {
   const parsing = parsePolicy(text, kind);
   if (!parsing.ok) {
     const problems = malformedFindings(parsing, `${kind} policy`);
     return problems.map(({ sentence }) => ({ check: "Syntax", message: sentence }));
   }
-  const context = { policy: parsing.policy, actions, allowance: { left: 1_000_000 } };
+  const context = { ...catalog, policy: parsing.policy, kind, allowance: { left: 1_000_000 } };
   const findings: LintFinding[] = [];
   for (const [at, statement] of parsing.policy.statements.entries()) {
     for (const [check, found] of lintStatement(statement, context)) {
@@ -69,6 +84,11 @@ function* lintStatement(statement: PolicyStatement, context: Context): Generator
   for (const { key, values } of statement.conditions) {
     yield* lintConditionKey(key);
     for (const value of values) yield* lintText(value, context);
+  }
+  yield* lintAliases(statement, context);
+  for (const arn of functionsOnlyQualified(statement, context)) {
+    const why = "a function is authorized by its ARN without a qualifier";
+    yield ["QualifiedFunction", `${why}; allow ${shownText(arn, 200)}`];
   }
   if (admitsAnyToken(statement)) {
     const fix = "add a condition on its sub claim, such as HOST/PATH:sub";
@@ -88,7 +108,13 @@ function admitsAnyToken({ effect, principals, conditions }: PolicyStatement): bo
 function* lintAction(item: string, statement: PolicyStatement, context: Context): Generator<Found> {
   const matches = matcher(item.toLowerCase(), context);
   const matched = context.actions.filter(({ action }) => matches(action.toLowerCase()));
-  if (matched.length === 0) {
+  const awsNames = context.awsNames.filter(({ name }) => matches(name.toLowerCase()));
+  if (context.neverEvaluated.some((action) => action.toLowerCase() === item.toLowerCase())) {
+    const why = "every authenticated caller may use it, whatever a policy says";
+    yield ["NoEffect", `${shownText(item)} has no effect: ${why}`];
+  } else if (matched.length === 0 && awsNames.length > 0) {
+    yield* lintAwsName(item, awsNames, statement, context);
+  } else if (matched.length === 0) {
     const hint = suggestion(
       item,
       context.actions.map(({ action }) => action),
@@ -101,6 +127,56 @@ function* lintAction(item: string, statement: PolicyStatement, context: Context)
       : "belongs to a different service than the resources";
     yield ["NoEffect", `${shownText(item)} has no effect here: it ${why}`];
   }
+}
+
+/** AWS's names restrict in a Deny's Action and an Allow's NotAction, and do nothing elsewhere. */
+function* lintAwsName(
+  item: string,
+  awsNames: ActionCatalog["awsNames"],
+  statement: PolicyStatement,
+  context: Context,
+): Generator<Found> {
+  if (isRestricting(statement)) return;
+  const isAllow = statement.effect === "allow";
+  const missing = [...new Set(awsNames.map(({ action }) => action))].filter(
+    (action) => hasAction(statement, action, context) !== isAllow,
+  );
+  if (missing.length === 0) return;
+  const [effect, fix] = isAllow ? ["grants", "allow"] : ["exempts", "list"];
+  const why = "Holdfast authorizes AWS's call as another action";
+  yield ["NoEffect", `${shownText(item)} ${effect} nothing: ${why}; ${fix} ${someOf(missing)}`];
+}
+
+/** A wildcard for more than aliases, such as `kms:*`, shows no intent to manage them. */
+function* lintAliases(statement: PolicyStatement, context: Context): Generator<Found> {
+  const { effect, actions } = statement;
+  if (effect !== "allow" || actions.sense !== "these" || !isOfCaller(context)) return;
+  const missing = aliasActions.filter(
+    (action) =>
+      actions.items.some((item) => /alias$/i.test(item) && isAction(item, action, context)) &&
+      !allowsOf(action, context).some((allow) => reachOf(allow, "kms", "alias/") !== "none"),
+  );
+  if (missing.length === 0) return;
+  const fix = "add arn:aws:kms:REGION:ACCOUNT:alias/NAME to the resources";
+  yield [
+    "MissingAlias",
+    `${someOf(missing)} must be allowed on the alias as well as on the key; ${fix}`,
+  ];
+}
+
+/** The unqualified ARN of each function that the policy allows only with a qualifier. */
+export function functionsOnlyQualified(statement: PolicyStatement, context: Context): string[] {
+  const { effect, resources } = statement;
+  if (effect !== "allow" || resources.sense !== "these") return [];
+  const arns = resources.items.flatMap(
+    (item) =>
+      /^(arn:[^:]*:lambda:[^:]*:[^:]*:function:(?:\$\{[^${}]*\}|[^:$])+):/.exec(item)?.[1] ?? [],
+  );
+  if (arns.length === 0 || !hasAction(statement, invokeFunction, context)) return [];
+  const allows = allowsOf(invokeFunction, context);
+  return [...new Set(arns)].filter(
+    (arn) => !allows.some((allow) => hasResource(allow, arn, context)),
+  );
 }
 
 /** Holdfast's own actions may be authorized both on `*` and on a resource, and are not judged. */
@@ -173,6 +249,67 @@ function overrides(deny: PolicyStatement, allow: PolicyStatement, context: Conte
       .map(fold)
       .every((item) => exact.has(item) || matchers.some((matches) => matches(item)));
   });
+}
+
+/** Whether the policy belongs to the caller, and so can cover any resource. */
+export function isOfCaller({ kind }: Context): boolean {
+  return kind === "identity" || kind === "session";
+}
+
+/** Whether listing an action takes it away from the caller. */
+export function isRestricting({ effect, actions }: PolicyStatement): boolean {
+  return (effect === "deny") === (actions.sense === "these");
+}
+
+export function allowsOf(action: string, context: Context): readonly PolicyStatement[] {
+  return context.policy.statements.filter(
+    (statement) => statement.effect === "allow" && hasAction(statement, action, context),
+  );
+}
+
+export function hasAction({ actions }: PolicyStatement, action: string, context: Context): boolean {
+  return covers(actions, (item) => isAction(item, action, context));
+}
+
+export function isAction(item: string, action: string, context: Context): boolean {
+  return matcher(item.toLowerCase(), context)(action.toLowerCase());
+}
+
+export function hasResource(
+  { resources }: PolicyStatement,
+  arn: string,
+  context: Context,
+): boolean {
+  return covers(resources, (item) => matcher(item, context)(arn));
+}
+
+type Reach = "none" | "some" | "all";
+
+/** How many of a service's resources of one type, such as `alias/`, a statement covers. */
+export function reachOf({ resources }: PolicyStatement, service: string, type: string): Reach {
+  const reaches = resources.items.map((item) => reachOfPattern(item, service, type));
+  const isListed = resources.sense === "these";
+  if (reaches.includes("all")) return isListed ? "all" : "none";
+  if (reaches.includes("some")) return "some";
+  return isListed ? "none" : "all";
+}
+
+/** A pattern's region and account are assumed to be the right ones. */
+function reachOfPattern(pattern: string, service: string, type: string): Reach {
+  // A variable has a colon of its own, and stands for a part of all names.
+  const fields = pattern.replace(/\$\{[^${}]*\}/g, "?*").split(":");
+  if (!matchesPattern(fields[2] ?? "*", service)) return "none";
+  const resource = fields.slice(Math.min(5, fields.length - 1)).join(":");
+  const wildcard = resource.search(/[*?]/);
+  if (wildcard === -1 || !type.startsWith(resource.slice(0, wildcard))) {
+    return resource.startsWith(type) ? "some" : "none";
+  }
+  return resource.slice(wildcard) === "*" ? "all" : "some";
+}
+
+export function someOf(names: readonly string[]): string {
+  const more = names.length > 3 ? ` and ${names.length - 3} more` : "";
+  return names.slice(0, 3).join(", ") + more;
 }
 
 function matcher(text: string, { allowance }: Context): (candidate: string) => boolean {

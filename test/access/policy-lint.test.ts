@@ -1,16 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { lintPolicy } from "../../src/access/policy-lint.ts";
-import { policyActions } from "../../src/contract/operations.ts";
+import { actionCatalog } from "../../src/contract/action-catalog.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { serviceNode } from "../services/service-node.ts";
 import { policyText } from "./example-policy.ts";
 
 const secrets = "arn:aws:secretsmanager:*:*:secret:";
+const keys = "arn:aws:kms:*:*:key/*";
+const rotator = "arn:aws:lambda:*:*:function:rotate";
 const reads = { Effect: "Allow", Action: "secretsmanager:GetSecretValue", Resource: "*" };
 
 function lint(...statements: readonly object[]): string {
-  const findings = lintPolicy(policyText(...statements), "identity", policyActions);
+  const findings = lintPolicy(policyText(...statements), "identity", actionCatalog);
   return findings.map(({ check, message }) => `${check}: ${message}`).join("\n");
 }
 
@@ -35,6 +37,32 @@ describe("the policy linter", () => {
       /^NoEffect: .*only on the Resource "\*"\.$/,
     ],
     [{ Action: "kms:Decrypt", Resource: `${secrets}*` }, /^NoEffect: .*a different service.*$/],
+    [
+      { Action: "kms:CreateAlias", Resource: keys },
+      /^MissingAlias: .*kms:CreateAlias.*alias\/NAME.*$/,
+    ],
+    [{ Action: "kms:*Alias", Resource: keys }, /^MissingAlias: .*$/],
+    [
+      { Action: "kms:DeleteAlias", Resource: undefined, NotResource: "arn:aws:kms:*:*:alias/*" },
+      /^MissingAlias: .*$/,
+    ],
+    [{ Action: "holdfast:whoami" }, /^NoEffect: .*every authenticated caller.*$/],
+    [{ Action: "holdfast:Status", Effect: "Deny" }, /^NoEffect: .*every authenticated caller.*$/],
+    [
+      { Action: "iam:CreateUser" },
+      /^NoEffect: .*grants nothing.*allow holdfast:CreatePrincipal\.$/,
+    ],
+    [{ Action: "iam:*" }, /^NoEffect: .*grants nothing.*allow holdfast:.*$/],
+    [{ Action: "kms:ListResourceTags" }, /^NoEffect: .*allow kms:DescribeKey\.$/],
+    [
+      { Effect: "Deny", Action: undefined, NotAction: "iam:CreateUser" },
+      /^NoEffect: .*exempts nothing.*list holdfast:CreatePrincipal\.$/,
+    ],
+    [
+      { Action: "lambda:InvokeFunction", Resource: `${rotator}:live` },
+      /^QualifiedFunction: .*allow ".*:function:rotate"\.$/,
+    ],
+    [{ Action: "lambda:*", Resource: `${rotator}:*` }, /^QualifiedFunction: .*$/],
     [{ Effect: "Permit" }, /^Syntax: .*Statement\[0\]\.Effect.*$/],
   ];
   for (const [change, finding] of mistakes) {
@@ -56,7 +84,7 @@ describe("the policy linter", () => {
       Statement: { ...reads, Resource: `${secrets}\${aws:userid}/*` },
     });
 
-    const [finding] = lintPolicy(text, "identity", policyActions);
+    const [finding] = lintPolicy(text, "identity", actionCatalog);
 
     assert.equal(finding?.check, "VariableWithoutVersion");
   });
@@ -69,6 +97,41 @@ describe("the policy linter", () => {
       { ...reads, Action: "SecretsManager:*", Resource: names.map((name) => secrets + name) },
       { ...reads, Action: ["lambda:InvokeFunction", "holdfast:CreateBackup", "sts:AssumeRole"] },
       { ...reads, Action: "kms:Decrypt", Resource: "arn:aws:kms:*:*:key/*", Condition },
+    );
+
+    assert.equal(findings, "");
+  });
+
+  it("accepts an alias or an unqualified function that another statement allows", () => {
+    const Action = ["kms:CreateAlias", "lambda:InvokeFunction"];
+    const first = { ...reads, Action, Resource: [keys, `${rotator}:live`] };
+
+    for (const alias of ["arn:aws:kms:*:*:alias/${aws:username}", "arn:aws:kms:*:*:*", "*"]) {
+      assert.equal(lint(first, { ...reads, Action, Resource: [alias, `${rotator}*`] }), "");
+    }
+  });
+
+  it("does not expect an alias in a key policy, or of a wildcard for all of KMS", () => {
+    const text = policyText({
+      ...reads,
+      Principal: "*",
+      Action: "kms:CreateAlias",
+      Resource: keys,
+    });
+
+    assert.deepEqual(lintPolicy(text, "resource", actionCatalog), []);
+    assert.equal(lint({ ...reads, Action: "kms:*", Resource: keys }), "");
+  });
+
+  it("accepts AWS's names where they restrict, or stand beside Holdfast's", () => {
+    const findings = lint(
+      {
+        ...reads,
+        Effect: "Deny",
+        Action: ["iam:CreateUser", "iam:Delete*", "kms:ListResourceTags"],
+      },
+      { ...reads, Action: undefined, NotAction: "iam:CreateUser" },
+      { ...reads, Action: ["kms:DescribeKey", "kms:ListResourceTags", "holdfast:*"] },
     );
 
     assert.equal(findings, "");

@@ -1,6 +1,5 @@
 // `holdfast access`: identity policies, and the decisions that they lead to.
 import { Option, type Command } from "commander";
-import type { LintPolicyOrder } from "../../contract/local/offline-order.ts";
 import { parseYaml } from "../../base/structured-text.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
@@ -10,12 +9,11 @@ import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, printWarnings, readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
-import { runOffline } from "../local/subprocess.ts";
+import { lintCommand } from "./access-policy-lint.ts";
 
 export const principalArgument = ["<principal>", "user/<name> or role/<name>"] as const;
 const policyArgument = ["<name>", "the policy's name"] as const;
 const ofOption = new Option("--of <holder>", "an inline policy of this user, role or group");
-const kinds = ["identity", "resource", "session", "trust"];
 const testFormat = `The file is a list in YAML or JSON:
   - principal: user/alice
     action: secretsmanager:GetSecretValue
@@ -44,16 +42,7 @@ export const policyCommands = [
       },
     ),
 
-  command(
-    "access policy lint",
-    "check policy files offline; exits with 1 on a finding",
-    "policy.json",
-  )
-    .argument("<file...>", "JSON policies; - is standard input")
-    .addOption(new Option("--kind <kind>", "the policy type; inferred by default").choices(kinds))
-    .run((files: string[], { kind }: { kind?: LintPolicyOrder["policyKind"] }, self: Command) =>
-      runOffline(self, { kind: "lint_policy", files, policyKind: kind }),
-    ),
+  lintCommand,
 
   command("access policy list", "list the shared policies", "").call(async (client) => {
     const message = await allPages("policies", (nextToken) => client.listPolicies({ nextToken }));

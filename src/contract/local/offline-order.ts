@@ -32,6 +32,23 @@ export interface LintPolicyOrder {
   readonly files: readonly string[];
   /** Inferred from each policy's elements unless given. */
   readonly policyKind?: "identity" | "resource" | "session" | "trust" | undefined;
+  /** Also report the statements that this release applied differently. */
+  readonly since?: "0.2.0" | undefined;
+  /** A file of `StoredPolicies` as JSON, which can exceed the size of an argument. */
+  readonly storedFile?: string | undefined;
+}
+
+export interface NamedPolicyText {
+  /** For people, such as `trust policy of role/ci`. */
+  readonly name: string;
+  readonly kind: NonNullable<LintPolicyOrder["policyKind"]>;
+  readonly text: string;
+}
+
+export interface StoredPolicies {
+  readonly policies: readonly NamedPolicyText[];
+  /** The policies and lists that the region did not return. */
+  readonly unread: readonly { readonly name: string; readonly message: string }[];
 }
 
 /** What opens the keys in a backup. The backup says which kind of seal it has. */

@@ -1,24 +1,54 @@
 // `holdfast access policy lint`: the region's policy linter, on files and without a region.
+import { readFile } from "node:fs/promises";
+import { lintUpgrade } from "../../access/policy-lint-upgrade.ts";
 import { lintPolicy } from "../../access/policy-lint.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
-import { offlineExitCodes, type LintPolicyOrder } from "../../contract/local/offline-order.ts";
+import {
+  offlineExitCodes,
+  type LintPolicyOrder,
+  type StoredPolicies,
+} from "../../contract/local/offline-order.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
-import { policyActions } from "../../contract/operations.ts";
-import { OfflineRefusal, type Report } from "./report.ts";
+import { actionCatalog } from "../../contract/action-catalog.ts";
+import { OfflineRefusal, type Fact, type Report } from "./report.ts";
 
-/** The process exits with 1 if anything is found. */
-export async function lintPolicies({ files, policyKind }: LintPolicyOrder): Promise<Report> {
-  const findings = files.flatMap((file) => {
-    const text = readPolicy(file);
-    const found = lintPolicy(text, policyKind ?? kindOf(text), policyActions);
-    return found.map((finding) => ({ file, ...finding }));
-  });
-  const facts = [["found", "Findings", findings.length]] as const;
-  if (findings.length === 0) return { facts, lists: { findings } };
+/** The process exits with 1 if anything is found, or a stored policy could not be read. */
+export async function lintPolicies(order: LintPolicyOrder): Promise<Report> {
+  const { policies, unread } = await policiesOf(order);
+  const linters = order.since === undefined ? [lintPolicy] : [lintPolicy, lintUpgrade];
+  const findings = policies.flatMap(({ name, kind, text }) =>
+    linters
+      .flatMap((lint) => lint(text, kind, actionCatalog))
+      .map((finding) => ({ file: name, ...finding })),
+  );
+  const found: Fact = ["found", "Findings", findings.length];
+  const report: Report =
+    order.storedFile === undefined
+      ? { facts: [found], lists: { findings } }
+      : { facts: [["policies", "Policies", policies.length], found], lists: { findings, unread } };
+  const lines = [
+    ...findings.map(({ file, check, message }) => `${file}: ${check}: ${message}`),
+    ...unread.map(({ name, message }) => `Cannot read ${name}: ${message}`),
+  ];
+  if (lines.length === 0) return report;
   process.exitCode = offlineExitCodes.refused;
-  const lines = findings.map(({ file, check, message }) => `${file}: ${check}: ${message}`);
-  return { facts, lists: { findings }, text: lines.map(oneLine).join("\n") };
+  return { ...report, text: lines.map(oneLine).join("\n") };
+}
+
+async function policiesOf({
+  files,
+  policyKind,
+  storedFile,
+}: LintPolicyOrder): Promise<StoredPolicies> {
+  if (storedFile !== undefined) {
+    return JSON.parse(await readFile(storedFile, "utf8")) as StoredPolicies;
+  }
+  const policies = files.map((name) => {
+    const text = readPolicy(name);
+    return { name, kind: policyKind ?? kindOf(text), text };
+  });
+  return { policies, unread: [] };
 }
 
 function readPolicy(file: string): string {

@@ -8,7 +8,8 @@ import { featureLevel, lintFeatureLevel } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
-import { policyActions, type ResponseOf } from "../../contract/operations.ts";
+import { actionCatalog } from "../../contract/action-catalog.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import { changeAccess } from "./change-access.ts";
 import { isUnder, kindOf, readPage, referenceTo } from "./list-records.ts";
 import { derivedId, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
@@ -72,7 +73,7 @@ export const tagPolicy: Handler<"TagPolicy"> = async (call, request) => {
 /** Reads no state, so every authenticated caller may use it. */
 export const lintPolicy: Handler<"LintPolicy"> = async (_call, request) => {
   const kind = (request.policyKind ?? "identity") as PolicyKind;
-  return { findings: findMistakes(request.policyDocument, kind, policyActions) };
+  return { findings: findMistakes(request.policyDocument, kind, actionCatalog) };
 };
 
 export const describePolicy: Handler<"DescribePolicy"> = async (call, request) => {

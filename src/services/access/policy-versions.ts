@@ -3,7 +3,8 @@
 import { lintPolicy } from "../../access/policy-lint.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { policyActions, type ResponseOf } from "../../contract/operations.ts";
+import { actionCatalog } from "../../contract/action-catalog.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import type { PolicyVersion, PolicyVersions, SharedPolicy } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, AuthorizedCall } from "../operation-call.ts";
@@ -107,6 +108,6 @@ export function policyVersionView(
 }
 
 export function findingsIn(document: string): ResponseOf<"PutPolicy"> {
-  const findings = lintPolicy(document, "identity", policyActions);
+  const findings = lintPolicy(document, "identity", actionCatalog);
   return findings.length === 0 ? {} : { findings };
 }
