@@ -16,6 +16,8 @@ export interface AwsAccess {
   readonly region: string;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
+  /** Only for a role session. */
+  readonly sessionToken?: string;
 }
 
 /** What calls of one operation have in common that are made within the same second. */
@@ -64,12 +66,13 @@ export class AwsCaller {
   }
 
   #prepare(operation: string, second: number): Prepared {
-    const { region, accessKeyId } = this.#access;
+    const { region, accessKeyId, sessionToken } = this.#access;
     const time = new Date(second * 1_000).toISOString().replace(/[-:]|\.\d+/g, "");
     const headers = {
       "content-type": "application/x-amz-json-1.1",
       host: this.#pool.host,
       "x-amz-date": time,
+      ...(sessionToken === undefined ? {} : { "x-amz-security-token": sessionToken }),
       "x-amz-target": `secretsmanager.${operation}`,
     };
     const signedHeaders = Object.keys(headers);

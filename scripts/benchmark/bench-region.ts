@@ -20,7 +20,14 @@ const memoryTypes: ReadonlySet<number> = new Set([0x0102_1994, 0x8584_58f6]);
 /** So many that one secret can take all writes for a while. */
 const versionsPerSecret = 1_000;
 
+/** The modules of a build that configure and start its own nodes. */
+export interface Build {
+  readonly LocalFleet: typeof LocalFleet;
+  readonly ampleLimits: typeof ampleLimits;
+}
+
 export interface RegionOptions {
+  readonly build?: Build;
   readonly frontEnd?: GrpcServer;
   readonly nodesPerRegion?: number;
   /** The first is the one that is measured. */
@@ -51,6 +58,7 @@ export class BenchRegion implements Subject, AsyncDisposable {
   }
 
   static async open({
+    build = { LocalFleet, ampleLimits },
     frontEnd = defaultGrpcServer,
     nodesPerRegion = 3,
     regions = [regionName],
@@ -59,9 +67,9 @@ export class BenchRegion implements Subject, AsyncDisposable {
     const shape = { regions, nodesPerRegion };
     const quotas = { versionsPerSecret, secretsPerRegion: 10_000_000 };
     // All clients have the same address here.
-    const limits = { ...ampleLimits, quotas, connections: { perAddress: 4_000 } };
+    const limits = { ...build.ampleLimits, quotas, connections: { perAddress: 4_000 } };
     giveAmpleLimits(home, { limits, grpcServer: frontEnd });
-    const fleet = await LocalFleet.launch({ home, shape });
+    const fleet = await build.LocalFleet.launch({ home, shape });
     const region = new BenchRegion(home, fleet);
     await fleet.waitReady();
     return region;
@@ -102,8 +110,8 @@ export class BenchRegion implements Subject, AsyncDisposable {
     return this.nodes().map(({ id }) => nodePlaces(this.home, regionName, id).config);
   }
 
-  client(): HoldfastClient {
-    const { ca, token } = this.access;
+  client(token = this.access.token): HoldfastClient {
+    const { ca } = this.access;
     return new HoldfastClient({
       endpoints: this.nodes().map(({ endpoint }) => endpoint),
       token,

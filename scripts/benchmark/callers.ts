@@ -69,7 +69,7 @@ const vaultPools = new Map<string, HttpsPool>();
 export function callerOf(endpoint: string, order: LoadOrder): Caller {
   const { access, face, secrets, timeoutMs } = order;
   const { ca, token, certificate } = access;
-  const key = [endpoint, timeoutMs, ca].join(" ");
+  const key = [endpoint, timeoutMs, ca, token].join(" ");
   const over = (own: GrpcAccess, methods: Methods): Caller =>
     grpcCaller(
       kept(grpcClients, key, () => new LeanGrpc(endpoint, timeoutMs, own)),
