@@ -8,6 +8,9 @@
 //   --json FILE     writes the figures for programs too
 //   --chart FILE    draws them, as SVG
 //   --compare FILE  fails when a run's share of the floor is 15 % below that in a file of --json
+//   --against C     the cost of a call in the working tree and in commit C instead, with:
+//     --only REGEX  only the loads whose names match, such as read or aws-role-read
+//     --minutes N   how long to measure, 5 by default
 //   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
 //   --large N       one node with N secrets instead: its restart, its memory, its backup
 //   --fill N        N secrets made by clients instead: how fast, and the longest silence
@@ -19,6 +22,7 @@
 //   --failover N    the leader killed N times instead: how long nobody can write
 import { writeFileSync } from "node:fs";
 import { measureFirstReads, measureRush } from "./benchmark/after-outage.ts";
+import { measureAgainst } from "./benchmark/against.ts";
 import { BenchRegion } from "./benchmark/bench-region.ts";
 import { measureCatchUps } from "./benchmark/catch-up.ts";
 import { chartOf } from "./benchmark/chart.ts";
@@ -63,6 +67,11 @@ async function main(words: readonly string[]): Promise<number> {
   }
   using workers = new Workers(3);
   const means = { frontEnd: flags.frontEnd, workers };
+  if (flags.against !== undefined) {
+    console.log(`${describeConditions(conditionsOf(process.cwd()))}\n`);
+    console.log(`\n${await measureAgainst(flags.against, means)}`);
+    return 0;
+  }
   if (flags.instead !== undefined) return await measureInstead(flags.instead, means);
   return tell(await measureAll(flags.length, means), flags);
 }

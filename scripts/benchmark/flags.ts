@@ -6,6 +6,8 @@ import {
   grpcServers,
   type GrpcServer,
 } from "../../src/transport/grpc/server.ts";
+import { costLoads, type Comparison, type CostLoad } from "./against.ts";
+import { resolveCommit } from "./commit-build.ts";
 import type { BenchmarkResult } from "./report.ts";
 
 /** What is measured instead of the runs, and with how many of what. */
@@ -28,6 +30,7 @@ export interface Flags {
   readonly chart: string | undefined;
   /** What an earlier run wrote. */
   readonly before: BenchmarkResult | undefined;
+  readonly against: Comparison | undefined;
   readonly instead: { readonly what: (typeof others)[number]; readonly count: number } | undefined;
 }
 
@@ -42,6 +45,9 @@ export function parseFlags(words: readonly string[]): Flags {
       json: { type: "string" },
       chart: { type: "string" },
       compare: { type: "string" },
+      against: { type: "string" },
+      only: { type: "string", default: "" },
+      minutes: { type: "string", default: "5" },
       fill: { type: "string" },
       large: { type: "string" },
       "catch-up": { type: "string" },
@@ -61,6 +67,14 @@ export function parseFlags(words: readonly string[]): Flags {
     json: values.json,
     chart: values.chart,
     before: earlierResult(values.compare),
+    against:
+      values.against === undefined
+        ? undefined
+        : {
+            commit: resolveCommit(values.against),
+            loads: loadsOf(values.only),
+            minutes: countOf(values.minutes),
+          },
     instead: what && { what, count: countOf(values[what] ?? "") },
   };
 }
@@ -69,6 +83,13 @@ function frontEndOf(word: string): GrpcServer {
   const known = grpcServers.find((each) => each === word);
   if (known !== undefined) return known;
   throw new Error(`${word} is no front-end: there are ${grpcServers.join(" and ")}.`);
+}
+
+function loadsOf(pattern: string): readonly CostLoad[] {
+  const loads = costLoads.filter(({ name }) => new RegExp(pattern).test(name));
+  if (loads.length > 0) return loads;
+  const names = costLoads.map(({ name }) => name).join(", ");
+  throw new Error(`No load matches ${pattern}. The loads are ${names}.`);
 }
 
 function earlierResult(file: string | undefined): BenchmarkResult | undefined {

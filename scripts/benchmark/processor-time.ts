@@ -35,6 +35,15 @@ function processTime(pid: number): number {
   }
 }
 
+/** Milliseconds of a process's main thread alone; 0 if it has ended. */
+export function mainThreadTime(pid: number): number {
+  try {
+    return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e6;
+  } catch {
+    return 0;
+  }
+}
+
 function inMs(ticks: number): number {
   return (ticks * 1_000) / ticksPerSecond;
 }

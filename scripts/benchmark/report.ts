@@ -77,7 +77,7 @@ export function describeConditions(conditions: Conditions): string {
   ].join("\n");
 }
 
-function plainTable(head: readonly string[], texts: number): InstanceType<typeof Table> {
+export function plainTable(head: readonly string[], texts: number): InstanceType<typeof Table> {
   return new Table({
     head: [...head],
     style: { head: [], border: [], compact: true },

@@ -1,0 +1,34 @@
+// A commit of this repository, built with the dependencies that it locked.
+import { execFileSync, spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { cachedFolder } from "../../test/support/cached-folder.ts";
+import type { Build } from "./bench-region.ts";
+
+/** The full hash, which unlike a branch name can be the key of a cache. */
+export function resolveCommit(revision: string): string {
+  const args = ["rev-parse", "--verify", "--end-of-options", `${revision}^{commit}`];
+  const { status, stdout } = spawnSync("git", args, { encoding: "utf8" });
+  if (status === 0) return stdout.trim();
+  throw new Error(`${revision} is not a commit of this repository.`);
+}
+
+/** Only the most recent commit's build stays cached. */
+export async function buildOf(commit: string): Promise<Build> {
+  const folder = await cachedFolder("against", commit, (target) => {
+    const archive = join(target, "source.tar");
+    execFileSync("git", ["archive", "-o", archive, commit, ".", ":!test", ":!scripts/benchmark*"]);
+    execFileSync("tar", ["-xf", archive], { cwd: target });
+    execFileSync(process.execPath, ["scripts/run.mjs", "setup"], {
+      cwd: target,
+      env: { ...process.env, npm_config_prefer_offline: "true" },
+      stdio: "inherit",
+    });
+  });
+  const load = async (file: string): Promise<Build> =>
+    (await import(pathToFileURL(join(folder, "dist/cluster/local", file)).href)) as Build;
+  return {
+    LocalFleet: (await load("local-fleet.js")).LocalFleet,
+    ampleLimits: (await load("ample-limits.js")).ampleLimits,
+  };
+}
