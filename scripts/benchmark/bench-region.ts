@@ -20,11 +20,18 @@ const memoryTypes: ReadonlySet<number> = new Set([0x0102_1994, 0x8584_58f6]);
 /** So many that one secret can take all writes for a while. */
 const versionsPerSecret = 1_000;
 
-/** The modules of a build that configure and start its own nodes. */
+/** What starts the nodes of one build. */
 export interface Build {
   readonly LocalFleet: typeof LocalFleet;
-  readonly ampleLimits: typeof ampleLimits;
+  /** Only settings that this build knows: a node rejects any other. */
+  readonly limits: typeof ampleLimits;
 }
+
+const currentBuild: Build = {
+  LocalFleet,
+  // All clients have the same address here.
+  limits: { ...ampleLimits, connections: { perAddress: 4_000 } },
+};
 
 export interface RegionOptions {
   readonly build?: Build;
@@ -58,7 +65,7 @@ export class BenchRegion implements Subject, AsyncDisposable {
   }
 
   static async open({
-    build = { LocalFleet, ampleLimits },
+    build = currentBuild,
     frontEnd = defaultGrpcServer,
     nodesPerRegion = 3,
     regions = [regionName],
@@ -66,8 +73,7 @@ export class BenchRegion implements Subject, AsyncDisposable {
     const home = mkdtempSync(join(folderOnDisk(), "holdfast-bench-"));
     const shape = { regions, nodesPerRegion };
     const quotas = { versionsPerSecret, secretsPerRegion: 10_000_000 };
-    // All clients have the same address here.
-    const limits = { ...build.ampleLimits, quotas, connections: { perAddress: 4_000 } };
+    const limits = { ...build.limits, quotas };
     giveAmpleLimits(home, { limits, grpcServer: frontEnd });
     const fleet = await build.LocalFleet.launch({ home, shape });
     const region = new BenchRegion(home, fleet);

@@ -5,6 +5,8 @@ import { pathToFileURL } from "node:url";
 import { cachedFolder } from "../../test/support/cached-folder.ts";
 import type { Build } from "./bench-region.ts";
 
+type Exports = Pick<Build, "LocalFleet"> & { readonly ampleLimits: Build["limits"] };
+
 /** The full hash, which unlike a branch name can be the key of a cache. */
 export function resolveCommit(revision: string): string {
   const args = ["rev-parse", "--verify", "--end-of-options", `${revision}^{commit}`];
@@ -25,10 +27,10 @@ export async function buildOf(commit: string): Promise<Build> {
       stdio: "inherit",
     });
   });
-  const load = async (file: string): Promise<Build> =>
-    (await import(pathToFileURL(join(folder, "dist/cluster/local", file)).href)) as Build;
+  const load = async (file: string): Promise<Exports> =>
+    (await import(pathToFileURL(join(folder, "dist/cluster/local", file)).href)) as Exports;
   return {
     LocalFleet: (await load("local-fleet.js")).LocalFleet,
-    ampleLimits: (await load("ample-limits.js")).ampleLimits,
+    limits: (await load("ample-limits.js")).ampleLimits,
   };
 }

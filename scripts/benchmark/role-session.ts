@@ -14,7 +14,7 @@ export async function roleSession(region: BenchRegion): Promise<Access> {
       Principal: { AWS: `arn:aws:iam::${localAccount}:${user}` },
     }),
   });
-  await client.createPolicy({
+  await client.putPolicy({
     policyName: "read-bench",
     policyDocument: allow({
       Action: ["secretsmanager:GetSecretValue", "secretsmanager:DescribeSecret"],
