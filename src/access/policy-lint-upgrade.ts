@@ -37,6 +37,7 @@ const changes: readonly Change[] = [
   newConditionKeys,
   replicaKeys,
   rotationAddress,
+  deniedNames,
 ];
 
 /**
@@ -279,6 +280,12 @@ function* rotationAddress(statement: PolicyStatement, context: Context): Generat
   if (!hasCondition(statement, /^aws:(?:SourceIp|UserAgent)$/i)) return;
   if (!hasAnyAction(statement, rotationActions, context)) return;
   yield "a rotation is now authorized with the address and user agent of the request that configured it; configure rotations from a client that the policy allows";
+}
+
+function* deniedNames({ effect, principals }: PolicyStatement): Generator<string> {
+  if (effect !== "deny" || principals.sense !== "these") return;
+  if (!principals.items.some((each) => each.kind === "arn" && each.arn.includes(":iam::"))) return;
+  yield "the Deny now applies to a named user or role under any path; check for principals that were recreated under another one";
 }
 
 /** Whether a resource's policy grants by itself, and does not delegate to identity policies. */

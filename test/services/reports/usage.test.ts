@@ -73,6 +73,19 @@ describe("usage", () => {
     await rounds.close();
   }
 
+  it("charges no tag for a denied call", async () => {
+    const { principal } = await addUser(node, "mallory");
+
+    await assertRefused(create("db", "victim", principal), "access_denied");
+
+    const { tags = [], principals = [] } = await usage();
+    assert.deepEqual(
+      tags.filter(({ name }) => name?.includes("victim")),
+      [],
+    );
+    assert.equal(principals.find(({ name }) => name === principal.arn)?.calls, 1);
+  });
+
   it("counts calls and secrets by principal and by tag", async () => {
     await addRole(node, "ci", allow("secretsmanager:*"));
     const session = actingAs(node, "ci");
