@@ -13,6 +13,7 @@ const programs = {
   docs: "scripts/docs",
   conformance: "test/conformance/main",
   policies: "test/access/differential/main",
+  authorization: "test/services/authorization/search/main",
   model: "test/model/main",
   simulate: "test/simulation/simulate",
   fuzz: "test/fuzz/main",
