@@ -155,11 +155,15 @@ async function rehearse(
 ): Promise<void> {
   const { entropy, group } = call.deps;
   const token = clientRequestToken ?? entropy.uuid();
+  const newIds = new Map<string, string>();
   const renamed = changes.map((change) => ({
     ...change,
     versions: change.versions?.map((version) => {
-      const isTaken = group.view.secret(change.name)?.versions.has(version.versionId ?? token);
-      return isTaken === true ? { ...version, versionId: entropy.uuid() } : version;
+      const id = version.versionId ?? token;
+      if (group.view.secret(change.name)?.versions.has(id) !== true) return version;
+      const versionId = newIds.get(id) ?? entropy.uuid();
+      newIds.set(id, versionId);
+      return { ...version, versionId };
     }),
   }));
   await planAll(call, renamed, token).catch((error: unknown) => {

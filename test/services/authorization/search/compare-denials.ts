@@ -9,9 +9,9 @@ import { RandomRequests } from "./random-requests.ts";
 import { callText, emptyRegion, fullRegion, isDenied } from "./region.ts";
 import type { Outcome, Region } from "./region.ts";
 
-/** A batch needs no Allow of its own, but its steps do. */
+/** A console link needs no Allow. Nor does a batch, but its steps do. */
 export const guardedOperations = publicOperationNames.filter(
-  (name) => askedActions[name][1] !== "anybody" || name === "ChangeSecrets",
+  (name) => askedActions[name][1] !== "anybody" && name !== "CreateConsoleLink",
 );
 
 /** Sends each request to a full and to an empty region. Returns the operations that were denied. */

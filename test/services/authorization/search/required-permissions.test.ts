@@ -190,7 +190,7 @@ const iamNames: readonly (readonly [string, PublicOperationName, Fields?])[] = [
 
 /** The resource of the first of these fields that the request has. */
 function usualResources({ name, request }: Call, key: string): readonly string[] {
-  if (askedActions[name][1] === "anybody") return [];
+  if (["anybody", "unless denied"].includes(askedActions[name][1])) return [];
   const byField = {
     secretId: db,
     keyId: key,
