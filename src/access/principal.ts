@@ -43,7 +43,7 @@ export interface FederatedPerson {
   readonly subject: string;
   /** From single sign-on, such as an email address. */
   readonly name?: string | undefined;
-  /** How often this person's sessions had been ended at authentication. */
+  /** The mark of this person's ended sessions at authentication. */
   readonly sessionsEnded: number;
 }
 
@@ -83,7 +83,7 @@ export interface ConsoleGrant {
   readonly id: string;
   readonly issuedAt: number;
   readonly expiresAt: number;
-  /** How often the user's sessions had been revoked by then. */
+  /** The mark of the user's ended sessions at that time. */
   readonly sessionsEnded: number;
   /** The `cli` token that it was derived from, and ends with. */
   readonly parent?: ConsoleGrant | undefined;
@@ -154,7 +154,7 @@ export interface SessionRole {
   readonly id: string;
   /** Never reused, even if the name is. */
   readonly uniqueId: string;
-  /** How often the role's sessions had been revoked by then. */
+  /** The mark of the role's ended sessions at that time. */
   readonly sessionsEnded: number;
 }
 

@@ -11,8 +11,11 @@ import type { PlannedRecords } from "../services/change-records.ts";
 import { putKey } from "../services/keys/change-key.ts";
 import { recordTables, type RecordTable } from "../storage/codecs/record-table.ts";
 
-/** Rises when a table is linked: a follower then receives every record again. */
-export const identityFormat = 1;
+/**
+ * When it rises, a follower receives every record again. It rises when a table is linked, and is 2
+ * because a sender of format 1 could skip a change.
+ */
+export const identityFormat = 2;
 
 export interface TakingRecords {
   readonly view: StateView;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { maxRevocations } from "../../src/replication/sending/tell-identities.ts";
-import { recordTables } from "../../src/storage/codecs/record-table.ts";
+import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { policyText } from "../access/example-policy.ts";
 import { issuer, someKeys } from "../services/access/known-identity.ts";
 import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
@@ -220,5 +220,65 @@ describe("the records of revocations", () => {
 
     const has = (id: string) => america.group.view.record({ table: table.name, id }) !== undefined;
     assert.deepEqual(["token-deleted t199", "token-deleted t200"].map(has), [false, true]);
+  });
+});
+
+describe("a change that is made while the identities are being read", () => {
+  it("reaches the follower", async () => {
+    await america.call("CreatePrincipal", { principal: "user/bob" });
+    const { view } = america.parts.group;
+    const read = view.records.bind(view);
+    view.records = async (query) => {
+      if (query.table === recordTables.revocation.name) {
+        view.records = read;
+        await america.call("UpdatePrincipal", { principal, disabled: true });
+        await america.call("CreatePrincipal", { principal: "user/carol" });
+      }
+      return read(query);
+    };
+
+    await america.push(there);
+    await fleet.settle();
+
+    assert.deepEqual(access(), [[], [], []]);
+  });
+});
+
+describe("sessions that are ended after a restore or a failover", () => {
+  const person = { issuer: issuer.replace("https://", ""), subject: "job" };
+  const marks = ({ parts }: RegionInProcess) => ({
+    user: parts.access.known.principal(principal)?.record.sessionsEnded ?? 0,
+    person: parts.access.known.sessionsEndedOfPerson(person),
+  });
+  async function endBoth(region: RegionInProcess): Promise<void> {
+    fleet.clock.advance(1_000);
+    await region.call("EndSessions", { principal });
+    await region.call("EndSessions", { principal: provider, subject: person.subject });
+  }
+
+  it("include those that began after an ending which the region has lost", async () => {
+    await endBoth(america);
+    const inSession = marks(america);
+    await europe.call("FailOver", { from: here });
+
+    await endBoth(europe);
+    await fleet.settle();
+
+    assert.ok(marks(america).user > inSession.user);
+    assert.ok(marks(america).person > inSession.person);
+  });
+
+  it("include the console sessions of a token that was deactivated for a while", async () => {
+    for (const active of [false, true]) {
+      await america.call("UpdateToken", { principal, tokenId: ids.tokenId, active });
+    }
+    await europe.call("FailOver", { from: here });
+
+    await europe.push(here);
+    await fleet.settle();
+
+    const token = readRecord(america.parts.group.view, recordTables.accessToken, ids.tokenId);
+    assert.equal(token?.active, true);
+    assert.ok((token.deactivations ?? 0) > 0);
   });
 });

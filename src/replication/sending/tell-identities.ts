@@ -106,7 +106,7 @@ function reignFor(
 function changesSince(
   since: number,
   {
-    listing: { rows, digest },
+    listing: { rows, digest, revision: listed },
     gone,
     keyring,
   }: {
@@ -117,10 +117,12 @@ function changesSince(
 ): Fields<"IdentityPiece"> {
   const changed = rows.filter(({ revision }) => revision > since);
   const packed = packedRows(changed, since, keyring);
-  if (changed.some(({ revision }) => revision > packed.revision)) return packed;
+  // A change made during the listing may be in one table and missing from another: send it again.
+  const piece = { ...packed, revision: Math.min(packed.revision, listed) };
+  if (changed.some(({ revision }) => revision > packed.revision)) return piece;
   const left =
     gone === undefined ? { present: rows.map(placeOf) } : { tellsGone: true, gone: [...gone] };
-  return { ...packed, digest, isWhole: true, ...left };
+  return { ...piece, digest, isWhole: true, ...left };
 }
 
 /** Another region has taken over: this one follows it, and says so to whoever wants a change. */
@@ -189,13 +191,17 @@ const departuresKept = 100;
 /** As of a revision: most rounds find nothing new. */
 const listings = new WeakMap<QueryView, Listing>();
 
-async function linkedRows(view: QueryView): Promise<Listing> {
+/** The tables are read one by one, so a listing that finds a later change starts again. */
+async function linkedRows(view: QueryView, retries = 2): Promise<Listing> {
   const { recordRevision: revision = 0, lastAt: at } = view.counters();
   const known = listings.get(view);
   if (known?.revision === revision) return known;
   const rows: LinkedRow[] = [];
   for (const table of linkedTables) {
     for await (const found of recordsOf(view, table.name)) rows.push({ ...found, table });
+  }
+  if (retries > 0 && rows.some((row) => row.revision > revision)) {
+    return linkedRows(view, retries - 1);
   }
   rows.sort((one, other) => one.revision - other.revision);
   const departures = known === undefined ? [] : [...known.departures, departureFrom(known, rows)];

@@ -13,6 +13,7 @@ import { PlannedRecords, changeRecords } from "../change-records.ts";
 import type { Handler, OperationCall, AuthorizedCall } from "../operation-call.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
 import { accountabilityFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
+import { nextMark } from "./revocations.ts";
 
 export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
@@ -71,7 +72,7 @@ export const updateToken: Handler<"UpdateToken"> = async (call, request) => {
       active: request.active,
       ...(token.active !== request.active &&
         featureLevel(call.deps.group.view) >= accountabilityFeatureLevel && {
-          deactivations: (token.deactivations ?? 0) + 1,
+          deactivations: nextMark(token.deactivations, call.deps.clock.now()),
         }),
     }),
   });

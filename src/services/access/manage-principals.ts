@@ -21,6 +21,7 @@ import {
 } from "./plan-entities.ts";
 import { personOf } from "../../access/principal.ts";
 import { boundaryOfCaller } from "./delegation.ts";
+import { nextMark } from "./revocations.ts";
 
 /** Every authenticated caller may read its own identity. */
 export const whoAmI: Handler<"WhoAmI"> = async ({ caller }) => {
@@ -66,7 +67,7 @@ export const listPrincipals: Handler<"ListPrincipals"> = async (call, request) =
 export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);
   const { disabled, permissionsBoundary: wanted } = request;
-  const record = await changeAccess(call, (records) => {
+  const record = await changeAccess(call, (records, { now }) => {
     let changed = withTrust(records, needPrincipal(records, entityId(target)), request.trustPolicy);
     if (wanted !== undefined) {
       const next = wanted === "" ? undefined : policyNameOf(records, wanted);
@@ -78,7 +79,9 @@ export const updatePrincipal: Handler<"UpdatePrincipal"> = async (call, request)
       tags,
       disabled: disabled ?? changed.disabled,
       // Also on enabling: an earlier release disabled principals without ending their sessions.
-      ...(disabled === !changed.disabled && { sessionsEnded: (changed.sessionsEnded ?? 0) + 1 }),
+      ...(disabled === !changed.disabled && {
+        sessionsEnded: nextMark(changed.sessionsEnded, now),
+      }),
     });
   });
   return { principal: principalView(record, policyArns(call)) };

@@ -26,7 +26,7 @@ import { needPrincipal } from "./plan-entities.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
 import { bindingIn, federatedPerson, issuerOf } from "../authorization/outside-identity.ts";
-import { endPersonSessions } from "./revocations.ts";
+import { endPersonSessions, nextMark } from "./revocations.ts";
 import { providerNamed } from "./entity-resource.ts";
 
 const defaultSeconds = 3_600;
@@ -203,7 +203,7 @@ export const endSessions: Handler<"EndSessions"> = async (call, { principal, sub
       return;
     }
     const record = needPrincipal(records, entityId(target));
-    const sessionsEnded = (record.sessionsEnded ?? 0) + 1;
+    const sessionsEnded = nextMark(record.sessionsEnded, now);
     records.put(recordTables.principal, entityId(target), { ...record, sessionsEnded });
   });
   return {};

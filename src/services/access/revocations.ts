@@ -28,7 +28,14 @@ const kinds = {
   "key-deleted": deletion(accessKey),
   "key-disabled": deactivation(accessKey),
   "token-deleted": deletion(accessToken),
-  "token-disabled": deactivation(accessToken),
+  "token-disabled": (records, revocation) => {
+    deactivation(accessToken)(records, revocation);
+    // Its console sessions stay ended, even if it has been activated again.
+    const found = records.get(accessToken, revocation.subject);
+    if (found === undefined) return;
+    const deactivations = nextMark(found.deactivations, revocation.at);
+    records.put(accessToken, revocation.subject, { ...found, deactivations });
+  },
   "binding-deleted": (records, { holder, subject }) => {
     const provider = records.get(identityProvider, holder);
     if (provider === undefined) return;
@@ -45,6 +52,14 @@ interface Change extends Pick<Revocation, "holder" | "subject"> {
 
 const revoked = (known: number): number => (isInForce(known) ? known : known + 1);
 const lifted = (known: number): number => (isInForce(known) ? known + 1 : known);
+
+/**
+ * The next value of a mark that sessions carry. It is a time, not a count, so that a region which
+ * lost an ending in a restore or failover does not arrive at a value that a session already has.
+ */
+export function nextMark(current: number | undefined, now: number): number {
+  return Math.max((current ?? 0) + 1, now);
+}
 
 function isInForce(count: number): boolean {
   return count % 2 === 1;
@@ -77,7 +92,7 @@ export function recordRevocations(
 /** Recorded in every region: a person has no other record that could hold the count. */
 export function endPersonSessions(records: PlannedRecords, person: string, at: EpochMs): void {
   const { id, kind, subject } = personRevocation(person);
-  const count = (records.get(table, id)?.count ?? 0) + 1;
+  const count = nextMark(records.get(table, id)?.count, at);
   records.put(table, id, { kind, subject, holder: "", count, at });
   // The same fence as in `recordRevocations`.
   const home = records.get(identityHome, identityHomeId);

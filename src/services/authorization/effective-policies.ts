@@ -115,8 +115,8 @@ export function isRevoked(
 }
 
 /**
- * A count that rises whenever the principal's console credentials end: with its sessions, or with a
- * deactivation of the token that signed in. Zero for a role session, which carries its own count.
+ * A mark that rises whenever the principal's console credentials end: with its sessions, or with a
+ * deactivation of the token that signed in. Zero for a role session, which carries its own mark.
  */
 export function sessionsEndedOf({ arn, credential }: Principal, known: KnownPrincipals): number {
   const token = credential === undefined ? undefined : known.accessToken(credential);

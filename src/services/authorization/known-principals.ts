@@ -100,7 +100,7 @@ export class KnownPrincipals {
     );
   }
 
-  /** How often a person's sessions were ended, by subject or by name. It only rises. */
+  /** Rises when a person's sessions are ended, by subject or by name. */
   sessionsEndedOfPerson({ issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">): number {
     const countOf = (id: string): number =>
       this.#cached(
