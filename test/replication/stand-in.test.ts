@@ -67,6 +67,23 @@ describe("a region that stands in for another", () => {
     });
   }
 
+  it("decides on a rotation function as the rule's region did", async () => {
+    await regions.create("db");
+    const functions = `arn:aws:lambda:${from}:*:function:*`;
+    const invoke = "lambda:InvokeFunction";
+    const allowed = await regions.user("a", allow("secretsmanager:*"), allow(invoke, functions));
+    const denied = await regions.user("d", allow("*"), deny(invoke, functions));
+    await regions.protect();
+    await takeOver();
+
+    const rotate = (user: Principal, version: number) => {
+      const request = { secretId: "db", rotationLambdaArn: "random-value" };
+      const clientRequestToken = versionToken(version);
+      return outcomeOf(europe.call("RotateSecret", { ...request, clientRequestToken }, user));
+    };
+    assert.deepEqual([await rotate(denied, 2), await rotate(allowed, 3)], ["access_denied", "ok"]);
+  });
+
   it("does so only while the setting is on", async () => {
     const arn = await regions.create("db", { addReplicaRegions: [{ region: to }] });
     const user = await regions.user("app", allow("*", `arn:aws:*:${from}:*`));

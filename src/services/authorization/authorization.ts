@@ -156,7 +156,19 @@ const ofUnknownKind: Denial = {
 };
 
 function withoutResource(permission: PermissionRequest): PermissionRequest {
-  return { ...permission, resource: permission.resource && asIfAbsent(permission.resource) };
+  const { requester, resource } = permission;
+  // These are looked up too.
+  const context = {
+    ...requester.context,
+    kmsKeyArn: undefined,
+    policyArn: undefined,
+    boundaryArn: undefined,
+  };
+  return {
+    ...permission,
+    requester: { ...requester, context },
+    resource: resource && asIfAbsent(resource),
+  };
 }
 
 /**
@@ -197,15 +209,7 @@ function reasonsFor(permission: PermissionRequest, state: EvaluationState): Reas
   ];
   if (needs.length === 0) return { reasons };
   const isKeyUse = requester.context?.keyUse !== undefined;
-  const context = {
-    ...requester.context,
-    kmsKeyArn: undefined,
-    policyArn: undefined,
-    boundaryArn: undefined,
-  };
-  const ifAbsent = explain(
-    withoutResource({ ...permission, requester: { ...requester, context } }),
-  );
+  const ifAbsent = explain(withoutResource(permission));
   const { allowed } = actual.decision;
   const target = isKeyUse ? "the secret's key" : (resource?.named ?? "*");
   const redacted =

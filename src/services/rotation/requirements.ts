@@ -19,19 +19,23 @@ import { onSecret, secretResource, toChange, toRotate } from "../secrets/require
 import { functionToCall, resolveFunctionName } from "./rotation-functions.ts";
 
 /** The qualifier of an ARN selects nothing here, so only a Deny can depend on it. */
-function* toInvoke(given: string | undefined): Generator<Permission> {
+function* toInvoke(
+  given: string | undefined,
+  secret: SecretRecord | undefined,
+): Generator<Permission> {
   // The handler rejects any other string.
   if (given?.startsWith("arn:") !== true) return;
   const [action, arn] = ["lambda:InvokeFunction", unqualified(given)];
-  yield { action, resource: { named: arn, arn } };
+  const placed = secret && { placed: secret };
+  yield { action, resource: { named: arn, arn, ...placed } };
   if (arn !== given) {
-    yield { action, resource: { named: given, arn: given }, allowedByDefault: true };
+    yield { action, resource: { named: given, arn: given, ...placed }, allowedByDefault: true };
   }
 }
 
 /** Continuing an unfinished rotation turns a cancelled one on again. */
-function* toContinue({ rotation }: SecretRecord): Generator<Permission> {
-  if (rotation?.isEnabled === false) yield* toInvoke(rotation.functionArn);
+function* toContinue(secret: SecretRecord): Generator<Permission> {
+  if (secret.rotation?.isEnabled === false) yield* toInvoke(secret.rotation.functionArn, secret);
 }
 
 function* toBegin(
@@ -39,7 +43,7 @@ function* toBegin(
   secret: SecretRecord,
   request: PartialRequest<"RotateSecret">,
 ): Generator<Permission> {
-  yield* toInvoke(functionToCall(scope, secret, request.rotationLambdaArn));
+  yield* toInvoke(functionToCall(scope, secret, request.rotationLambdaArn), secret);
   if (unfinishedVersion(secret) !== undefined) yield* toContinue(secret);
   yield* toRotate(scope, secret);
   // A test rotation copies the current value.
@@ -90,7 +94,8 @@ export const rotationRequirements: RequirementTable<
   PreviewRotation: onSecret,
   *CheckRotation(scope, request) {
     yield* onSecret(scope, request);
-    yield* toInvoke(resolveFunctionName(scope.deps, request.rotationLambdaArn));
+    const { secret } = secretResource(scope, request) ?? {};
+    yield* toInvoke(resolveFunctionName(scope.deps, request.rotationLambdaArn), secret);
   },
   *RetryRotation(scope, request) {
     const resource = secretResource(scope, request);

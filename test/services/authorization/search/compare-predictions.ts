@@ -68,5 +68,7 @@ function predict(
 /** A prediction may fail only for a request that fails without being denied. */
 function agrees({ response }: Outcome, real: Outcome): boolean {
   if (response === undefined) return kindOf(real) === "failedOtherwise";
+  // A prediction must not confirm a guessed value, so it assumes that a reused version ID is free.
+  if (real.refusal?.code === "token_in_use") return true;
   return [response["allowed"]].flat()[0] === !isDenied(real);
 }
