@@ -62,9 +62,10 @@ describeConsole("the audit and usage screens", (harness) => {
 
     await page.getByRole("tab", { name: "By tag" }).click();
     await page.getByRole("searchbox", { name: "Find a tag" }).fill("cost");
-    await page.getByRole("row", { name: "=cost=reports 4 2" }).waitFor();
+    // The denied read is not counted under the tag.
+    await page.getByRole("row", { name: "=cost=reports 3 2" }).waitFor();
     await page.waitForURL(/tab=tag&filter=cost/);
-    assert.match(await downloadCsv(page), /\n\d{4}-\d\d,'=cost=reports,2,4\n/);
+    assert.match(await downloadCsv(page), /\n\d{4}-\d\d,'=cost=reports,2,3\n/);
     await checkAccessibility(page);
 
     await page.goto(await harness.url("/usage?tab=unused&days=0"));
