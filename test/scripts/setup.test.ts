@@ -216,7 +216,7 @@ describe("run.mjs", () => {
     assert.equal(
       stderr,
       'There is no command "begin". There are: ' +
-        "setup, start, stop, status, test, fast, file, bench, docs, conformance, policies, model, simulate, fuzz, " +
+        "setup, start, stop, status, test, fast, file, bench, docs, conformance, policies, authorization, model, simulate, fuzz, " +
         "rotation, regions, import, nemesis, check-history.\n",
     );
   });

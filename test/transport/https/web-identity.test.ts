@@ -206,6 +206,7 @@ function exchanges(): void {
       type: "WebIdentityUser",
       principalId: `${Federated}:sts.amazonaws.com:job:1`,
       userName: "job:1",
+      person: `${issuer}#job:1`,
       identityProvider: Federated,
     });
     const read = await new SecretsManager(as(session)).getSecretValue({ SecretId: "shop" });
