@@ -196,19 +196,23 @@ async function linkedRows(view: QueryView, retries = 2): Promise<Listing> {
   const { recordRevision: revision = 0, lastAt: at } = view.counters();
   const known = listings.get(view);
   if (known?.revision === revision) return known;
-  const rows: LinkedRow[] = [];
-  for (const table of linkedTables) {
-    for await (const found of recordsOf(view, table.name)) rows.push({ ...found, table });
-  }
+  const rows = await readRows(view);
   if (retries > 0 && rows.some((row) => row.revision > revision)) {
     return linkedRows(view, retries - 1);
   }
-  rows.sort((one, other) => one.revision - other.revision);
   const departures = known === undefined ? [] : [...known.departures, departureFrom(known, rows)];
   const digest = digestOf(rows, identityHome(view)?.regions ?? []);
   const listing = { revision, at, rows, digest, departures: departures.slice(-departuresKept) };
   listings.set(view, listing);
   return listing;
+}
+
+async function readRows(view: QueryView): Promise<readonly LinkedRow[]> {
+  const rows: LinkedRow[] = [];
+  for (const table of linkedTables) {
+    for await (const found of recordsOf(view, table.name)) rows.push({ ...found, table });
+  }
+  return rows.sort((one, other) => one.revision - other.revision);
 }
 
 function departureFrom({ rows, digest }: Listing, now: readonly LinkedRow[]): Departure {
