@@ -48,7 +48,8 @@ describe("audit search", () => {
     const all = ["CreateSecret", "DescribeSecret", "GetSecretValue"];
     assert.deepEqual(await found({}), all);
     assert.deepEqual(await found({ principal: "stranger" }), ["GetSecretValue"]);
-    assert.deepEqual(await found({ secret: "secret:db-" }), ["CreateSecret", "DescribeSecret"]);
+    // The record of the denied call has the ARN too.
+    assert.deepEqual(await found({ secret: "secret:db-" }), all);
     assert.deepEqual(await found({ secret: "other" }), []);
     assert.deepEqual(await found({ action: "DescribeSecret" }), ["DescribeSecret"]);
     assert.deepEqual(await found({ action: "secretsmanager:describesecret" }), ["DescribeSecret"]);
