@@ -49,7 +49,7 @@ export const tagConditions: readonly object[] = [
   { StringEquals: { "aws:ResourceTag/team": "${aws:PrincipalTag/team}" } },
 ];
 
-export const allConditions: readonly object[] = [
+const allConditions: readonly object[] = [
   ...tagConditions,
   { "ForAnyValue:StringEquals": { "kms:ResourceAliases": "alias/one" } },
   { "ForAnyValue:StringEquals": { "secretsmanager:AddReplicaRegions": "eu-west-1" } },
