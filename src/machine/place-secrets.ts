@@ -1,5 +1,5 @@
-// Changes the placement of secrets, and with it records of the region: how far another region has
-// been heard is written in the same batch as what it said.
+// Changes secrets' replication state together with records, so that received documents and their
+// cursor commit in one batch.
 import { accept, refuse } from "../contract/errors/errors.ts";
 import { placeSecret, type PlacedSecret } from "../secrets/commands/place-secret.ts";
 import type { AppliedAndCounted } from "./applied.ts";
@@ -15,14 +15,11 @@ export interface PlaceSecrets extends Pick<ChangeRecords, "expected" | "writes">
 }
 
 export interface PlaceSecretsReply {
-  /**
-   * Names of secrets that were left alone: they, or the key that sealed their values, are not what
-   * they were when this was planned.
-   */
+  /** Secrets that were skipped, because they or their key changed after the command was planned. */
   readonly changed: readonly string[];
 }
 
-/** Refuses `records_changed`, and then changes no secret either. */
+/** Rejects with `records_changed`, and then changes no secret either. */
 export function placeSecrets(
   view: StateView,
   command: PlaceSecrets,

@@ -11,7 +11,7 @@ import {
   listenerHandlers,
 } from "../replication/receiving/announce-listener.ts";
 import { answerLink, type LinkCallReceived } from "../replication/receiving/answer-link.ts";
-import { type RegionServiceParts, knownRegions } from "../replication/known-regions.ts";
+import { type RegionServiceDeps, knownRegions } from "../replication/known-regions.ts";
 import { identityHandlers } from "../replication/operations/identity-handlers.ts";
 import { protectionHandlers } from "../replication/operations/protection-handlers.ts";
 import { RegionProtection } from "../replication/protection/region-protection.ts";
@@ -159,7 +159,7 @@ function regionService({
   configuration: { clusterId, nodeId },
   certificates,
   services,
-}: RegionsDeps): Omit<RegionServiceParts, "onHeard"> {
+}: RegionsDeps): Omit<RegionServiceDeps, "onHeard"> {
   return {
     services,
     clusterId,

@@ -1,5 +1,5 @@
-// Compares what two regions have of the secrets that one of them is the home of: a digest for each
-// of 256 buckets, and then only what is in those that differ.
+// Compares a primary region's secrets with their replicas: first a digest for each of 256 buckets,
+// then the entries of the buckets that differ.
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { arnSuffix } from "../base/arn.ts";
@@ -13,16 +13,18 @@ import type { Fields } from "../storage/codecs/internal-codec.ts";
 import { offerBytes, offerOf } from "./offered-secret.ts";
 
 export const bucketCount = 256;
-/** How many secrets are looked at before others have their turn. */
+/** Secrets read between two turns of the event loop. */
 export const stride = 100;
-/** What is told of buckets at once: an answer between regions has four megabytes at most. */
-const toldBytesMost = 3 * 1_048_576;
+/** The entries in one response, which may have 4 MiB in all. */
+const maxResponseBytes = 3 * 1_048_576;
 
 export function bucketOf(name: string): number {
   return createHash("sha256").update(utf8(name)).digest()[0] ?? 0;
 }
 
-/** One for each bucket: the sum of what identifies each document, whatever their order. */
+/**
+ * One digest for each bucket: the sum of its documents' digests, so their order does not matter.
+ */
 export async function documentDigests(
   view: QueryView,
   isShared: (secret: SecretRecord) => boolean,
@@ -37,8 +39,8 @@ export async function documentDigests(
 }
 
 /**
- * The buckets that are not as the home has them, with what is in them here: as many as there is
- * room for, and at least one.
+ * This region's entries for the buckets that differ from the primary's: as many buckets as fit, and
+ * at least one.
  */
 export async function differentBuckets(
   view: QueryView,
@@ -47,59 +49,61 @@ export async function differentBuckets(
   signal?: EndSignal,
 ): Promise<Fields<"RegionDigestsAnswer">> {
   const isTheirs = (secret: SecretRecord): boolean => homeRegionOf(secret) === home;
-  if (only && only.length > 0) return toldBuckets(view, isTheirs, { asked: only, signal });
+  if (only && only.length > 0) return listBuckets(view, isTheirs, { requested: only, signal });
   const own = await documentDigests(view, isTheirs, { signal });
-  const asked = own.flatMap((digest, bucket) =>
+  const requested = own.flatMap((digest, bucket) =>
     hasSameBytes(digest, buckets?.[bucket] ?? new Uint8Array()) ? [] : [bucket],
   );
-  return toldBuckets(view, isTheirs, { asked, signal });
+  return listBuckets(view, isTheirs, { requested, signal });
 }
 
-interface ToldBucket {
+interface ListedBucket {
   readonly secrets: Fields<"OfferedSecret">[];
   bytes: number;
 }
 
-async function toldBuckets(
+async function listBuckets(
   view: QueryView,
   isTheirs: (secret: SecretRecord) => boolean,
-  { asked, signal }: Pick<SecretWalk, "signal"> & { readonly asked: readonly number[] },
+  { requested, signal }: Pick<SecretWalk, "signal"> & { readonly requested: readonly number[] },
 ): Promise<Fields<"RegionDigestsAnswer">> {
-  const told = new Map(asked.map((bucket): [number, ToldBucket] => [bucket, emptyBucket()]));
+  const listed = new Map(
+    requested.map((bucket): [number, ListedBucket] => [bucket, emptyBucket()]),
+  );
   const left: number[] = [];
-  if (told.size === 0) return { buckets: [], left };
+  if (listed.size === 0) return { buckets: [], left };
   let bytes = 0;
-  const isNamed = (name: string): boolean => told.has(bucketOf(name));
+  const isNamed = (name: string): boolean => listed.has(bucketOf(name));
   for await (const secret of sharedSecrets(view, isTheirs, { isNamed, signal })) {
     const offered = { ...offerOf(secret), versions: [] };
     const weight = offerBytes(offered);
-    const bucket = told.get(bucketOf(secret.name));
+    const bucket = listed.get(bucketOf(secret.name));
     bucket?.secrets.push(offered);
     if (bucket !== undefined) bucket.bytes += weight;
     bytes += weight;
-    if (bytes <= toldBytesMost || told.size === 1) continue;
-    const [last = 0] = [...told.keys()].slice(-1);
-    bytes -= told.get(last)?.bytes ?? 0;
-    told.delete(last);
+    if (bytes <= maxResponseBytes || listed.size === 1) continue;
+    const [last = 0] = [...listed.keys()].slice(-1);
+    bytes -= listed.get(last)?.bytes ?? 0;
+    listed.delete(last);
     left.push(last);
   }
-  return { buckets: [...told].map(([bucket, { secrets }]) => ({ bucket, secrets })), left };
+  return { buckets: [...listed].map(([bucket, { secrets }]) => ({ bucket, secrets })), left };
 }
 
-function emptyBucket(): ToldBucket {
+function emptyBucket(): ListedBucket {
   return { secrets: [], bytes: 0 };
 }
 
 export interface SecretWalk {
-  /** The order of the secret behind which it begins. */
+  /** The walk starts after the secret with this `order`. */
   readonly after?: number | undefined;
   /** Secrets of other names are not read. */
   readonly isNamed?: (name: string) => boolean;
-  /** Once it is aborted, nobody waits for what is found. */
+  /** Ends the walk. */
   readonly signal?: EndSignal | undefined;
 }
 
-/** Throws `timed_out` when nobody waits any more. */
+/** Yields the secrets that satisfy `isShared`. Throws `timed_out` once the signal aborts. */
 export async function* sharedSecrets(
   view: QueryView,
   isShared: (secret: SecretRecord) => boolean,
@@ -114,7 +118,7 @@ export async function* sharedSecrets(
     }
     if (names.length < stride) return;
     after = names.at(-1)?.order;
-    // Others have their turn: there may be a million of them.
+    // Yield to the event loop: there may be a million secrets.
     await nextTurn();
     requireWaiting(signal);
   }
@@ -135,7 +139,7 @@ function documentDigest({ name, arn, placement }: SecretRecord): Uint8Array {
     .digest();
 }
 
-/** As one long number, without the carry beyond its end. */
+/** Adds modulo 2^256. */
 function addDigest(sum: Uint8Array, added: Uint8Array): void {
   let carry = 0;
   for (let at = sum.length - 1; at >= 0; at -= 1) {

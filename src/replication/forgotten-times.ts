@@ -1,5 +1,5 @@
-// When a region did what it does not know any more, because it was brought back from a backup. The
-// marks of its documents do not show that: it may make them again.
+// The time ranges whose changes a region lost in a restore. Marks do not reveal them, because a
+// restored region can issue a mark again.
 import { epochMs } from "../base/ids.ts";
 import type { ForgottenTime } from "../machine/state-view.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
@@ -23,7 +23,7 @@ export function isForgottenTime(at: number, times: readonly ForgottenTime[]): bo
   return times.some(({ after, until }, n) => after < at && (at <= until || n === times.length - 1));
 }
 
-/** Whether the document as it is here was made in such a time. */
+/** Whether the local document was written in one of the ranges. */
 export function isOfForgottenTime(
   { changedAt }: Pick<SecretRecord, "changedAt">,
   times: readonly ForgottenTime[],

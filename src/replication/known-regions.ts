@@ -15,13 +15,13 @@ import type { Fields } from "../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 
-/** More than these know each other nowhere. */
-export const knownRegionsMax = 32;
+/** The most regions that one region links to. */
+export const maxKnownRegions = 32;
 
-/** In the order of their names. */
+/** Sorted by name. */
 export async function knownRegions(view: QueryView): Promise<readonly KnownRegion[]> {
   const { region: table } = recordTables;
-  const range = { table: table.name, prefix: "", after: undefined, limit: knownRegionsMax };
+  const range = { table: table.name, prefix: "", after: undefined, limit: maxKnownRegions };
   return (await view.records(range)).map(({ content }) => table.decode(content));
 }
 
@@ -46,7 +46,7 @@ export function requireKnown({ deps }: Pick<OperationCall, "deps">, region: stri
  * A forgotten region may still be the primary of replicas here, and its last announcement stays on
  * record. Throws `region_unknown`.
  */
-export function requireHeardOf({ deps }: Pick<OperationCall, "deps">, region: string): void {
+export function requireEverLinked({ deps }: Pick<OperationCall, "deps">, region: string): void {
   const { region: regions, "region-cursor": cursors } = recordTables;
   const isHeardOf = [regions, cursors].some(
     ({ name }) => deps.group.view.record({ table: name, id: region }) !== undefined,
@@ -61,7 +61,7 @@ export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPub
 // A card holds a region's name, cluster ID, public keys, CA and addresses.
 
 export async function ownCard(
-  { services, clusterId, authority }: Omit<RegionServiceParts, "onHeard">,
+  { services, clusterId, authority }: Omit<RegionServiceDeps, "onHeard">,
   { publicKeys }: LinkKeys,
 ): Promise<Fields<"RegionCard">> {
   return {
@@ -100,7 +100,7 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
   return known;
 }
 
-export interface RegionServiceParts {
+export interface RegionServiceDeps {
   readonly services: ServiceDeps;
   readonly clusterId: ClusterId;
   /** The CA of this region's nodes, as PEM. */

@@ -1,5 +1,5 @@
-// What every region of a fleet is to have alike, so that whoever may sign in and open something in
-// one of them may in all. A table with a row here is followed; no other place has to know of it.
+// The record tables that regions with shared identities replicate, and how each is encoded for
+// another region and applied there.
 import { Plaintext } from "../base/plaintext.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { Keyring } from "../crypto/keyring.ts";
@@ -17,7 +17,7 @@ import { recordTables, type RecordTable } from "../storage/codecs/record-table.t
  */
 export const identityFormat = 2;
 
-export interface TakingRecords {
+export interface RecordTarget {
   readonly view: StateView;
   readonly records: PlannedRecords;
   readonly keyring: Keyring;
@@ -28,20 +28,20 @@ export interface LinkedTable {
   readonly name: string;
   /** The first `identityFormat` that has the table; absent: all do. */
   readonly since?: number;
-  /** Fresh bytes, which the caller wipes; nothing for what is this region's alone. */
+  /** Returns a copy that the caller wipes, or undefined for a record that is not replicated. */
   readonly pack: (content: Uint8Array, keyring: Keyring) => Uint8Array | undefined;
-  /** Writes down what another region has packed. Throws `MalformedBytesError`. */
-  readonly take: (taking: TakingRecords, id: string, packed: Uint8Array) => void;
-  /** Whether a record that the deciding region does not have goes here too. */
-  readonly goes: (taking: TakingRecords, content: Uint8Array) => boolean;
+  /** Stores a record that another region packed. Throws `MalformedBytesError`. */
+  readonly take: (target: RecordTarget, id: string, packed: Uint8Array) => void;
+  /** Whether a follower deletes its record when the source region has none. */
+  readonly isRemovable: (target: RecordTarget, content: Uint8Array) => boolean;
 }
 
 const { accessKey, accessToken, firstStart, key, keyAlias, rotationFunction } = recordTables;
-/** When something was last used is each region's own to know. */
+/** Each region tracks last use separately. */
 const unused = { lastUsedDay: undefined };
 
 const accessTokens: LinkedTable = {
-  ...alike(accessToken),
+  ...identical(accessToken),
   pack: (content) => accessToken.encode({ ...accessToken.decode(content), ...unused }),
   take: ({ records }, id, packed) => {
     const { lastUsedDay } = records.get(accessToken, id) ?? unused;
@@ -49,9 +49,9 @@ const accessTokens: LinkedTable = {
   },
 };
 
-/** Each region seals them with its own keys, as it does with values. */
+/** Each region encrypts the secret access key with its own keys, as it does values. */
 const accessKeys: LinkedTable = {
-  ...alike(accessKey),
+  ...identical(accessKey),
   pack: (content, keyring) => {
     const record = accessKey.decode(content);
     using secret = keyring.openAccessKey(record, record.sealedSecret);
@@ -67,8 +67,8 @@ const accessKeys: LinkedTable = {
 };
 
 /**
- * AWS's multi-Region keys share their material. Here no disk opens what is another region's: a key
- * has one id, policy and names everywhere, and in each region material and state of its own.
+ * Unlike AWS's multi-Region keys, these share no material, so one region's disk decrypts nothing of
+ * another's. A key has one ID, policy and set of aliases, and each region has its own material.
  */
 const keys: LinkedTable = {
   name: key.name,
@@ -79,38 +79,38 @@ const keys: LinkedTable = {
     return key.encode({ ...bare, deletion: undefined });
   },
   take: ({ records, keyring, now }, id, packed) => {
-    const told = key.decode(packed);
+    const received = key.decode(packed);
     const { state, versions, deletion } = records.get(key, id) ?? {
-      ...told,
+      ...received,
       versions: [{ ...keyring.drawMaterial(id, 1), createdAt: now }],
     };
-    putKey(records, { ...told, state, versions, deletion, linked: true }, now);
+    putKey(records, { ...received, state, versions, deletion, linked: true }, now);
   },
-  // Something may be sealed under it.
-  goes: () => false,
+  // Values in this region may be encrypted under it.
+  isRemovable: () => false,
 };
 
 const keyAliases: LinkedTable = {
-  ...alike(keyAlias),
+  ...identical(keyAlias),
   take: ({ records, now }, alias, packed) => {
     const { keyId } = keyAlias.decode(packed);
     const before = records.get(keyAlias, alias)?.keyId;
     const holder = before === undefined ? undefined : records.get(key, before);
-    // A key of this region alone had the name.
+    // The alias belonged to a key that only this region has.
     if (holder !== undefined && holder.id !== keyId && holder.linked !== true) {
       const aliases = holder.aliases.filter((each) => each !== alias);
       putKey(records, { ...holder, aliases }, now);
     }
     records.put(keyAlias, alias, { keyId });
   },
-  goes: ({ records }, content) => {
+  isRemovable: ({ records }, content) => {
     const { keyId } = keyAlias.decode(content);
     return records.get(key, keyId)?.linked === true;
   },
 };
 
-/** Who was good for the start only is so no more once somebody has taken over anywhere. */
-const firstStarts: LinkedTable = { ...alike(firstStart), goes: () => false };
+/** Once the bootstrap administrator is retired in any region, it stays retired in all. */
+const firstStarts: LinkedTable = { ...identical(firstStart), isRemovable: () => false };
 
 /** A region's own registration wins there: a function may have an address in each region. */
 const rotationFunctions: LinkedTable = {
@@ -126,33 +126,33 @@ const rotationFunctions: LinkedTable = {
     if (own !== undefined && own.scope !== "shared") return;
     records.put(rotationFunction, name, rotationFunction.decode(packed));
   },
-  goes: (_taking, content) => rotationFunction.decode(content).scope === "shared",
+  isRemovable: (_taking, content) => rotationFunction.decode(content).scope === "shared",
 };
 
 export const linkedTables: readonly LinkedTable[] = [
-  alike(recordTables.policy),
-  alike(recordTables.group),
-  alike(recordTables.principal),
-  alike(recordTables.identityProvider),
-  alike(recordTables.identityIssuer),
+  identical(recordTables.policy),
+  identical(recordTables.group),
+  identical(recordTables.principal),
+  identical(recordTables.identityProvider),
+  identical(recordTables.identityIssuer),
   accessTokens,
   accessKeys,
   firstStarts,
   keys,
   keyAliases,
   rotationFunctions,
-  { ...alike(recordTables.managingService), since: 1 },
-  { ...alike(recordTables.revocation), since: 1 },
+  { ...identical(recordTables.managingService), since: 1 },
+  { ...identical(recordTables.revocation), since: 1 },
 ];
 
-/** Records that are the same, byte for byte, wherever they are. */
-function alike<Content>(table: RecordTable<Content>): LinkedTable {
+/** A table whose records are identical in every region. */
+function identical<Content>(table: RecordTable<Content>): LinkedTable {
   return {
     name: table.name,
     pack: (content) => Uint8Array.from(content),
     take: ({ records }, id, packed) => {
       records.put(table, id, table.decode(packed));
     },
-    goes: () => true,
+    isRemovable: () => true,
   };
 }

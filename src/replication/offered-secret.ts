@@ -1,5 +1,5 @@
-// A document without what is in it: enough to tell whether another region has the same, and which
-// of its values it lacks.
+// An offer: a document's name, mark and version IDs. It lets another region tell whether it has the
+// same document, and which values it lacks.
 import { arnSuffix } from "../base/arn.ts";
 import { epochMs } from "../base/ids.ts";
 import { compareMarks, firstPlacement } from "../secrets/placement.ts";
@@ -20,7 +20,7 @@ export function offerOf(secret: SecretRecord): Fields<"OfferedSecret"> {
   };
 }
 
-/** What is told of a version to whoever may have it. */
+/** What an offer says about a version. */
 export type OfferedVersion = Pick<VersionRecord, "createdAt" | "written">;
 
 export function offeredVersions({
@@ -34,12 +34,12 @@ export function offeredVersions({
   );
 }
 
-/** What a message is longer by with it, but for a few bytes. */
+/** The offer's encoded size, without its few bytes of framing. */
 export function offerBytes(offer: Fields<"OfferedSecret">): number {
   return encodeAs(internal.OfferedSecret, offer).length;
 }
 
-/** The versions of an offer that `secret` does not have, by their ids. */
+/** The IDs of the offered versions that `secret` lacks. */
 export function missingVersions(
   secret: SecretRecord | undefined,
   offered: Fields<"OfferedSecret">,
@@ -53,7 +53,7 @@ export function missingVersions(
     .map(([versionId]) => versionId);
 }
 
-/** An id may be given to two versions: by two homes, or again after the first was pruned. */
+/** Two versions can have one ID: written by two primaries, or reused after pruning. */
 export function isSameVersion(
   one: OfferedVersion | undefined,
   other: OfferedVersion,

@@ -1,18 +1,18 @@
-// In which regions a secret lives, and which one of them decides about it. A document is the whole
-// of a secret: every change makes a new one, and of two documents the later mark wins.
+// A secret's replication state: which regions hold it, and which is its primary (`home`). A
+// document is a secret's whole state; every change makes a new one, and the later mark wins.
 import { regionOf, arnIn, type SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { withMembers, without } from "../base/objects.ts";
 import type { SecretChange, SecretRecord } from "./secret.ts";
 import { withVersion } from "./versions.ts";
 
-/** A moment in the life of a document. */
+/** Identifies one document of a secret, and orders it among the others. */
 export interface DocumentMark {
-  /** Rises by one whenever another region becomes the home. */
+  /** Rises whenever the primary moves. */
   readonly epoch: number;
-  /** The region that decides in this epoch. */
+  /** The primary region in this epoch. */
   readonly home: string;
-  /** The region that made it the home: the one before, or itself when that did not answer. */
+  /** The previous primary after a handover; the new primary itself after a failover. */
   readonly grantedBy: string;
   /** Rises by one with every change. */
   readonly generation: number;
@@ -21,42 +21,42 @@ export interface DocumentMark {
 /** Absent in a secret that was never in more than one region. */
 export interface Placement extends DocumentMark {
   /**
-   * A word that only regions with the secret know, and by which they know each other. It is another
-   * once a copy is made a secret of its own, although the two have one name and nearly one ARN.
+   * A keyed digest that only the secret's holders know, and by which they recognize each other. It
+   * changes when a replica becomes standalone, although the name and the ARN's suffix stay.
    */
   readonly family: string;
-  /** How much of each earlier home's changes came along when the next one took over. */
+  /** For each earlier primary, the last document that its successor had. */
   readonly lineage: readonly DocumentMark[];
-  /** In the home: what it owes other regions. In a replica: who else has the secret. */
+  /**
+   * In the primary: each replica and its acknowledged document. In a replica: the other holders.
+   */
   readonly copies: readonly RegionCopy[];
-  /** Another region was heard to be the home by now; its document is on its way. */
+  /** Another region has reported a later primary, whose document has not arrived yet. */
   readonly supersededBy?: DocumentMark;
   /** Which regions hold it only by a protection rule. From feature level 13. */
   readonly protection?: Protection;
-  /** The home got the secret by a failback, so another failback leaves it there. */
+  /** The primary got the secret by a failback, so another failback leaves it there. */
   readonly returned?: true;
 }
 
 /**
- * - `copy`: keep a copy of the document.
- * - `lead`: take the document, and decide about it from now on.
- * - `remove`: remove the copy.
- * - `release`: hear that the copy it had here is a secret of its own now.
+ * What the region is to do: keep a replica (`copy`), become the primary (`lead`), delete its
+ * replica (`remove`), or learn that the replica here became standalone (`release`).
  */
 export type CopyTask = "copy" | "lead" | "remove" | "release";
 
 export interface RegionCopy {
   readonly region: string;
   readonly task: CopyTask;
-  /** The key that seals the copy there; absent: the default key of that region. */
+  /** The replica's key; absent: that region's default key. */
   readonly kmsKeyId: string | undefined;
-  /** Whether the first copy may take the place of another secret of the name. */
+  /** Whether the first document may replace another secret of the same name. */
   readonly overwrites?: true;
   /** With `overwrites`: the encoded principal that asked for it, whom that region authorizes. */
   readonly overwrittenBy?: string;
-  /** The last document the region has answered for. */
+  /** The last document that the region responded to. */
   readonly answered: DocumentMark | undefined;
-  /** Why the answer was no, as a sentence. */
+  /** Why the region rejected that document. */
   readonly failure: string | undefined;
   /** Since when it has been behind; absent when it is not. */
   readonly behindSince: EpochMs | undefined;
@@ -65,9 +65,8 @@ export interface RegionCopy {
 }
 
 /**
- * Negative: `one` is the earlier. Two homes of one epoch are a mistake that has one outcome. A
- * region that helped itself did so because it had not heard that it was to be the home: what it
- * decided since is later than the document that was on its way.
+ * Negative if `one` is earlier. When a failover races with a switchover to the same region, the
+ * failover's mark is later: the region wrote under it without the document in flight.
  */
 export function compareMarks(one: DocumentMark, other: DocumentMark): number {
   const isOneHome = one.epoch === other.epoch && one.home === other.home;
@@ -85,7 +84,9 @@ function compareMemberwise(one: DocumentMark, other: DocumentMark): number {
   return one.generation - other.generation;
 }
 
-/** Whether one and the same home, in one turn, made both documents: then they are in one order. */
+/**
+ * Whether one primary wrote both documents in one epoch, so that their generations are comparable.
+ */
 export function isSameHomeEpoch(one: DocumentMark, other: DocumentMark): boolean {
   return compareMarks({ ...one, generation: 0 }, { ...other, generation: 0 }) === 0;
 }
@@ -94,25 +95,25 @@ export function markOf({ epoch, home, grantedBy, generation }: DocumentMark): Do
   return { epoch, home, grantedBy, generation };
 }
 
-/** The region that decides about a secret, as far as is known here. */
+/** The secret's primary region, as far as this region knows. */
 export function homeRegionOf({ arn, placement }: Pick<SecretRecord, "arn" | "placement">): string {
   return placement?.supersededBy?.home ?? placement?.home ?? regionOf(arn);
 }
 
-/** Whether another region decides about it. */
+/** Whether another region is its primary. */
 export function isReplica(secret: Pick<SecretRecord, "arn" | "placement">): boolean {
   return secret.placement !== undefined && homeRegionOf(secret) !== regionOf(secret.arn);
 }
 
 /**
- * Whether the region has yet to answer for the document as it is. Every release has to find the
- * same: the index `owed` follows from it.
+ * Whether the region has not responded to the current document. The index `owed` derives from this,
+ * so every release must compute the same.
  */
 export function isOwed(copy: RegionCopy, placement: Placement): boolean {
   return copy.answered === undefined || compareMemberwise(copy.answered, placement) < 0;
 }
 
-/** The regions that this one has something to tell of the secret. */
+/** The regions for which the secret is pending. */
 export function regionsToTell(secret: Pick<SecretRecord, "arn" | "placement">): readonly string[] {
   const { placement } = secret;
   if (placement === undefined) return [];
@@ -130,7 +131,7 @@ export function failedRegions(secret: Pick<SecretRecord, "arn" | "placement">): 
     .map(({ region }) => region);
 }
 
-/** Whether the region decides about the secret, or has a copy as far as is known here. */
+/** Whether the region is the primary or has a replica, as far as this region knows. */
 export function isHolder(
   { arn, placement = firstPlacement(arn) }: Pick<SecretRecord, "arn" | "placement">,
   region: string,
@@ -140,12 +141,12 @@ export function isHolder(
   return holders.includes(region);
 }
 
-/** The regions that have a copy, or are to have one. */
+/** The regions that have a replica, or are to get one. */
 export function copyRegions({ placement }: Pick<SecretRecord, "placement">): readonly RegionCopy[] {
   return (placement?.copies ?? []).filter(({ task }) => task === "copy");
 }
 
-/** Of a secret that is in several regions, the one that decides about it (AWS: PrimaryRegion). */
+/** AWS's PrimaryRegion: absent for a secret without explicit replicas. */
 export function primaryRegionOf(
   secret: Pick<SecretRecord, "arn" | "placement">,
 ): string | undefined {
@@ -162,8 +163,8 @@ export function isKnownTo(placement: Placement, mark: DocumentMark | undefined):
 }
 
 /**
- * What a change by a caller becomes where the secret has a placement: the next document, which
- * every region is owed. Its new versions remember in which document they came.
+ * Turns a caller's change of a replicated secret into its next document, pending for every region.
+ * New versions record that document's mark.
  */
 export function nextDocument(
   before: SecretRecord | undefined,
@@ -183,7 +184,7 @@ export function nextDocument(
   return { ...change, secret: { ...secret, versions, placement } };
 }
 
-/** The next document's placement: every region has to be told of it, also of who else has one. */
+/** The placement of the next document, which is pending for every region. */
 export function grown(
   placement: Placement,
   at: EpochMs,
@@ -196,18 +197,18 @@ export function grown(
   };
 }
 
-/** Whether anybody can guess it: releases before made them so. */
+/** Whether the family is guessable, as those of early releases are. */
 export function isOpenFamily(family: string): boolean {
   return family === "" || family.includes(" ");
 }
 
-/** The placement of a secret that was in its own region alone so far. */
+/** The placement of a secret that has never been replicated. */
 export function firstPlacement(arn: SecretArn): Placement {
   const home = regionOf(arn);
   return { epoch: 1, home, grantedBy: home, generation: 1, family: "", lineage: [], copies: [] };
 }
 
-/** The same secret with another region's decisions from now on: what came before is its lineage. */
+/** The placement under a new primary. The current mark joins the lineage. */
 export function withNewHome(
   placement: Placement,
   { home, grantedBy, copies }: Pick<Placement, "home" | "grantedBy" | "copies">,
@@ -226,10 +227,10 @@ export function withNewHome(
   };
 }
 
-/** Older homes than these are forgotten: what they alone wrote is then taken for unknown. */
+/** Older primaries leave the lineage, and their writes then count as unknown. */
 const lineageMax = 32;
 
-/** A copy as a secret of its own, which has to tell so to its former home. */
+/** The placement of a replica that becomes standalone, and must notify its former primary. */
 export function ownSecret(
   placement: Placement,
   release: RegionCopy,
@@ -240,7 +241,7 @@ export function ownSecret(
   return { ...placed, family: familyOf(placed.epoch) };
 }
 
-/** A copy that is yet to be made. */
+/** A replica that has received nothing yet. */
 export function owedCopy(
   { region, kmsKeyId }: Pick<RegionCopy, "region" | "kmsKeyId">,
   task: CopyTask,
@@ -256,10 +257,7 @@ export function owedCopy(
   };
 }
 
-/**
- * What a new home owes the others: the document, the end of a copy that was to be removed, or word
- * of one that is a secret of its own.
- */
+/** The replicas as a new primary sees them: each has its task pending. */
 export function owedByNewHome(copies: readonly RegionCopy[], at: EpochMs): readonly RegionCopy[] {
   return copies.map((copy) => owedCopy(copy, copy.task === "lead" ? "copy" : copy.task, at));
 }

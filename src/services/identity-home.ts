@@ -1,16 +1,16 @@
-// Which region decides about principals, policies and keys, where several have them alike. A region
-// that follows another refuses to change them: its copy would be replaced with the next word.
+// Which region accepts changes to shared principals, policies and keys. A follower rejects them,
+// because the next batch from the source would overwrite them.
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { IdentityHome } from "../generated/record-types.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "./change-records.ts";
 
-/** The id of the one record in its table. */
+/** The ID of the table's only record. */
 export const identityHomeId = "own";
 
 /**
- * Read by the plan of the change itself, which is not carried out when another region has taken
- * over meanwhile. Throws `identities_elsewhere`.
+ * Reads through the change's own plan, so the change fails if another region takes over meanwhile.
+ * Throws `identities_elsewhere`.
  */
 export function requireDecidesHere(records: Pick<PlannedRecords, "get">, region: string): void {
   const home = records.get(recordTables.identityHome, identityHomeId);
@@ -18,7 +18,7 @@ export function requireDecidesHere(records: Pick<PlannedRecords, "get">, region:
   if (decides !== region) throw refuseCall("identities_elsewhere", { region: decides });
 }
 
-/** While identities move to another region, nobody changes them. */
+/** During a handover this is the successor, so no region accepts changes. */
 export function decidingRegion({ region, givenTo }: IdentityHome): string {
   return givenTo ?? region;
 }

@@ -28,17 +28,17 @@ import { RegionProtection } from "../../src/replication/protection/region-protec
 import { ownLinkKeys } from "../../src/replication/sending/own-link-keys.ts";
 import {
   pushRound,
-  type PushParts,
+  type PushDeps,
   type PushRound,
 } from "../../src/replication/sending/push-documents.ts";
 import { regionHandlers } from "../../src/replication/operations/region-handlers.ts";
 import { RegionLinks } from "../../src/replication/sending/region-links.ts";
 import {
   linkHandlers,
-  welcomeRegion,
+  admitRegion,
   type LinkHandler,
 } from "../../src/replication/receiving/link-handlers.ts";
-import type { RegionServiceParts } from "../../src/replication/known-regions.ts";
+import type { RegionServiceDeps } from "../../src/replication/known-regions.ts";
 import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
@@ -114,7 +114,7 @@ export class RegionInProcess {
   readonly life: number;
   readonly group: SoloRaftGroup;
   readonly parts: ServedParts;
-  readonly service: RegionServiceParts;
+  readonly service: RegionServiceDeps;
   readonly links: RegionLinks;
   readonly time: RegionTime;
   readonly protection: RegionProtection;
@@ -122,7 +122,7 @@ export class RegionInProcess {
   readonly #dispatcher: Dispatcher;
   readonly #wire: RegionWire;
   /** Where the next round of telling a region goes on. */
-  readonly #goOnAfter = new Map<string, PushRound["goOnAfter"]>();
+  readonly #resumeAfter = new Map<string, PushRound["goOnAfter"]>();
 
   /** `life`: counts the clusters that the region was. */
   constructor(fleet: FleetInProcess, name: string, life = 1, state = foundedState(name)) {
@@ -203,8 +203,8 @@ export class RegionInProcess {
   async push(to: string): Promise<PushRound> {
     const known = this.known(to);
     assert.ok(known !== undefined, `${this.name} knows ${to}`);
-    const round = await pushRound(await this.pushParts(), known, this.#goOnAfter.get(to));
-    this.#goOnAfter.set(to, round.goOnAfter);
+    const round = await pushRound(await this.pushParts(), known, this.#resumeAfter.get(to));
+    this.#resumeAfter.set(to, round.resumeAfter);
     return round;
   }
 
@@ -214,7 +214,7 @@ export class RegionInProcess {
     if (known !== undefined) await this.protection.applyRules(known);
   }
 
-  async pushParts(): Promise<PushParts> {
+  async pushParts(): Promise<PushDeps> {
     const keyring = this.parts.keys.keyring();
     assert.ok(keyring !== undefined);
     const caller = this.service.caller({ deadlineMs: this.parts.clock.monotonicMs() + 60_000 });
@@ -387,7 +387,7 @@ export class FleetInProcess {
     const region = this.region(to);
     const { service } = region;
     if (call === "join") {
-      return encodeLinkAnswer(call, await welcomeRegion(service, decodeLinkRequest(call, body)));
+      return encodeLinkAnswer(call, await admitRegion(service, decodeLinkRequest(call, body)));
     }
     const caller = region.known(from);
     // As their certificates say it.

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
-import { maxRevocations } from "../../src/replication/sending/tell-identities.ts";
+import { maxRevocations } from "../../src/replication/sending/send-identities.ts";
 import { readRecord, recordTables } from "../../src/storage/codecs/record-table.ts";
 import { policyText } from "../access/example-policy.ts";
 import { issuer, someKeys } from "../services/access/known-identity.ts";

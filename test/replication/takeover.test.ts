@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { documentDigests } from "../../src/replication/document-digests.ts";
-import { repairCopies } from "../../src/replication/sending/repair-copies.ts";
+import { repairReplicas } from "../../src/replication/sending/repair-replicas.ts";
 import type { RowChange } from "../../src/machine/state-view.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { operationsOf } from "../../src/contract/operations.ts";
@@ -206,7 +206,7 @@ describe("copies that differ from what they are copies of", () => {
     const known = america.known("eu-west-1");
     assert.ok(known !== undefined);
 
-    const found = await repairCopies(await america.pushParts(), known, { undecided: "name" });
+    const found = await repairReplicas(await america.pushParts(), known, { undecided: "name" });
     await fleet.settle();
 
     assert.deepEqual(found, { repaired: 1, stranded: [], undecided: [] });

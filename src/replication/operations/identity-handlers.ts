@@ -1,5 +1,5 @@
-// The operations that make several regions have the same principals, policies and keys, and what a
-// takeover of secrets does to who decides about those.
+// The operations that share principals, policies and keys between regions, and the move of their
+// source in a failover, switchover or failback.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { IdentityHome } from "../../generated/record-types.ts";
 import {
@@ -10,37 +10,38 @@ import {
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { identityHome, takenOver, underReign, withoutRegion } from "../identity-standing.ts";
+import { identityHome, takenOver, underSource, withoutRegion } from "../identity-source.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 
-/** Lets another region have what this one knows of identities, credentials included. */
+/** Allows another region to receive this region's identities, credentials included. */
 export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region: other }) => {
   const { region } = call.deps.identity;
   await changeRecords(call, (records) => {
     requireDecidesHere(records, region);
     requireKnown(records, other);
     const home =
-      records.get(table, identityHomeId) ?? underReign({ regions: [region] }, { region, epoch: 1 });
+      records.get(table, identityHomeId) ??
+      underSource({ regions: [region] }, { region, epoch: 1 });
     if (home.regions.includes(other)) return;
     records.put(table, identityHomeId, { ...home, regions: [...home.regions, other] });
   });
   return {};
 };
 
-/** What is here alone is replaced, once the other region has been heard. */
+/** This region's own identities are replaced when the other region's arrive. */
 const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {
   const { region } = call.deps.identity;
   await changeRecords(call, (records) => {
     if (other !== region) requireKnown(records, other);
     if (force !== true) requireNotFollowed(records, { region, other });
-    // Whoever follows itself has no part in it any more, and keeps what it has.
+    // Following itself, a region stops sharing and keeps its records.
     if (other === region) {
       records.remove(table, identityHomeId);
       return;
     }
     if (records.get(table, identityHomeId)?.region === other) return;
-    const followed = underReign({ regions: [other, region] }, { region: other, epoch: 0 });
+    const followed = underSource({ regions: [other, region] }, { region: other, epoch: 0 });
     records.put(table, identityHomeId, followed);
   });
   return {};
@@ -70,38 +71,40 @@ function requireKnown(records: PlannedRecords, region: string): void {
   if (records.get(regions, region) === undefined) throw refuseCall("region_unknown", { region });
 }
 
-/** With all secrets of a region that does not answer goes who decides about identities. */
-export function takeIdentityHome(call: OperationCall, from: string): Promise<void> {
+/** A full failover also makes this region the source of identities. */
+export function takeOverIdentities(call: OperationCall, from: string): Promise<void> {
   return changeIdentityHome(call, (home, region) =>
     decidingRegion(home) === from ? takenOver(home, { region, from }) : undefined,
   );
 }
 
 /**
- * Given away, it is nobody's until the other region has everything, so it is given only to one that
- * responds and follows. Without `to` it goes back to where it came from. Returns whether no
- * handover is in progress.
+ * Hands the source of identities to `to`, or back to the previous source. No region accepts changes
+ * until the successor has every record, so the successor must respond and follow. Returns whether
+ * no handover is in progress.
  */
-export async function giveIdentityHome(
+export async function handOverIdentities(
   call: OperationCall,
   to: string | undefined,
   isFollower: (region: string) => Promise<boolean>,
 ): Promise<boolean> {
   const { group, identity } = call.deps;
-  const heirOf = (home: IdentityHome | undefined): string | undefined => {
-    const isGivable = home?.region === identity.region && home.givenTo === undefined;
-    return isGivable ? home.regions.find((each) => each === (to ?? home.before)) : undefined;
+  const successorOf = (home: IdentityHome | undefined): string | undefined => {
+    const canHandOver = home?.region === identity.region && home.givenTo === undefined;
+    return canHandOver ? home.regions.find((each) => each === (to ?? home.before)) : undefined;
   };
-  const givenTo = heirOf(identityHome(group.view));
+  const givenTo = successorOf(identityHome(group.view));
   if (givenTo !== undefined && (await isFollower(givenTo))) {
     await changeIdentityHome(call, (home) =>
-      heirOf(home) === givenTo ? { ...home, givenTo, returnable: to !== undefined } : undefined,
+      successorOf(home) === givenTo
+        ? { ...home, givenTo, returnable: to !== undefined }
+        : undefined,
     );
   }
   return identityHome(group.view)?.givenTo === undefined;
 }
 
-/** Whoever joins under its name one day is not told for that reason. */
+/** A region that later joins under the same name receives no identities. */
 export function forgetIdentities(records: PlannedRecords, region: string): void {
   const home = records.get(table, identityHomeId);
   if (home?.regions.includes(region) !== true) return;

@@ -1,5 +1,5 @@
-// The operations by which another region comes to decide about secrets: with the consent of the one
-// that does, or without.
+// The operations that move secrets' primary region: switchover and failback with the old primary's
+// consent, failover without it.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { QueryView } from "../../machine/state-view.ts";
@@ -9,37 +9,43 @@ import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { sharedSecrets } from "../document-digests.ts";
-import { giveIdentityHome, takeIdentityHome } from "./identity-handlers.ts";
-import { knownRegions, requireHeardOf, requireKnown } from "../known-regions.ts";
-import { giveHomes, isInScope, takeHomes, type Gift, type MoveOptions } from "../move-homes.ts";
+import { handOverIdentities, takeOverIdentities } from "./identity-handlers.ts";
+import { knownRegions, requireEverLinked, requireKnown } from "../known-regions.ts";
+import {
+  handOverPrimaries,
+  isInScope,
+  takeOverPrimaries,
+  type Handover,
+  type MoveOptions,
+} from "../move-primaries.ts";
 import { reportedFindings } from "./protection-handlers.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
 import type { RegionLinks } from "../sending/region-links.ts";
 
-export interface MovingParts {
+export interface MovingDeps {
   readonly links: RegionLinks;
   readonly wire: RegionWire;
 }
 
-export function movingHandlers(deps: MovingParts): Handlers {
+export function movingHandlers(deps: MovingDeps): Handlers {
   return { SwitchOver: switchOver(deps), FailOver: failOver(deps), FailBack: failBack(deps) };
 }
 
-function switchOver({ wire }: MovingParts): Handler<"SwitchOver"> {
+function switchOver({ wire }: MovingDeps): Handler<"SwitchOver"> {
   return async (call, { to, ...scope }) => {
     requireKnown(call, to);
-    const isFollower = answering(call, wire);
-    const gift: Gift = {
+    const isFollower = probing(call, wire);
+    const handover: Handover = {
       kind: "switchover",
-      destination: (secret) => (hasCopyAt(secret, to) ? to : undefined),
-      isMeant: (region) => region === to,
-      requireAnswer: isFollower,
+      destination: (secret) => (hasReplicaIn(secret, to) ? to : undefined),
+      includes: (region) => region === to,
+      requireResponse: isFollower,
     };
-    await gift.requireAnswer(to);
+    await handover.requireResponse(to);
     const options = optionsOf(scope);
-    const { secrets, waiting, isComplete } = await giveHomes(call, gift, options);
-    const isHeard = !movesAll(options) || (await giveIdentityHome(call, to, isFollower));
-    return { secrets, waiting, complete: isComplete && isHeard };
+    const { secrets, waiting, isComplete } = await handOverPrimaries(call, handover, options);
+    const isConfirmed = !movesAll(options) || (await handOverIdentities(call, to, isFollower));
+    return { secrets, waiting, complete: isComplete && isConfirmed };
   };
 }
 
@@ -47,41 +53,42 @@ function optionsOf({ prefix = "", name, dryRun }: RequestOf<"FailBack">): MoveOp
   return { prefix, name, mode: dryRun === true ? "dry_run" : "carry_out" };
 }
 
-/** Who decides about identities moves along then. */
+/** Only such a move also moves the source of identities. */
 function movesAll({ prefix, name, mode }: MoveOptions): boolean {
   return mode === "carry_out" && prefix === "" && name === undefined;
 }
 
-function hasCopyAt({ placement }: SecretRecord, region: string): boolean {
+function hasReplicaIn({ placement }: SecretRecord, region: string): boolean {
   return placement?.copies.some((copy) => copy.region === region && copy.task === "copy") === true;
 }
 
 /**
- * Nobody decides about what is on its way to a region that is gone: it is asked before. Resolves
- * with whether it shares identities. Throws `region_unreachable`, and `region_unknown`.
+ * Probes each destination once before a handover, because a secret that is handed to a dead region
+ * has no primary. Resolves with whether that region shares identities. Throws `region_unreachable`
+ * and `region_unknown`.
  */
-function answering(call: OperationCall, wire: RegionWire): (region: string) => Promise<boolean> {
-  const asked = new Map<string, Promise<boolean>>();
-  const ask = async (region: string): Promise<boolean> => {
+function probing(call: OperationCall, wire: RegionWire): (region: string) => Promise<boolean> {
+  const probes = new Map<string, Promise<boolean>>();
+  const probeOnce = async (region: string): Promise<boolean> => {
     const { identities } = await reached(() => probe(wire, requireKnown(call, region)));
     return Boolean(identities);
   };
   return (region) => {
-    const answer = asked.get(region) ?? ask(region);
-    asked.set(region, answer);
-    return answer;
+    const result = probes.get(region) ?? probeOnce(region);
+    probes.set(region, result);
+    return result;
   };
 }
 
-function failOver({ links }: MovingParts): Handler<"FailOver"> {
+function failOver({ links }: MovingDeps): Handler<"FailOver"> {
   return async (call, { from: named, ...scope }) => {
     const { group, identity } = call.deps;
     const from = named ?? (await onlyOther(call));
-    await requireHomeOrHeardOf(call, from);
+    await requirePrimaryOrKnown(call, from);
     const options = optionsOf(scope);
-    if (movesAll(options)) await takeIdentityHome(call, from);
-    const { secrets, isComplete } = await takeHomes(call, from, options);
-    const { names, heardAt } = lastHeard(group.view, from, links.stateOf(from).heardAt);
+    if (movesAll(options)) await takeOverIdentities(call, from);
+    const { secrets, isComplete } = await takeOverPrimaries(call, from, options);
+    const { names, heardAt } = lastContact(group.view, from, links.stateOf(from).heardAt);
     const announced = names.filter((name) => isInScope(options, name));
     const { region } = identity;
     const report = reportedFindings(group.view, { from, to: region });
@@ -89,8 +96,8 @@ function failOver({ links }: MovingParts): Handler<"FailOver"> {
   };
 }
 
-/** `heardAt`: when this node heard it by itself; another may have before. */
-function lastHeard(view: QueryView, region: string, heardAt: number | undefined) {
+/** `heardAt`: this node's last contact. A previous leader's is in the records. */
+function lastContact(view: QueryView, region: string, heardAt: number | undefined) {
   const { "region-cursor": cursors, "region-announcement": announcements } = recordTables;
   const announcement = readRecord(view, announcements, region);
   const times = [heardAt, announcement?.heardAt, readRecord(view, cursors, region)?.heardAt];
@@ -109,36 +116,37 @@ async function onlyOther({ deps }: OperationCall): Promise<string> {
   return only;
 }
 
-/** Any copy of its secrets will do for a word of it. Throws `region_unknown`. */
-async function requireHomeOrHeardOf(call: OperationCall, region: string): Promise<void> {
-  const isItsCopy = (secret: SecretRecord): boolean =>
+/** A replica of one of its secrets is enough to know a region. Throws `region_unknown`. */
+async function requirePrimaryOrKnown(call: OperationCall, region: string): Promise<void> {
+  const isItsReplica = (secret: SecretRecord): boolean =>
     isReplica(secret) && homeRegionOf(secret) === region;
-  for await (const _copy of sharedSecrets(call.deps.group.view, isItsCopy)) return;
-  requireHeardOf(call, region);
+  for await (const _replica of sharedSecrets(call.deps.group.view, isItsReplica)) return;
+  requireEverLinked(call, region);
 }
 
-/** Back to where each came from when this region took it over. What came back stays. */
-function failBack({ wire }: MovingParts): Handler<"FailBack"> {
+/** Returns each secret to the region from which this one took it. A returned secret stays. */
+function failBack({ wire }: MovingDeps): Handler<"FailBack"> {
   return async (call, scope) => {
     const to = new Set<string>();
     const { region } = call.deps.identity;
-    const isFollower = answering(call, wire);
-    const gift: Gift = {
+    const isFollower = probing(call, wire);
+    const handover: Handover = {
       kind: "failback",
       destination: (secret) => {
         if (secret.placement?.returned === true) return undefined;
-        // A home that was brought back from a backup has followed itself.
+        // A restored primary appears in its own lineage, so skip this region.
         const before = secret.placement?.lineage.findLast(({ home }) => home !== region)?.home;
-        if (before === undefined || !hasCopyAt(secret, before)) return undefined;
+        if (before === undefined || !hasReplicaIn(secret, before)) return undefined;
         to.add(before);
         return before;
       },
-      isMeant: () => true,
-      requireAnswer: isFollower,
+      includes: () => true,
+      requireResponse: isFollower,
     };
     const options = optionsOf(scope);
-    const { secrets, waiting, isComplete } = await giveHomes(call, gift, options);
-    const isHeard = !movesAll(options) || (await giveIdentityHome(call, undefined, isFollower));
-    return { to: [...to].sort(), secrets, waiting, complete: isComplete && isHeard };
+    const { secrets, waiting, isComplete } = await handOverPrimaries(call, handover, options);
+    const isConfirmed =
+      !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));
+    return { to: [...to].sort(), secrets, waiting, complete: isComplete && isConfirmed };
   };
 }

@@ -11,7 +11,7 @@ import type { Orphan } from "../../generated/record-types.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { requireKnown } from "../known-regions.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
-import { deliverAdoption } from "../sending/deliver-parcel.ts";
+import { deliverAdoption } from "../sending/deliver-batch.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord, ValueKind } from "../../secrets/secret.ts";
@@ -62,10 +62,10 @@ const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
   if (orphan.settings !== undefined) {
     return { name, ...settingsOf(orphan, orphan.settings) };
   }
-  using value = openedOrphan(call, orphan);
+  using value = decryptOrphan(call, orphan);
   const bytes = value.reveal();
-  const shown = binary ? { secretBinary: Uint8Array.from(bytes) } : { secretString: textOf(bytes) };
-  return { name, versionId, ...shown };
+  const field = binary ? { secretBinary: Uint8Array.from(bytes) } : { secretString: textOf(bytes) };
+  return { name, versionId, ...field };
 };
 
 function settingsOf(
@@ -89,10 +89,10 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     if (secret?.arn !== orphan.arn) throw refuseCall("secret_not_found", {});
 
     const { name } = secret;
-    // Another version may have its name by now.
+    // Another version may have its ID by now.
     const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
     const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
-    using plaintext = openedOrphan(call, orphan);
+    using plaintext = decryptOrphan(call, orphan);
     if (dryRun === true) return { name, versionId };
     const adopted = { secret, versionId, label, value: { kind: kindOf(orphan), plaintext } };
     await (isReplica(secret) ? adoptInPrimary(deps, call, adopted) : adoptHere(call, adopted));
@@ -142,7 +142,7 @@ async function adoptInPrimary(
   await call.deps.trail.tellFirst("ReplicationStarted", [leaving]);
   const kind =
     internal.ValueKind[value.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY"];
-  const answer = await reached(() =>
+  const response = await reached(() =>
     deliverAdoption({ call, clusterId, keys, wire }, primary, {
       name,
       suffix: arnSuffix(arn),
@@ -151,8 +151,8 @@ async function adoptInPrimary(
       value: { versionId, kind, value: value.plaintext.reveal() },
     }),
   );
-  if (answer?.outcome === internal.ItemOutcome.ITEM_OUTCOME_DONE) return;
-  const reason = answer?.reason ?? "It runs an earlier release. Adopt it after the failback.";
+  if (response?.outcome === internal.ItemOutcome.ITEM_OUTCOME_DONE) return;
+  const reason = response?.reason ?? "It runs an earlier release. Adopt it after the failback.";
   throw refuseCall("orphan_not_adopted", { region, reason });
 }
 
@@ -192,7 +192,7 @@ function kindOf({ binary }: Orphan): "binary" | "string" {
  * Throws `orphan_without_value` for settings, and for a version that never had one;
  * `kms_access_denied` and `decryption_failed` when its key may not be used.
  */
-function openedOrphan(call: OperationCall, orphan: Orphan): Plaintext {
+function decryptOrphan(call: OperationCall, orphan: Orphan): Plaintext {
   const { arn, versionId, sealedValue, sealedDataKey } = orphan;
   if (versionId === undefined || sealedValue === undefined || sealedDataKey === undefined) {
     throw refuseCall("orphan_without_value", {});

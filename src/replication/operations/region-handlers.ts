@@ -5,27 +5,27 @@ import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { sharedSecrets } from "../document-digests.ts";
-import { identityHome } from "../identity-standing.ts";
+import { identityHome } from "../identity-source.ts";
 import {
   knownRegions,
-  knownRegionsMax,
+  maxKnownRegions,
   ownAddresses,
-  requireHeardOf,
+  requireEverLinked,
   requireKnown,
   cardFrom,
   ownCard,
-  type RegionServiceParts,
+  type RegionServiceDeps,
 } from "../known-regions.ts";
 import { forgetIdentities } from "./identity-handlers.ts";
 import { movingHandlers } from "./moving-handlers.ts";
 import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
 import { forgetProtection } from "./protection-handlers.ts";
-import { ticketId } from "../receiving/link-handlers.ts";
+import { peeringTokenId } from "../receiving/link-handlers.ts";
 import { type LinkAnswer, type LinkRequest, reached, type RegionWire } from "../region-wire.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
-import { repairCopies } from "../sending/repair-copies.ts";
+import { repairReplicas } from "../sending/repair-replicas.ts";
 import { withoutOrigin } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { changeRecords } from "../../services/change-records.ts";
@@ -37,17 +37,17 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { recordCreator } from "../../services/cluster/join-tokens.ts";
 
 export interface RegionHandlerDeps {
-  readonly service: Omit<RegionServiceParts, "onHeard">;
+  readonly service: Omit<RegionServiceDeps, "onHeard">;
   readonly links: RegionLinks;
   readonly wire: RegionWire;
   /** Presents a peering token to its issuer. Throws `RegionUnreachable` and `RefusedError`. */
   readonly join: (
-    ticket: RegionTicketContent,
+    ticket: PeeringToken,
     request: LinkRequest<"join">,
   ) => Promise<LinkAnswer<"join">>;
 }
 
-const standardLifetimeSeconds = 3_600;
+const defaultLifetimeSeconds = 3_600;
 
 export function regionHandlers(deps: RegionHandlerDeps): Handlers {
   return {
@@ -69,8 +69,8 @@ function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegion
       const lag = await lagOf(known.region, view);
       const now = call.deps.clock.now();
       return {
-        ...shownRegion(known),
-        heardAt: heard(heardAt),
+        ...regionView(known),
+        heardAt: optionalTime(heardAt),
         trouble:
           holdTrouble(view) ??
           trouble ??
@@ -126,24 +126,24 @@ function replicationTrouble(view: QueryView, region: string, lag: RegionLag): st
   );
 }
 
-function shownRegion({ region, clusterId, addresses, knownSince }: KnownRegion) {
+function regionView({ region, clusterId, addresses, knownSince }: KnownRegion) {
   return { region, clusterId, addresses, knownSince: epochMs(knownSince) };
 }
 
-function heard(at: number | undefined): EpochMs | undefined {
+function optionalTime(at: number | undefined): EpochMs | undefined {
   return at === undefined ? undefined : epochMs(at);
 }
 
 function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
-  return async (call, { lifetimeSeconds = standardLifetimeSeconds }) => {
+  return async (call, { lifetimeSeconds = defaultLifetimeSeconds }) => {
     const { clock, entropy, identity, group } = call.deps;
     const token = Buffer.from(entropy.bytes(32)).toString("base64url");
     const expiresAt = epochMs(clock.now() + lifetimeSeconds * 1_000);
     const { "region-ticket": table } = recordTables;
     await changeRecords(call, (records) => {
-      records.put(table, ticketId(token), { expiresAt });
+      records.put(table, peeringTokenId(token), { expiresAt });
     });
-    const tokenId = await recordCreator(call, ticketId(token), expiresAt);
+    const tokenId = await recordCreator(call, peeringTokenId(token), expiresAt);
     const addresses = await ownAddresses(group.view);
     if (addresses.length === 0) {
       throw refuseCall("region_join_impossible", { reason: "not_listening" });
@@ -151,7 +151,7 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
     const { clusterId, authority } = service;
     const { region } = identity;
     return {
-      ticket: ticketText({ region, clusterId, authority, addresses: [...addresses], token }),
+      ticket: encodeToken({ region, clusterId, authority, addresses: [...addresses], token }),
       expiresAt,
       tokenId,
     };
@@ -160,16 +160,16 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
 
 function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinRegion"> {
   return async (call, { ticket: text }) => {
-    const ticket = ticketFrom(text);
+    const ticket = decodeToken(text);
     if (ticket === undefined) throw refuseCall("region_ticket_refused", { reason: "malformed" });
     const { identity, clock, group } = call.deps;
-    if ((await knownRegions(group.view)).length >= knownRegionsMax) {
+    if ((await knownRegions(group.view)).length >= maxKnownRegions) {
       throw refuseCall("region_join_impossible", { reason: "too_many" });
     }
     const keys = await ownLinkKeys(call, call.keyring);
     const card = await ownCard(service, keys);
-    const answer = await reached(() => join(ticket, { token: ticket.token, card }));
-    const known = cardFrom(answer, identity, clock.now());
+    const response = await reached(() => join(ticket, { token: ticket.token, card }));
+    const known = cardFrom(response, identity, clock.now());
     if (known.region !== ticket.region || known.clusterId !== ticket.clusterId) {
       throw refuseCall("region_join_impossible", { reason: "not_authentic" });
     }
@@ -184,7 +184,7 @@ function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinR
 /** Drops the region's backlog, which lets deletions that waited for it complete. */
 const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) => {
   const { group } = call.deps;
-  const hasCopy = ({ placement }: SecretRecord): boolean =>
+  const hasReplica = ({ placement }: SecretRecord): boolean =>
     placement?.copies.some((copy) => copy.region === region) === true;
   let secrets = 0;
   let batch: string[] = [];
@@ -197,13 +197,13 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
     secrets += placed.length;
     batch = [];
   };
-  for await (const { name } of sharedSecrets(group.view, hasCopy)) {
+  for await (const { name } of sharedSecrets(group.view, hasReplica)) {
     if (dryRun === true) secrets += 1;
     else batch.push(name);
     if (batch.length === 100) await forget();
   }
   await forget();
-  if (secrets === 0) requireHeardOf(call, region);
+  if (secrets === 0) requireEverLinked(call, region);
   if (dryRun === true) return { secrets };
   await changeRecords(call, (records) => {
     records.remove(recordTables.region, region);
@@ -217,7 +217,7 @@ function compareRegion({ wire }: RegionHandlerDeps): Handler<"CompareRegion"> {
   return async (call, { region, decide = false }) => {
     const known = requireKnown(call, region);
     const undecided = decide ? "decide" : "name";
-    return reached(() => repairCopies({ call, wire }, known, { undecided }));
+    return reached(() => repairReplicas({ call, wire }, known, { undecided }));
   };
 }
 
@@ -225,7 +225,7 @@ function compareRegion({ wire }: RegionHandlerDeps): Handler<"CompareRegion"> {
 
 const prefix = "hfr_";
 
-const ticketSchema = z.strictObject({
+const tokenSchema = z.strictObject({
   region: z.string(),
   clusterId: z.string(),
   authority: z.string(),
@@ -233,20 +233,20 @@ const ticketSchema = z.strictObject({
   token: z.string(),
 });
 
-export type RegionTicketContent = z.infer<typeof ticketSchema>;
+export type PeeringToken = z.infer<typeof tokenSchema>;
 
-function ticketText(ticket: RegionTicketContent): string {
+function encodeToken(ticket: PeeringToken): string {
   return `${prefix}${Buffer.from(JSON.stringify(ticket)).toString("base64url")}`;
 }
 
 /** Undefined for a malformed token. */
-function ticketFrom(text: string): RegionTicketContent | undefined {
+function decodeToken(text: string): PeeringToken | undefined {
   if (!text.startsWith(prefix)) return undefined;
   try {
     const content: unknown = JSON.parse(
       Buffer.from(text.slice(prefix.length), "base64url").toString("utf8"),
     );
-    return ticketSchema.parse(content);
+    return tokenSchema.parse(content);
   } catch {
     // The parser's message would quote the token, which is a credential.
     return undefined;

@@ -13,7 +13,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { sharedSecrets } from "../document-digests.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { isMatched, withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
-import { askTarget } from "./target-status.ts";
+import { fetchTargetStatus } from "./target-status.ts";
 
 const { protectionRules: table } = recordTables;
 /** Secrets in one Raft entry. */
@@ -56,7 +56,7 @@ export class RuleApplier {
     if (isCurrent && (await this.#visitChanges(to.region, rules, last))) return;
     this.#sweep = undefined;
     // No value leaves for a region whose own principals could read it.
-    if (rules.length > 0 && !(await askTarget(this.#wire, to, {})).acceptsRules) return;
+    if (rules.length > 0 && !(await fetchTargetStatus(this.#wire, to, {})).acceptsRules) return;
     this.#sweep = await this.#visitAll(to.region, rules, stored.revision);
     if (rules.length > 0) return;
     await changeRecords(this.#call(), (records) => {

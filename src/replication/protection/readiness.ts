@@ -12,7 +12,7 @@ import type { QueryView } from "../../machine/state-view.ts";
 import { sharedSecrets } from "../document-digests.ts";
 import { Findings } from "./findings.ts";
 import { isLivePrimary, isMatched, rulesFor, dependenciesOf, superuserOf } from "./rules.ts";
-import { askTarget, isSharedWith, type TargetStatus } from "./target-status.ts";
+import { fetchTargetStatus, isSharedWith, type TargetStatus } from "./target-status.ts";
 import { isLinkError, type RegionWire } from "../region-wire.ts";
 import {
   copyRegions,
@@ -55,7 +55,7 @@ export async function assessReadiness(
   const survey = new Survey(call, to.region, maxLagSeconds);
   for await (const secret of sharedSecrets(view, isLivePrimary, call.caller)) survey.visit(secret);
   for await (const policy of regionalPolicies(view, survey.regions)) survey.addPolicy(policy);
-  const status = trouble ?? (await orTrouble(askTarget(wire, to, survey.question())));
+  const status = trouble ?? (await orTrouble(fetchTargetStatus(wire, to, survey.question())));
   return survey.result(status);
 }
 
@@ -74,7 +74,7 @@ export async function reportFindings(
     findings: findings.map((each) => (isTrusted ? each : { ...each, examples: [] })),
     reportedAt: deps.clock.now(),
   });
-  await orTrouble(askTarget(wire, to, { report }));
+  await orTrouble(fetchTargetStatus(wire, to, { report }));
 }
 
 async function orTrouble(asking: Promise<TargetStatus>): Promise<TargetStatus | string> {

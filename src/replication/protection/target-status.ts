@@ -17,7 +17,7 @@ import {
   rotationFunctionArn,
 } from "../../services/rotation/rotation-functions.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { identityHome } from "../identity-standing.ts";
+import { identityHome } from "../identity-source.ts";
 import type { LinkAnswer, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
 
@@ -34,21 +34,21 @@ export interface TargetStatus {
 }
 
 /** Throws `RegionUnreachable` and `RefusedError`. */
-export async function askTarget(
+export async function fetchTargetStatus(
   wire: RegionWire,
   to: KnownRegion,
   request: LinkRequest<"readiness">,
 ): Promise<TargetStatus> {
-  const answer = await wire.ask(to, "readiness", request);
-  const sharesIdentities = answer.sharesIdentities === true;
-  const isUpgraded = (answer.featureLevel ?? 0) >= protectionFeatureLevel;
+  const response = await wire.ask(to, "readiness", request);
+  const sharesIdentities = response.sharesIdentities === true;
+  const isUpgraded = (response.featureLevel ?? 0) >= protectionFeatureLevel;
   return {
     sharesIdentities,
     isUpgraded,
     acceptsRules: sharesIdentities && isUpgraded,
-    standsIn: answer.standsIn === true,
-    missingFunctions: answer.missingFunctions ?? [],
-    unusableKeys: answer.unusableKeys ?? [],
+    standsIn: response.standsIn === true,
+    missingFunctions: response.missingFunctions ?? [],
+    unusableKeys: response.unusableKeys ?? [],
   };
 }
 
@@ -63,14 +63,14 @@ export async function answerReadiness(
   if (report) await keepReport(call, from, recordTables.readinessReport.decode(report));
   const sharesIdentities = isSharedWith(view, from);
   // A region that does not share identities is not told which functions and keys there are.
-  const asked = (names: readonly string[] | null | undefined): readonly string[] =>
+  const requested = (names: readonly string[] | null | undefined): readonly string[] =>
     sharesIdentities ? (names ?? []).slice(0, maxNames) : [];
   return {
     featureLevel: featureLevel(view),
     sharesIdentities,
     standsIn: deps.access.known.standsInFor().includes(from),
-    missingFunctions: asked(functions).filter((name) => !isCallable(deps, name)),
-    unusableKeys: asked(keys).filter((keyId) => {
+    missingFunctions: requested(functions).filter((name) => !isCallable(deps, name)),
+    unusableKeys: requested(keys).filter((keyId) => {
       const key = findKey(keySearch(deps), keyId);
       return key === undefined || !mayDo(key, "use");
     }),

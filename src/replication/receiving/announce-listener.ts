@@ -1,5 +1,5 @@
-// Where a node listens for other regions: each node tells its leader, so that every region can say
-// how it is reached.
+// Each node reports its address for other regions to the leader, so that the region can list them
+// all.
 import { nodeId } from "../../base/ids.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { changeRecords } from "../../services/change-records.ts";
@@ -9,7 +9,7 @@ import type { ServiceDeps } from "../../services/deps.ts";
 
 const { "region-listener": table } = recordTables;
 
-/** No wire has this operation: nodes ask each other, and themselves. */
+/** An internal operation, which no transport exposes to clients. */
 const announceListener: Handler<"AnnounceListener"> = async (call, { nodeId: node, address }) => {
   await changeRecords(call, (records) => {
     if (records.get(table, node)?.address !== address) records.put(table, node, { address });
@@ -19,11 +19,11 @@ const announceListener: Handler<"AnnounceListener"> = async (call, { nodeId: nod
 
 export const listenerHandlers: Handlers = { AnnounceListener: announceListener };
 
-export interface AnnouncementParts {
+export interface AnnouncementDeps {
   readonly services: Pick<ServiceDeps, "group">;
   readonly node: string;
   readonly address: string;
-  /** Tells the leader, whichever node it is. Throws `RefusedError`. */
+  /** Sends the announcement to the leader. Throws `RefusedError`. */
   readonly tell: (announcement: {
     readonly nodeId: string;
     readonly address: string;
@@ -32,47 +32,47 @@ export interface AnnouncementParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** After it could not be told, such as while an upgrade is under way. */
-const restMs = 1_000;
+/** The delay before a retry, as during an upgrade. */
+const retryMs = 1_000;
 
 export class ListenerAnnouncement {
-  readonly #parts: AnnouncementParts;
+  readonly #deps: AnnouncementDeps;
   #isBusy = false;
-  #stopWaiting: () => void = () => undefined;
-  #underWay: Promise<void> = Promise.resolve();
+  #cancelTimer: () => void = () => undefined;
+  #inProgress: Promise<void> = Promise.resolve();
 
-  constructor(parts: AnnouncementParts) {
-    this.#parts = parts;
+  constructor(deps: AnnouncementDeps) {
+    this.#deps = deps;
   }
 
-  /** Called when entries were applied. Cheap when the region knows. */
+  /** Called when entries were applied. Cheap once the address is stored. */
   poll(): void {
-    const { services, node, address } = this.#parts;
+    const { services, node, address } = this.#deps;
     const { group } = services;
     if (this.#isBusy || readRecord(group.view, table, node)?.address === address) return;
     const leadership = group.leadership();
     const isLed = leadership.kind === "leader" || leadership.leader !== undefined;
-    // Not before the node is one: it might be on its way in.
+    // Wait until this node is a member and knows a leader.
     if (!isLed || group.view.member(nodeId(node)) === undefined) return;
     this.#isBusy = true;
-    this.#underWay = this.#tell();
+    this.#inProgress = this.#tell();
   }
 
   async close(): Promise<void> {
     this.#isBusy = true;
-    this.#stopWaiting();
-    await this.#underWay;
+    this.#cancelTimer();
+    await this.#inProgress;
   }
 
   async #tell(): Promise<void> {
-    const { node, address, tell, later, onFatal } = this.#parts;
+    const { node, address, tell, later, onFatal } = this.#deps;
     try {
       await tell({ nodeId: node, address });
     } catch (error) {
       if (!(error instanceof RefusedError)) onFatal(error);
     }
-    // What it told is applied here soon; if it was not taken, it is told again.
-    this.#stopWaiting = later(restMs, () => {
+    // Check again later: the entry is applied here by then, or the call is repeated.
+    this.#cancelTimer = later(retryMs, () => {
       this.#isBusy = false;
       this.poll();
     });

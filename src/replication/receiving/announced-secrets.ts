@@ -1,5 +1,5 @@
-// What another region has said that it would send, written down before it comes: if that region is
-// lost then, whoever leads here can tell what did not arrive.
+// The names that another region has offered, stored before their documents arrive. If that region
+// is lost, the failover can list what is missing.
 import type { RecordWrite } from "../../machine/change-records.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
@@ -17,14 +17,14 @@ export async function noteAnnounced(
   names: readonly string[],
 ): Promise<void> {
   const known = readRecord(call.deps.group.view, table, region)?.names ?? [];
-  // Most often nothing is told, and nothing was.
+  // Usually both lists are empty.
   if (names.join(" ") === known.join(" ")) return;
   await changeRecords(call, (records) => {
     records.put(table, region, { names, heardAt: call.deps.clock.now() });
   });
 }
 
-/** What is left of it once a parcel is written down: in the same change. */
+/** The announcement without the secrets that arrived, written in the same entry as they are. */
 export function stillAnnounced(
   { deps }: Call,
   region: string,

@@ -4,8 +4,8 @@ import type { EndSignal } from "../../base/call-end.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import { knownRegions, type RegionServiceParts } from "../known-regions.ts";
-import { linkHandlers, welcomeRegion, type LinkHandler } from "./link-handlers.ts";
+import { knownRegions, type RegionServiceDeps } from "../known-regions.ts";
+import { linkHandlers, admitRegion, type LinkHandler } from "./link-handlers.ts";
 import {
   decodeLinkRequest,
   encodeLinkAnswer,
@@ -17,13 +17,13 @@ import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 
 export interface LinkCallReceived {
-  /** As it was named on the wire. */
+  /** The call's name in the request. */
   readonly call: string;
   /**
    * Reads the body, which is wiped on disposal. Call it only after authentication, or with a limit
    * small enough for unauthenticated callers.
    */
-  readonly readBody: (bytesMost?: number) => Promise<ReceivedBody>;
+  readonly readBody: (maxBytes?: number) => Promise<ReceivedBody>;
   /** The caller has proved that it holds the key; the issuer is not checked yet. */
   readonly certificate: X509Certificate | undefined;
   /** Aborts when the caller has hung up. */
@@ -39,17 +39,17 @@ const maxJoinBytes = 65_536;
 
 /** Throws `RefusedError`. */
 export async function answerLink(
-  parts: RegionServiceParts,
+  deps: RegionServiceDeps,
   { call: named, readBody, certificate, signal }: LinkCallReceived,
 ): Promise<Uint8Array> {
   const call = linkCallNamed(named);
   if (call === undefined) throw refuseCall("unknown_operation", {});
   if (certificate === undefined) throw refuseCall("region_unknown", { region: "the caller" });
-  requireNotOnHold(parts.services.group.view);
+  requireNotOnHold(deps.services.group.view);
   try {
     return await (call === "join"
-      ? answerJoin(parts, readBody, certificate)
-      : answerKnown({ ...parts, signal }, call, { readBody, certificate }));
+      ? answerJoin(deps, readBody, certificate)
+      : answerKnown({ ...deps, signal }, call, { readBody, certificate }));
   } catch (error) {
     if (!(error instanceof MalformedBytesError)) throw error;
     throw refuseCall("malformed_request", { reason: error.message });
@@ -57,7 +57,7 @@ export async function answerLink(
 }
 
 async function answerJoin(
-  parts: RegionServiceParts,
+  deps: RegionServiceDeps,
   readBody: LinkCallReceived["readBody"],
   certificate: X509Certificate,
 ): Promise<Uint8Array> {
@@ -70,30 +70,30 @@ async function answerJoin(
     authority: textOr(authority),
   };
   // A region must present a certificate from the CA that its own card names.
-  if (!isCertificateOf(certificate, named, parts.services.clock.now())) {
+  if (!isCertificateOf(certificate, named, deps.services.clock.now())) {
     throw refuseCall("region_join_impossible", { reason: "not_authentic" });
   }
-  return encodeLinkAnswer("join", await welcomeRegion(parts, request));
+  return encodeLinkAnswer("join", await admitRegion(deps, request));
 }
 
 async function answerKnown(
-  parts: RegionServiceParts,
+  deps: RegionServiceDeps,
   call: Exclude<LinkCall, "join">,
   {
     readBody,
     certificate,
   }: Pick<LinkCallReceived, "readBody"> & { readonly certificate: X509Certificate },
 ): Promise<Uint8Array> {
-  const { group, clock } = parts.services;
+  const { group, clock } = deps.services;
   const now = clock.now();
   const from = (await knownRegions(group.view)).find((known) =>
     isCertificateOf(certificate, known, now),
   );
   if (from === undefined) throw refuseCall("region_unknown", { region: "the caller" });
   using body = await readBody();
-  // Each call has the handler of its name, which reads its request and writes its answer.
+  // The compiler cannot correlate the call's name with its handler's types.
   const handler = linkHandlers[call] as LinkHandler<typeof call>;
-  return encodeLinkAnswer(call, await handler(parts, decodeLinkRequest(call, body.bytes), from));
+  return encodeLinkAnswer(call, await handler(deps, decodeLinkRequest(call, body.bytes), from));
 }
 
 // A peer's certificate must be issued by the CA that was pinned at peering, be valid now, and name

@@ -3,8 +3,8 @@
 import { arnSuffix } from "../../base/arn.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
 import { isSameVersion } from "../offered-secret.ts";
-import type { Hearing } from "./receive-items.ts";
-import type { HeardDocument } from "./take-document.ts";
+import type { ReceiveContext } from "./receive-items.ts";
+import type { IncomingDocument } from "./take-document.ts";
 import { owningServiceOf } from "../../secrets/owning-service.ts";
 import {
   compareMarks,
@@ -20,7 +20,7 @@ import {
 } from "../../secrets/placement.ts";
 import { type SecretRecord, currentLabel, pendingLabel } from "../../secrets/secret.ts";
 
-export interface HeardSecret {
+export interface IncomingSecret {
   readonly suffix: string;
   readonly family: string;
   readonly mark: DocumentMark;
@@ -48,27 +48,30 @@ export type Judgement =
   /** The same primary sent a later document before, so it has lost writes. */
   | { readonly kind: "ahead"; readonly mark: DocumentMark };
 
-export function judgeDocument(local: SecretRecord | undefined, heard: HeardSecret): Judgement {
+export function judgeDocument(
+  local: SecretRecord | undefined,
+  incoming: IncomingSecret,
+): Judgement {
   if (local === undefined) return { kind: "take" };
-  const known = sameSecret(local, heard);
-  if (known !== undefined && mayDecide(heard)) return judgeOrder(known, heard.mark);
-  if (!heard.overwrites || !standsAlone(local)) return { kind: "name_exists" };
+  const known = sameSecret(local, incoming);
+  if (known !== undefined && mayDecide(incoming)) return judgeOrder(known, incoming.mark);
+  if (!incoming.overwrites || !standsAlone(local)) return { kind: "name_exists" };
   if (owningServiceOf(local) !== undefined) return { kind: "name_exists" };
-  return heard.mayReplace(local) ? { kind: "take" } : { kind: "overwrite_denied" };
+  return incoming.mayReplace(local) ? { kind: "take" } : { kind: "overwrite_denied" };
 }
 
 /** For the removal of a replica: `take` means that it is removed. */
-export function judgeRemoval(local: SecretRecord | undefined, heard: HeardSecret): Judgement {
-  const known = local && sameSecret(local, heard);
+export function judgeRemoval(local: SecretRecord | undefined, incoming: IncomingSecret): Judgement {
+  const known = local && sameSecret(local, incoming);
   if (known === undefined) return { kind: "nothing" };
-  if (!mayDecide(heard)) return { kind: "name_exists" };
-  const judged = judgeOrder(known, heard.mark);
+  if (!mayDecide(incoming)) return { kind: "name_exists" };
+  const judged = judgeOrder(known, incoming.mark);
   // A primary that lost writes still means the same secret.
   return judged.kind === "ahead" ? { kind: "take" } : judged;
 }
 
 /** A sender that knows the family holds the secret, even if this region has no record of that. */
-function mayDecide({ isByHolder, family }: HeardSecret): boolean {
+function mayDecide({ isByHolder, family }: IncomingSecret): boolean {
   return isByHolder || !isOpenFamily(family);
 }
 
@@ -80,7 +83,7 @@ function judgeOrder(known: Placement, mark: DocumentMark): Judgement {
 /** The local placement, if it is the same secret that the sender means. */
 function sameSecret(
   { arn, placement }: SecretRecord,
-  { suffix, family, isOwnFamily }: HeardSecret,
+  { suffix, family, isOwnFamily }: IncomingSecret,
 ): Placement | undefined {
   if (placement === undefined && isOwnFamily && arnSuffix(arn) === suffix) {
     return { ...firstPlacement(arn), family };
@@ -101,9 +104,9 @@ function standsAlone(secret: SecretRecord): boolean {
 
 /** Whether the replica has a credential that its restored primary lacks and has not replaced. */
 export function hasNewerCredential(
-  { from, forgotten }: Hearing,
+  { from, forgotten }: ReceiveContext,
   local: SecretRecord,
-  { document, judged }: { readonly document: HeardDocument; readonly judged: Judgement },
+  { document, judged }: { readonly document: IncomingDocument; readonly judged: Judgement },
 ): boolean {
   if (local.rotation === undefined) return false;
   const isLater = judged.kind !== "take" || isOfForgottenTime(local, forgotten);
@@ -113,11 +116,13 @@ export function hasNewerCredential(
 function isReplicaOf(
   from: string,
   { arn, placement }: SecretRecord,
-  heard: HeardDocument,
+  incoming: IncomingDocument,
 ): boolean {
   if (placement?.home !== from || placement.supersededBy !== undefined) return false;
-  const isSame = arnSuffix(arn) === arnSuffix(heard.secret.arn);
-  return isSame && heard.placement.home === from && heard.placement.family === placement.family;
+  const isSame = arnSuffix(arn) === arnSuffix(incoming.secret.arn);
+  return (
+    isSame && incoming.placement.home === from && incoming.placement.family === placement.family
+  );
 }
 
 function isAhead(local: SecretRecord, { labels, versions }: SecretRecord): boolean {
@@ -132,9 +137,9 @@ function isAhead(local: SecretRecord, { labels, versions }: SecretRecord): boole
 
 /** The placement with which the replica is sent back. Nothing while it is on its way already. */
 export function returnedPlacement(
-  { from, region, now }: Hearing,
+  { from, region, now }: ReceiveContext,
   placement: Placement,
-  heard: Placement,
+  incoming: Placement,
 ): Placement | undefined {
   const primary = placement.copies.find((copy) => copy.region === from);
   if (primary?.task === "lead") return undefined;
@@ -143,7 +148,7 @@ export function returnedPlacement(
     owedCopy(primary ?? { region: from, kmsKeyId: undefined }, "lead", now),
   ];
   return withNewHome(
-    { ...placement, supersededBy: heard },
+    { ...placement, supersededBy: incoming },
     { home: from, grantedBy: region, copies },
   );
 }

@@ -1,5 +1,5 @@
-// What a region answers others. Only its leader does: whoever asks another node is told so, and
-// asks the next. Every call is by a region that is known, but for the one that makes it known.
+// The calls that a region serves to other regions. Only the leader serves them; the caller tries
+// the next node on `no_leader`. Every call but `join` comes from a linked region.
 import { createHash } from "node:crypto";
 import { hasSameBytes, utf8 } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -9,7 +9,7 @@ import { OpenError } from "../../crypto/open-error.ts";
 import { openParcel, parcelDigest, type ParcelPlace } from "../../crypto/region-parcel.ts";
 import type { KnownRegion, RegionCursor } from "../../generated/record-types.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
-import { toldReads } from "../copy-reads.ts";
+import { listReads } from "../replica-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
 import { forgottenFrom } from "../forgotten-times.ts";
 import {
@@ -17,7 +17,7 @@ import {
   publicKeysOf,
   cardFrom,
   ownCard,
-  type RegionServiceParts,
+  type RegionServiceDeps,
 } from "../known-regions.ts";
 import {
   type LinkAnswer,
@@ -31,7 +31,7 @@ import { answerReadiness } from "../protection/target-status.ts";
 import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
 import { receiveItem, type ReceivedItem } from "./receive-items.ts";
 import { takeAdoption } from "./take-adoption.ts";
-import { standingFor, takeIdentities } from "./take-identities.ts";
+import { cursorFor, takeIdentities } from "./take-identities.ts";
 import { maxNamedFailures } from "../sending/failed-replicas.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { isHolder, homeRegionOf } from "../../secrets/placement.ts";
@@ -54,17 +54,17 @@ import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../services/cluster/join-tokens.ts";
 
-/** Answers one call. `from`: the region that the certificate of the caller is of. */
+/** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (
-  deps: RegionServiceParts,
+  deps: RegionServiceDeps,
   request: LinkRequest<Call>,
   from: KnownRegion,
 ) => Promise<LinkAnswer<Call>>;
 
 const anyOrphan = { table: recordTables.orphan.name, prefix: "", after: undefined };
-const patienceMs = 20_000;
-/** What is kept aside at once: a command has to fit into a message between nodes. */
-const orphanBytesMost = 1_048_576;
+const timeoutMs = 20_000;
+/** Orphans in one Raft entry, which must fit into a message between nodes. */
+const maxOrphanBytes = 1_048_576;
 
 export const linkHandlers: {
   readonly [Call in Exclude<LinkCall, "join">]: LinkHandler<Call>;
@@ -74,7 +74,7 @@ export const linkHandlers: {
     const { view, call } = await prepareLeaderCall(deps);
     deps.onHeard(from.region);
     const names = (secrets ?? []).map(({ name }) => textOr(name));
-    // Who owes something and names nothing only asks whether anybody answers.
+    // A backlog without names is a probe, which leaves the last announcement on record.
     const isAnnouncement = names.length > 0 || counterOf(owed, "a count of documents") === 0;
     const missing = new Set([...names, ...(failed ?? []).slice(0, maxNamedFailures)]);
     if (isAnnouncement) await noteAnnounced(call, from.region, [...missing]);
@@ -84,12 +84,12 @@ export const linkHandlers: {
       previous: cursor.previous,
       wanted: await wantedOf(call, from.region, secrets ?? []),
       addresses: [...(await ownAddresses(view))],
-      identities: await standingFor(view, from, offer),
+      identities: await cursorFor(view, from, offer),
       hasOrphans: (await view.records({ ...anyOrphan, limit: 1 })).length > 0,
     };
   },
 
-  deliver: async (deps, parcel, from) => {
+  deliver: async (deps, batch, from) => {
     const { keys, call } = await prepareLeaderCall(deps);
     const cursor = cursorOf(deps, from.region);
     const place: ParcelPlace = {
@@ -99,26 +99,26 @@ export const linkHandlers: {
       previous: cursor.previous,
     };
     const isNext =
-      counterOf(parcel.sequence, "the place of a parcel") === place.sequence &&
-      hasSameBytes(bytesOr(parcel.previous), place.previous);
+      counterOf(batch.sequence, "the place of a parcel") === place.sequence &&
+      hasSameBytes(bytesOr(batch.previous), place.previous);
     if (!isNext) throw refuseCall("region_parcel_refused", { reason: "out_of_order" });
     const sealed = {
-      freshKey: bytesOr(parcel.freshKey),
-      box: bytesOr(parcel.box),
-      signature: bytesOr(parcel.signature),
+      freshKey: bytesOr(batch.freshKey),
+      box: bytesOr(batch.box),
+      signature: bytesOr(batch.signature),
     };
-    const content = opened(() =>
+    const content = decrypted(() =>
       openParcel(place, { own: keys, sender: publicKeysOf(from) }, sealed),
     );
     const { received, identities, adoption } = await receivedFrom(call, from, content);
-    await keepOrphans(call, received);
-    const heard = { sequence: place.sequence, previous: parcelDigest(place, sealed) };
-    const changed = await writeDown(call, { from, heard, identities }, received);
+    await storeOrphans(call, received);
+    const position = { sequence: place.sequence, previous: parcelDigest(place, sealed) };
+    const changed = await commitBatch(call, { from, position, identities }, received);
     if (identities !== undefined) {
       deps.services.trail.tell("ReceiveIdentities", { region: from.region });
     }
-    tellReceived(deps.services, from.region, received, changed);
-    return { answers: adoption ? [adoption] : received.map((item) => answerOf(item, changed)) };
+    auditReceived(deps.services, from.region, received, changed);
+    return { answers: adoption ? [adoption] : received.map((item) => responseTo(item, changed)) };
   },
 
   compare: async (deps, digests, from) => {
@@ -129,7 +129,7 @@ export const linkHandlers: {
 
   reads: async (deps, request, from) => {
     await prepareLeaderCall(deps);
-    return toldReads(deps.services, from.region, request, deps.signal);
+    return listReads(deps.services, from.region, request, deps.signal);
   },
 
   readiness: async (deps, request, from) => {
@@ -138,9 +138,9 @@ export const linkHandlers: {
   },
 };
 
-/** For each secret the versions that are to come along with it. */
+/** For each offered secret, the versions whose values this region lacks. */
 async function wantedOf(
-  { deps: { group, clock }, caller }: SettledLeader["call"],
+  { deps: { group, clock }, caller }: LeaderCall["call"],
   from: string,
   secrets: readonly Fields<"OfferedSecret">[],
 ): Promise<Fields<"WantedValues">[]> {
@@ -149,43 +149,43 @@ async function wantedOf(
   for (const offered of secrets) {
     if (slices.isOver()) await slices.rest();
     const local = group.view.secret(textOr(offered.name));
-    // Who is not known to have it shows by all of its values that it has.
+    // A sender that is not a known holder proves itself by sending all values.
     const shared = local && isHolder(local, from) && keepsKey(local, offered) ? local : undefined;
     wanted.push({ versionIds: [...missingVersions(shared, offered)] });
   }
   return wanted;
 }
 
-/** A copy that gets another key asks for its values again, and seals them under that one. */
+/** A replica whose key changes requests its values again, to encrypt them under the new key. */
 function keepsKey({ kmsKeyId = "" }: SecretRecord, offered: Fields<"OfferedSecret">): boolean {
   return (offered.kmsKeyId ?? kmsKeyId) === kmsKeyId;
 }
 
-/** Lets a region in that shows a ticket. Known already with the same keys, it is answered again. */
-export async function welcomeRegion(
-  deps: RegionServiceParts,
+/** Links a region that presents a peering token. A repeated call with the same keys succeeds. */
+export async function admitRegion(
+  deps: RegionServiceDeps,
   { token, card }: LinkRequest<"join">,
 ): Promise<LinkAnswer<"join">> {
   const { keys, call } = await prepareLeaderCall(deps);
   const { identity, clock } = deps.services;
   const joining = cardFrom(present(card, "who a region is"), identity, clock.now());
-  const ticket = ticketId(textOr(token));
+  const ticket = peeringTokenId(textOr(token));
   const { region: regions, "region-ticket": tickets } = recordTables;
   await changeRecords(call, (records) => {
     const known = records.get(regions, joining.region);
     const isAgain =
       known?.clusterId === joining.clusterId && hasSameBytes(known.signingKey, joining.signingKey);
-    const shown = records.get(tickets, ticket);
-    if (shown === undefined && isAgain) return;
-    if (shown === undefined) throw refuseCall("region_ticket_refused", { reason: "unknown" });
-    if (shown.expiresAt < clock.now()) {
+    const presented = records.get(tickets, ticket);
+    if (presented === undefined && isAgain) return;
+    if (presented === undefined) throw refuseCall("region_ticket_refused", { reason: "unknown" });
+    if (presented.expiresAt < clock.now()) {
       throw refuseCall("region_ticket_refused", { reason: "expired" });
     }
     if (hasEndedWithCreator(call.deps, "InviteRegion", ticket)) {
       throw refuseCall("region_ticket_refused", { reason: "revoked" });
     }
     records.remove(tickets, ticket);
-    // Its cursor stays for ever: what it was sent once must never open again.
+    // The region's cursor is never reset, so that an earlier batch cannot be replayed.
     records.put(regions, joining.region, joining);
   });
   const { region, clusterId } = joining;
@@ -193,35 +193,35 @@ export async function welcomeRegion(
   return ownCard(deps, keys);
 }
 
-export function ticketId(token: string): string {
+export function peeringTokenId(token: string): string {
   return createHash("sha256").update(utf8(token)).digest("hex");
 }
 
-interface SettledLeader {
+interface LeaderCall {
   readonly view: ServiceDeps["group"]["view"];
   readonly keys: LinkKeys;
   readonly call: { readonly deps: ServiceDeps; readonly caller: Caller };
 }
 
 /** Throws `no_leader` on any node but the leader, and `node_locked`. */
-async function prepareLeaderCall({ services, caller }: RegionServiceParts): Promise<SettledLeader> {
+async function prepareLeaderCall({ services, caller }: RegionServiceDeps): Promise<LeaderCall> {
   const { group, keys: source, clock } = services;
   if (group.leadership().kind !== "leader") throw refuseCall("no_leader", {});
-  const options = { deadlineMs: clock.monotonicMs() + patienceMs };
+  const options = { deadlineMs: clock.monotonicMs() + timeoutMs };
   const call = { deps: services, caller: caller(options) };
   await group.readBarrier(options);
   const keyring = requireKeyring(source);
   return { view: group.view, keys: await ownLinkKeys(call, keyring), call };
 }
 
-function cursorOf({ services }: RegionServiceParts, region: string): RegionCursor {
+function cursorOf({ services }: RegionServiceDeps, region: string): RegionCursor {
   const known = readRecord(services.group.view, recordTables["region-cursor"], region);
   return known ?? { sequence: 0, previous: new Uint8Array(), heardAt: 0 };
 }
 
-function opened(open: () => Uint8Array): Uint8Array {
+function decrypted(decrypt: () => Uint8Array): Uint8Array {
   try {
-    return open();
+    return decrypt();
   } catch (error) {
     if (!(error instanceof OpenError)) throw error;
     throw refuseCall("region_parcel_refused", { reason: "not_authentic" });
@@ -235,45 +235,49 @@ interface Received {
 }
 
 /**
- * The content is wiped: all that is left of its values is sealed. That takes longer than a follower
- * waits for its leader. Throws `node_locked`.
+ * Re-encrypts the values and wipes `content`. That can take longer than an election timeout, so it
+ * works in slices. Throws `node_locked`.
  */
 async function receivedFrom(
-  { deps: services, caller }: SettledLeader["call"],
+  { deps: services, caller }: LeaderCall["call"],
   from: KnownRegion,
   content: Uint8Array,
 ): Promise<Received> {
   const { identity, group, clock, limits, keys } = services;
   const { lastAt } = group.view.counters();
   const now = epochMs(Math.max(clock.now(), lastAt));
-  const { versions: versionsMost } = limits.secret;
-  const place = { ...identity, services, from: from.region, versionsMost };
+  const { versions: maxVersions } = limits.secret;
+  const place = { ...identity, services, from: from.region, maxVersions };
   const here = { view: group.view, now, restoredAt: group.view.forgottenTimes().at(-1)?.until };
   const slices = new WorkSlices(clock, caller.deadlineMs);
   try {
-    const said = decodeAs(internal.ParcelContent, content, "the content of a parcel");
-    if (said.adoption) {
-      const adoption = await takeAdoption({ deps: services, caller }, from.region, said.adoption);
+    const message = decodeAs(internal.ParcelContent, content, "the content of a parcel");
+    if (message.adoption) {
+      const adoption = await takeAdoption(
+        { deps: services, caller },
+        from.region,
+        message.adoption,
+      );
       return { received: [], identities: undefined, adoption };
     }
-    const forgotten = said.forgotten.map(forgottenFrom);
-    const hearing = { ...here, ...place, keys: keySearch(services), forgotten };
+    const forgotten = message.forgotten.map(forgottenFrom);
+    const context = { ...here, ...place, keys: keySearch(services), forgotten };
     const received: ReceivedItem[] = [];
-    for (const item of said.items) {
+    for (const item of message.items) {
       if (slices.isOver()) await slices.rest();
-      received.push(receiveItem({ ...hearing, keyring: requireKeyring(keys) }, item));
+      received.push(receiveItem({ ...context, keyring: requireKeyring(keys) }, item));
     }
     requireOnce(received);
-    const hearingIdentities = { ...hearing, keyring: requireKeyring(keys) };
+    const identityContext = { ...context, keyring: requireKeyring(keys) };
     const identities =
-      said.identities && (await takeIdentities(hearingIdentities, from, said.identities));
+      message.identities && (await takeIdentities(identityContext, from, message.identities));
     return { received, identities: identities ?? undefined };
   } finally {
     content.fill(0);
   }
 }
 
-/** Each is judged by what is here before the parcel: a second word on a secret would be too. */
+/** Every item is judged against the state before the batch, so a name may appear only once. */
 function requireOnce(received: readonly ReceivedItem[]): void {
   const names = new Set<string>();
   for (const { name } of received) {
@@ -284,9 +288,9 @@ function requireOnce(received: readonly ReceivedItem[]): void {
   }
 }
 
-/** Before anything takes their place. Once more does no harm. */
-async function keepOrphans(
-  call: SettledLeader["call"],
+/** Stores orphans before their secrets are replaced. Idempotent. */
+async function storeOrphans(
+  call: LeaderCall["call"],
   received: readonly ReceivedItem[],
 ): Promise<void> {
   let batch: RecordWrite[] = [];
@@ -300,35 +304,38 @@ async function keepOrphans(
   for (const orphan of received.flatMap(({ orphans }) => orphans)) {
     batch.push(orphan);
     bytes += orphan.content?.length ?? 0;
-    if (bytes > orphanBytesMost) await write();
+    if (bytes > maxOrphanBytes) await write();
   }
   await write();
 }
 
-interface HeardParcel {
+interface AppliedBatch {
   readonly from: KnownRegion;
-  readonly heard: Pick<RegionCursor, "sequence" | "previous">;
+  readonly position: Pick<RegionCursor, "sequence" | "previous">;
   readonly identities: PlannedRecords | undefined;
 }
 
-/** The secrets and how far their home was heard, together. Gives those that were left alone. */
-async function writeDown(
-  call: SettledLeader["call"],
-  { from, heard, identities }: HeardParcel,
+/**
+ * Commits the secrets and the cursor together. Returns the names that changed here meanwhile and
+ * were skipped.
+ */
+async function commitBatch(
+  call: LeaderCall["call"],
+  { from, position, identities }: AppliedBatch,
   received: readonly ReceivedItem[],
 ): Promise<readonly string[]> {
   const { group, clock } = call.deps;
   const { "region-cursor": table } = recordTables;
   const place = { table: table.name, id: from.region };
   const known = group.view.record(place);
-  // Another parcel with the same place was written down while this one was opened.
-  const isStale = known !== undefined && table.decode(known.content).sequence >= heard.sequence;
+  // Another batch took this position while this one was being decrypted.
+  const isStale = known !== undefined && table.decode(known.content).sequence >= position.sequence;
   if (isStale) throw refuseCall("region_parcel_refused", { reason: "out_of_order" });
   const { changed } = await propose(call, {
     kind: "place_secrets",
     expected: [{ ...place, revision: known?.revision ?? 0 }, ...(identities?.expected ?? [])],
     writes: [
-      { ...place, content: table.encode({ ...heard, heardAt: clock.now() }) },
+      { ...place, content: table.encode({ ...position, heardAt: clock.now() }) },
       ...stillAnnounced(call, from.region, received),
       ...(identities?.writes ?? []),
     ],
@@ -337,12 +344,12 @@ async function writeDown(
   return changed;
 }
 
-function answerOf({ name, answer }: ReceivedItem, changed: readonly string[]): ItemAnswer {
+function responseTo({ name, answer }: ReceivedItem, changed: readonly string[]): ItemAnswer {
   return changed.includes(name) ? { outcome: outcomes.ITEM_OUTCOME_AGAIN } : answer;
 }
 
-/** `unchanged`: names of those that were left alone. */
-function tellReceived(
+/** `unchanged`: the names that were skipped. */
+function auditReceived(
   { trail, group }: ServiceDeps,
   from: string,
   received: readonly ReceivedItem[],

@@ -1,5 +1,6 @@
-// What a region alone had written when another one became the home. It is kept aside, sealed as it
-// was, until a person decides; it never becomes current by itself, and is never dropped.
+// Orphans: the writes that only this region had when another became the primary. They stay
+// encrypted until an operator adopts or discards them, and are never made current or dropped
+// automatically.
 import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { Orphan } from "../../generated/record-types.ts";
@@ -19,28 +20,28 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { encodeSecret } from "../../storage/codecs/row-codec.ts";
 import { isSameVersion, type OfferedVersion } from "../offered-secret.ts";
 
-/** Names have no spaces, so that all of a secret's lie together and no other's among them. */
+/** Names contain no spaces, so the orphans of one secret have one prefix. */
 function orphanId(orphan: Orphan, versionId: VersionId | undefined): string {
   const { name, arn, epoch, home, grantedBy, generation } = orphan;
-  // A secret that was made anew under its name counts from the beginning again.
+  // A recreated secret's generations start again, so the ID includes its ARN's suffix.
   const suffix = arnSuffix(storedSecretArn(arn));
   return [name, epoch, home, grantedBy, generation, suffix, versionId ?? ""].join(" ");
 }
 
-/** What takes the place of a secret. */
+/** The document that replaces a secret. */
 export interface Successor {
   readonly placement: Placement;
-  /** Absent: the secret is deleted, or its home does not say what it has. */
+  /** Absent: the secret is deleted, or its primary did not list its versions. */
   readonly versions: ReadonlyMap<VersionId, OfferedVersion> | undefined;
-  /** How many there are before old ones are pruned. */
-  readonly versionsMost: number;
-  /** Whether its home has forgotten the document that is replaced, whatever the marks say. */
+  /** How many versions a secret has before old ones are pruned. */
+  readonly maxVersions: number;
+  /** Whether the primary lost the replaced document in a restore, whatever the marks say. */
   readonly isForgotten: boolean;
 }
 
 /**
- * The records that keep what `secret` has and the document that takes its place does not know of:
- * each version, and the settings as they were.
+ * The orphans for what `secret` has and its successor does not know of: one for each version, and
+ * one for the settings.
  */
 export function orphansOf(
   view: Pick<StateView, "sealedValue" | "resourcePolicy">,
@@ -79,17 +80,14 @@ export function orphansOf(
   return [...versions, settings];
 }
 
-/**
- * Its home knew of the version, and does not have it: it was pruned, or the home was brought back
- * from a backup of before.
- */
+/** Whether the primary once had the version and lost it in a restore, rather than by pruning. */
 function isForgotten(
-  { versions, versionsMost }: Successor,
+  { versions, maxVersions }: Successor,
   versionId: VersionId,
   { version, now }: { readonly version: VersionRecord; readonly now: EpochMs },
 ): boolean {
   if (versions === undefined || isSameVersion(versions.get(versionId), version)) return false;
-  return versions.size < versionsMost || now - version.createdAt < pruneAgeMs;
+  return versions.size < maxVersions || now - version.createdAt < pruneAgeMs;
 }
 
 function identityOf({ name, arn }: SecretRecord, mark: DocumentMark, keptAt: EpochMs) {

@@ -7,12 +7,12 @@ import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
 import type { ForgottenTime, StateView } from "../../machine/state-view.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
-import { identityHome } from "../identity-standing.ts";
+import { identityHome } from "../identity-source.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
 import {
   judgeDocument,
   judgeRemoval,
-  type HeardSecret,
+  type IncomingSecret,
   type Judgement,
   hasNewerCredential,
   returnedPlacement,
@@ -20,9 +20,9 @@ import {
 import { orphansOf, type Successor } from "./orphans.ts";
 import {
   bringsKnownValue,
-  heardDocument,
+  incomingDocument,
   takeDocument,
-  type HeardDocument,
+  type IncomingDocument,
   type Receiver,
 } from "./take-document.ts";
 import { type ItemAnswer, outcomes } from "../region-wire.ts";
@@ -54,9 +54,9 @@ export interface ReceivedItem {
   readonly orphans: readonly RecordWrite[];
 }
 
-export interface Hearing extends Receiver, Pick<OverwriteDeps, "services" | "account"> {
+export interface ReceiveContext extends Receiver, Pick<OverwriteDeps, "services" | "account"> {
   /** How many versions a secret has before old ones are pruned. */
-  readonly versionsMost: number;
+  readonly maxVersions: number;
   /** Of the sending region. */
   readonly forgotten: readonly ForgottenTime[];
   /** When this region was last restored from a backup. */
@@ -65,31 +65,33 @@ export interface Hearing extends Receiver, Pick<OverwriteDeps, "services" | "acc
 const done: ItemAnswer = { outcome: outcomes.ITEM_OUTCOME_DONE };
 
 /** Throws `MalformedBytesError`. */
-export function receiveItem(hearing: Hearing, item: Fields<"ParcelItem">): ReceivedItem {
+export function receiveItem(context: ReceiveContext, item: Fields<"ParcelItem">): ReceivedItem {
   const name = textOr(item.name);
-  const local = hearing.view.secret(name);
-  if (item.document) return receiveDocument(hearing, local, item);
-  if (item.removed === true) return receiveRemoval(hearing, local, item);
-  return receiveRelease(hearing, local, item);
+  const local = context.view.secret(name);
+  if (item.document) return receiveDocument(context, local, item);
+  if (item.removed === true) return receiveRemoval(context, local, item);
+  return receiveRelease(context, local, item);
 }
 
 function receiveDocument(
-  hearing: Hearing,
+  context: ReceiveContext,
   local: SecretRecord | undefined,
   item: Fields<"ParcelItem">,
 ): ReceivedItem {
   const name = textOr(item.name);
-  const document = heardDocument(item.document ?? {});
-  requireAnnounced(hearing, item, document);
-  const isByHolder = isFromHolder(hearing, local, document);
-  const judged = judgeDocument(local, { ...heardSecret(hearing, local, item), isByHolder });
-  if (local?.placement !== undefined && hasNewerCredential(hearing, local, { document, judged })) {
-    const placement = returnedPlacement(hearing, local.placement, document.placement);
+  const document = incomingDocument(item.document ?? {});
+  requireAnnounced(context, item, document);
+  const isByHolder = isFromHolder(context, local, document);
+  const judged = judgeDocument(local, { ...incomingSecret(context, local, item), isByHolder });
+  if (local?.placement !== undefined && hasNewerCredential(context, local, { document, judged })) {
+    const placement = returnedPlacement(context, local.placement, document.placement);
     const placed = placement && placedSecret(name, local, { kind: "placed", placement });
     return { name, answer: failed(isReturning), orphans: [], ...(placed && { placed }) };
   }
-  if (judged.kind !== "take") return { name, answer: answerTo(judged, hearing, name), orphans: [] };
-  return acceptDocument(hearing, local, document);
+  if (judged.kind !== "take") {
+    return { name, answer: responseTo(judged, context, name), orphans: [] };
+  }
+  return acceptDocument(context, local, document);
 }
 
 const isReturning =
@@ -97,22 +99,22 @@ const isReturning =
   "the newer value back.";
 
 function acceptDocument(
-  hearing: Hearing,
+  context: ReceiveContext,
   local: SecretRecord | undefined,
-  document: HeardDocument,
+  document: IncomingDocument,
 ): ReceivedItem {
   const { name } = document.secret;
   if (local !== undefined && hasAll(local, document.secret)) {
     return { name, answer: done, orphans: [] };
   }
   try {
-    const taken = takeDocument(hearing, local, document);
+    const taken = takeDocument(context, local, document);
     if (taken === undefined) return { name, answer: again, orphans: [] };
     return {
       name,
       answer: taken.isWhole ? done : { outcome: outcomes.ITEM_OUTCOME_PARTIAL },
       placed: placedSecret(name, local, taken.change),
-      orphans: replacedBy(hearing, local, document),
+      orphans: replacedBy(context, local, document),
     };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
@@ -122,37 +124,37 @@ function acceptDocument(
 
 /** A sender that is not a known holder must prove it with what only a holder knows. */
 function isFromHolder(
-  hearing: Hearing,
+  context: ReceiveContext,
   local: SecretRecord | undefined,
-  document: HeardDocument,
+  document: IncomingDocument,
 ): boolean {
   if (local === undefined) return false;
-  return isHolder(local, hearing.from) || bringsKnownValue(hearing, local, document);
+  return isHolder(local, context.from) || bringsKnownValue(context, local, document);
 }
 
 function replacedBy(
-  hearing: Hearing,
+  context: ReceiveContext,
   local: SecretRecord | undefined,
-  { placement, secret }: HeardDocument,
+  { placement, secret }: IncomingDocument,
 ): readonly RecordWrite[] {
   if (local === undefined) return [];
   // A younger secret of the same family: the one here was deleted, and its name used again.
   const isDeleted =
     local.placement?.family === placement.family && secret.createdAt > local.createdAt;
   const versions = isDeleted ? undefined : secret.versions;
-  return orphansLeftBehind(hearing, local, { placement, versions });
+  return orphansLeftBehind(context, local, { placement, versions });
 }
 
 function receiveRemoval(
-  hearing: Hearing,
+  context: ReceiveContext,
   local: SecretRecord | undefined,
   item: Fields<"ParcelItem">,
 ): ReceivedItem {
   const name = textOr(item.name);
-  const isByHolder = local !== undefined && isHolder(local, hearing.from);
-  const judged = judgeRemoval(local, { ...heardSecret(hearing, local, item), isByHolder });
+  const isByHolder = local !== undefined && isHolder(local, context.from);
+  const judged = judgeRemoval(local, { ...incomingSecret(context, local, item), isByHolder });
   if (judged.kind !== "take" || local === undefined) {
-    return { name, answer: answerTo(judged, hearing, name), orphans: [] };
+    return { name, answer: responseTo(judged, context, name), orphans: [] };
   }
   const lineage = (item.lineage ?? []).map(markFrom);
   const placement = { ...markFrom(item.mark), family: textOr(item.family), lineage, copies: [] };
@@ -167,13 +169,13 @@ function receiveRemoval(
     name,
     answer: done,
     placed: placedSecret(name, local, { kind: "removed" }),
-    orphans: orphansLeftBehind(hearing, local, successor),
+    orphans: orphansLeftBehind(context, local, successor),
   };
 }
 
 /** The replica in `from` became a standalone secret, so nothing more is sent to it. */
 function receiveRelease(
-  { from, now, region }: Hearing,
+  { from, now, region }: ReceiveContext,
   local: SecretRecord | undefined,
   item: Fields<"ParcelItem">,
 ): ReceivedItem {
@@ -206,7 +208,7 @@ function failed(reason: string): ItemAnswer {
   return { outcome: outcomes.ITEM_OUTCOME_FAILED, reason };
 }
 
-function answerTo(judged: Judgement, { region }: Hearing, name: string): ItemAnswer {
+function responseTo(judged: Judgement, { region }: ReceiveContext, name: string): ItemAnswer {
   switch (judged.kind) {
     case "take":
     case "nothing":
@@ -226,27 +228,27 @@ function answerTo(judged: Judgement, { region }: Hearing, name: string): ItemAns
   }
 }
 
-function heardSecret(
-  hearing: Hearing,
+function incomingSecret(
+  context: ReceiveContext,
   local: SecretRecord | undefined,
-  { suffix, family: word, mark, document }: Fields<"ParcelItem">,
-): Omit<HeardSecret, "isByHolder"> {
-  const family = textOr(word);
+  { suffix, family: familyField, mark, document }: Fields<"ParcelItem">,
+): Omit<IncomingSecret, "isByHolder"> {
+  const family = textOr(familyField);
   return {
     suffix: textOr(suffix),
     family,
     mark: markFrom(mark),
     overwrites: document?.overwrites === true,
-    mayReplace: (secret) => mayReplace(hearing, secret, document?.overwrittenBy ?? undefined),
-    isOwnFamily: local !== undefined && hearing.keyring.familyOf(local.arn, 1) === family,
+    mayReplace: (secret) => mayReplace(context, secret, document?.overwrittenBy ?? undefined),
+    isOwnFamily: local !== undefined && context.keyring.familyOf(local.arn, 1) === family,
   };
 }
 
 /** Throws `MalformedBytesError`: the document that is stored must be the one that was judged. */
 function requireAnnounced(
-  { from, region }: Hearing,
+  { from, region }: ReceiveContext,
   item: Fields<"ParcelItem">,
-  { secret, placement }: HeardDocument,
+  { secret, placement }: IncomingDocument,
 ): void {
   const isAnnounced =
     secret.name === item.name &&
@@ -260,13 +262,13 @@ function requireAnnounced(
   );
 }
 
-function hasAll(local: SecretRecord, heard: SecretRecord): boolean {
+function hasAll(local: SecretRecord, incoming: SecretRecord): boolean {
   const { placement } = local;
-  if (placement === undefined || heard.placement === undefined) return false;
-  if (compareMarks(placement, heard.placement) !== 0) return false;
+  if (placement === undefined || incoming.placement === undefined) return false;
+  if (compareMarks(placement, incoming.placement) !== 0) return false;
   // A primary that was restored from a backup may issue the same mark twice.
-  if (local.changedAt !== heard.changedAt) return false;
-  return missingVersions(local, offerOf(heard)).length === 0;
+  if (local.changedAt !== incoming.changedAt) return false;
+  return missingVersions(local, offerOf(incoming)).length === 0;
 }
 
 function placedSecret(
@@ -279,7 +281,7 @@ function placedSecret(
 }
 
 function orphansLeftBehind(
-  { view, now, from, region, versionsMost, forgotten, restoredAt }: Hearing,
+  { view, now, from, region, maxVersions, forgotten, restoredAt }: ReceiveContext,
   local: SecretRecord,
   successor: Pick<Successor, "placement" | "versions">,
 ): readonly RecordWrite[] {
@@ -294,7 +296,7 @@ function orphansLeftBehind(
     !isReplica(local) &&
     local.changedAt >= (restoredAt ?? Infinity);
   return orphansOf(view, local, {
-    successor: { ...successor, versionsMost, isForgotten: isForgotten || isOverwritten },
+    successor: { ...successor, maxVersions, isForgotten: isForgotten || isOverwritten },
     now,
   });
 }

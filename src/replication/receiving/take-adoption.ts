@@ -15,14 +15,14 @@ import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { outcomes, type ItemAnswer } from "../region-wire.ts";
 import { kindFrom } from "./take-document.ts";
 
-/** Sent again, it changes nothing. Throws `MalformedBytesError`. */
+/** Idempotent. Throws `MalformedBytesError`. */
 export async function takeAdoption(
   call: Pick<OperationCall, "deps" | "caller">,
   from: string,
-  { name, suffix, family, label, value: told }: Fields<"Adoption">,
+  { name, suffix, family, label, value: received }: Fields<"Adoption">,
 ): Promise<ItemAnswer> {
   const { group, keys, limits, trail } = call.deps;
-  const { versionId, kind, value } = present(told, "the value of an orphan");
+  const { versionId, kind, value } = present(received, "the value of an orphan");
   using plaintext = Plaintext.take(bytesOr(value));
   const adopt = () => {
     const secret = group.view.secret(textOr(name));

@@ -8,7 +8,7 @@ import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { featureLevel, returnFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { identityHome } from "../identity-standing.ts";
+import { identityHome } from "../identity-source.ts";
 import { isSameVersion } from "../offered-secret.ts";
 import { admittedPlacement } from "../protection/target-status.ts";
 import type { PlacementChange } from "../../secrets/commands/place-secret.ts";
@@ -36,7 +36,7 @@ import {
 import { decodeSecret } from "../../storage/codecs/row-codec.ts";
 
 /** A document as received, with its values in plaintext. */
-export interface HeardDocument {
+export interface IncomingDocument {
   /** As its primary region has it. */
   readonly secret: SecretRecord;
   readonly placement: Placement;
@@ -61,7 +61,7 @@ export interface TakenDocument {
 }
 
 /** Throws `MalformedBytesError`. */
-export function heardDocument(message: Fields<"RegionDocument">): HeardDocument {
+export function incomingDocument(message: Fields<"RegionDocument">): IncomingDocument {
   // Decoded bytes are views, and the batch is wiped before the secret is written.
   const row = new Uint8Array(present(message.secret, "the secret of a document"));
   const secret = decodeSecret(row);
@@ -75,7 +75,7 @@ export function heardDocument(message: Fields<"RegionDocument">): HeardDocument 
 export function bringsKnownValue(
   { keyring }: Pick<Receiver, "keyring">,
   { name, versions }: SecretRecord,
-  { message }: HeardDocument,
+  { message }: IncomingDocument,
 ): boolean {
   return (message.values ?? []).some(({ versionId, kind, value }) => {
     const known = versions.get(versionId ?? "");
@@ -93,7 +93,7 @@ export function bringsKnownValue(
 export function takeDocument(
   receiver: Receiver,
   local: SecretRecord | undefined,
-  { secret, placement, message }: HeardDocument,
+  { secret, placement, message }: IncomingDocument,
 ): TakenDocument | undefined {
   const { region, keyring, keys } = receiver;
   const kmsKeyId = message.kmsKeyId ?? undefined;
@@ -103,9 +103,9 @@ export function takeDocument(
     secret.versions.has(value.versionId ?? ""),
   );
   const home = { name: secret.name, arn, under };
-  const brought = sealedAgain(receiver, home, values);
+  const arrived = reencrypt(receiver, home, values);
   const known = local?.arn === arn ? local.versions : new Map<VersionId, VersionRecord>();
-  const versions = versionsHere(secret, { known, brought, valueless: message.valueless ?? [] });
+  const versions = versionsHere(secret, { known, arrived, valueless: message.valueless ?? [] });
   if ([...secret.labels.values()].some((versionId) => !versions.has(versionId))) return undefined;
   return {
     isWhole: versions.size === secret.versions.size,
@@ -120,7 +120,7 @@ export function takeDocument(
         ...rotationHere(secret, local, region),
         placement: placementHere(admittedPlacement(receiver, placement), receiver),
       },
-      values: [...brought.values()].map(({ versionId, value }) => ({ versionId, value })),
+      values: [...arrived.values()].map(({ versionId, value }) => ({ versionId, value })),
       policy: message.policy ?? undefined,
     },
   };
@@ -129,7 +129,7 @@ export function takeDocument(
 function namedHere(
   { view, from }: Receiver,
   local: SecretRecord | undefined,
-  { secret, message }: Pick<HeardDocument, "secret" | "message">,
+  { secret, message }: Pick<IncomingDocument, "secret" | "message">,
 ): Pick<SecretRecord, "policyPrincipals"> {
   const policy = message.policy ?? undefined;
   if (policy === undefined) return {};
@@ -141,25 +141,25 @@ function namedHere(
 /** Existing versions stay under their key, even while it is disabled. */
 function needsKey(
   local: SecretRecord | undefined,
-  { values, kmsKeyId }: HeardDocument["message"],
+  { values, kmsKeyId }: IncomingDocument["message"],
 ): boolean {
   return (values?.length ?? 0) > 0 || (kmsKeyId ?? undefined) !== local?.kmsKeyId;
 }
 
 interface AvailableVersions {
   readonly known: SecretRecord["versions"];
-  readonly brought: ReadonlyMap<VersionId, NewVersion>;
+  readonly arrived: ReadonlyMap<VersionId, NewVersion>;
   readonly valueless: readonly VersionId[];
 }
 
 /** In the document's order, without those whose value is neither here nor received. */
 function versionsHere(
   { versions }: SecretRecord,
-  { known, brought, valueless }: AvailableVersions,
+  { known, arrived, valueless }: AvailableVersions,
 ): Map<VersionId, VersionRecord> {
   const here = new Map<VersionId, VersionRecord>();
   for (const [versionId, version] of versions) {
-    const fresh = brought.get(versionId);
+    const fresh = arrived.get(versionId);
     const own = known.get(versionId);
     const copied = version.accessedDay === undefined ? version : without(version, "accessedDay");
     if (fresh !== undefined) {
@@ -202,13 +202,14 @@ function principalHere(
 }
 
 /** A new primary must send the document to every other holder. */
-function placementHere(told: Placement, { view, region, now }: Receiver): Placement {
-  const placement = featureLevel(view) < returnFeatureLevel ? without(told, "returned") : told;
+function placementHere(received: Placement, { view, region, now }: Receiver): Placement {
+  const placement =
+    featureLevel(view) < returnFeatureLevel ? without(received, "returned") : received;
   if (placement.home !== region) return placement;
   return { ...placement, copies: owedByNewHome(placement.copies, now) };
 }
 
-function sealedAgain(
+function reencrypt(
   { keyring, keys }: Receiver,
   home: Omit<VersionHome, "versionId">,
   values: readonly Fields<"PlainValue">[],
@@ -236,7 +237,7 @@ export function kindFrom(code: Fields<"PlainValue">["kind"]): ValueKind {
 // Regions that share identities use the same unique IDs. In any other region, the names in a
 // replicated policy mean that region's own principals.
 
-export interface HeardPolicy {
+export interface IncomingPolicy {
   /** The sending region. */
   readonly from: string;
   /** Unique IDs in that region; absent: a name matches its current owner. */
@@ -251,7 +252,7 @@ export interface HeardPolicy {
 function principalsHere(
   view: StateView,
   local: SecretRecord | undefined,
-  { from, principals, policy }: HeardPolicy,
+  { from, principals, policy }: IncomingPolicy,
 ): readonly string[] | undefined {
   if (identityHome(view)?.regions.includes(from) === true) return principals;
   const isKnown = local !== undefined && view.resourcePolicy(local.name) === policy;

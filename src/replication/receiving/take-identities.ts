@@ -1,6 +1,5 @@
-// The following region's side: how far it has come, and what it writes down of another's
-// principals, policies and keys. Like a document it is all or nothing, and the cursor is in the
-// same change.
+// The follower's side of shared identities: it reports its cursor, and applies the source's
+// records. Each batch and its cursor commit together.
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
@@ -13,27 +12,27 @@ import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { isForgottenTime } from "../forgotten-times.ts";
 import {
-  afterHearingOf,
+  afterLearningOf,
   identityHome,
   isLater,
-  isSameReign,
-  underReign,
-  type Reign,
-} from "../identity-standing.ts";
-import { identityFormat, linkedTables, type TakingRecords } from "../linked-tables.ts";
-import { maxRevocations, placeOf, recordsOf } from "../sending/tell-identities.ts";
+  isSameTerm,
+  underSource,
+  type SourceTerm,
+} from "../identity-source.ts";
+import { identityFormat, linkedTables, type RecordTarget } from "../linked-tables.ts";
+import { maxRevocations, placeOf, recordsOf } from "../sending/send-identities.ts";
 
 type Sender = Pick<KnownRegion, "region" | "clusterId">;
 type Piece = Fields<"IdentityPiece">;
 
-/** What is named of all that was replaced. */
-const namedMost = 1_000;
+/** How many replaced records are listed. */
+const maxListed = 1_000;
 const { identityHome: homes, revocation, principal, accessKey, accessToken } = recordTables;
 /** A deleted record of these tables cannot come back: its revocation is applied first. */
 const revocable = [principal, accessKey, accessToken].map(({ name }) => name);
 
-/** Nothing for a region that has no part in it. */
-export async function standingFor(
+/** This region's cursor for `from`; undefined if the two do not share identities. */
+export async function cursorFor(
   view: QueryView,
   from: Sender,
   offer: Pick<Fields<"RegionOffer">, "identityFormat" | "identityEpoch">,
@@ -42,10 +41,10 @@ export async function standingFor(
   if (home?.regions.includes(from.region) !== true) return undefined;
   const { region, epoch, revision, digest } = home;
   const format = offer.identityFormat ?? 0;
-  const isHeard = home.heardFrom === sourceOf(from, format);
-  const standing = { region, epoch, takesGone: true, ...(isHeard && { revision, digest }) };
-  const reign = { region: from.region, epoch: counterOf(offer.identityEpoch, "an epoch") };
-  const willSend = reign.epoch > 0 && !isLater(home, reign);
+  const isCurrentSource = home.heardFrom === sourceOf(from, format);
+  const standing = { region, epoch, takesGone: true, ...(isCurrentSource && { revision, digest }) };
+  const term = { region: from.region, epoch: counterOf(offer.identityEpoch, "an epoch") };
+  const willSend = term.epoch > 0 && !isLater(home, term);
   if (!willSend || !isUnsettled(home, from, format)) return standing;
   const fence = fenceOf(view);
   const revocations: Uint8Array[] = [];
@@ -70,7 +69,7 @@ function fenceOf(view: QueryView): number {
   return view.record({ table: homes.name, id: identityHomeId })?.revision ?? 0;
 }
 
-export interface IdentityHearing {
+export interface IdentityContext {
   readonly view: QueryView;
   readonly keyring: Keyring;
   readonly now: EpochMs;
@@ -80,35 +79,36 @@ export interface IdentityHearing {
 }
 
 /**
- * A plan that is yet to be carried out; nothing when somebody else is followed by now, or something
- * was revoked here since the piece was prepared. Throws `MalformedBytesError`.
+ * Plans the changes of one batch. Undefined if this region follows another source by now, or has
+ * revoked something since the batch was prepared. Throws `MalformedBytesError`.
  */
 export async function takeIdentities(
-  hearing: IdentityHearing,
+  context: IdentityContext,
   from: Sender,
   piece: Piece,
 ): Promise<PlannedRecords | undefined> {
-  const { view, region } = hearing;
+  const { view, region } = context;
   const records = new PlannedRecords(view);
   const home = records.get(homes, identityHomeId);
-  const reign = { region: textOr(piece.region), epoch: counterOf(piece.epoch, "an epoch") };
+  const term = { region: textOr(piece.region), epoch: counterOf(piece.epoch, "an epoch") };
   const format = piece.format ?? 0;
-  if (home === undefined || !isFollowed(home, from.region, reign)) return undefined;
+  if (home === undefined || !isFollowed(home, from.region, term)) return undefined;
   if (isUnsettled(home, from, format) && counterOf(piece.fence, "a fence") !== fenceOf(view)) {
     return undefined;
   }
-  if (isSameReign(home, reign) && isAheadOf(from, home, hearing.forgotten)) {
-    const own = underReign(home, { region, epoch: home.epoch + 1 });
+  if (isSameTerm(home, term) && isAheadOf(from, home, context.forgotten)) {
+    const own = underSource(home, { region, epoch: home.epoch + 1 });
     records.put(homes, identityHomeId, { ...own, givenTo: from.region });
     return records;
   }
-  // A region that decided stops with the first piece, so that it changes nothing behind it.
-  const isNewReign = reign.region === from.region && home.region === region;
-  const before = isNewReign ? afterHearingOf(reign, home, region) : home;
-  const replaced = await takePiece({ ...hearing, records }, { home: before, from }, piece);
+  // A former source stops accepting changes with the first batch, so that none falls behind the
+  // cursor.
+  const isNewReign = term.region === from.region && home.region === region;
+  const before = isNewReign ? afterLearningOf(term, home, region) : home;
+  const replaced = await takePiece({ ...context, records }, { home: before, from }, piece);
   records.put(homes, identityHomeId, {
-    ...homeAfter(before, { here: region, from, reign }, piece),
-    replaced: [...new Set([...home.replaced, ...replaced])].slice(-namedMost),
+    ...homeAfter(before, { here: region, from, term }, piece),
+    replaced: [...new Set([...home.replaced, ...replaced])].slice(-maxListed),
   });
   return records;
 }
@@ -124,14 +124,14 @@ function isAheadOf(from: Sender, home: IdentityHome, forgotten: readonly Forgott
 
 /** Returns what is to be listed as replaced: nothing while the sender only reports its changes. */
 async function takePiece(
-  taking: TakingRecords & Pick<IdentityHearing, "view">,
+  target: RecordTarget & Pick<IdentityContext, "view">,
   { home, from }: { readonly home: IdentityHome; readonly from: Sender },
   piece: Piece,
 ): Promise<readonly string[]> {
-  const { changed, added } = takeRecords(taking, piece.records ?? []);
-  if (piece.tellsGone === true) removeGone(taking, piece.gone ?? []);
+  const { changed, added } = takeRecords(target, piece.records ?? []);
+  if (piece.tellsGone === true) removeGone(target, piece.gone ?? []);
   else if (piece.isWhole === true) {
-    changed.push(...(await removeOthers(taking, taking.view, piece)));
+    changed.push(...(await removeOthers(target, target.view, piece)));
   }
   const wasComplete = home.digest.length > 0;
   if (wasComplete && heardCluster(home) === from.clusterId) return [];
@@ -149,7 +149,7 @@ function isIn(tables: readonly string[], place: string): boolean {
 
 function homeAfter(
   home: IdentityHome,
-  { here, from, reign }: { readonly here: string; readonly from: Sender; readonly reign: Reign },
+  { here, from, term }: { readonly here: string; readonly from: Sender; readonly term: SourceTerm },
   piece: Piece,
 ): IdentityHome {
   const heardFrom = sourceOf(from, piece.format ?? 0);
@@ -161,50 +161,52 @@ function homeAfter(
       ...(home.heardFrom !== heardFrom && { digest: new Uint8Array() }),
     };
   }
-  const next = underReign({ regions: piece.regions ?? [] }, reign);
+  const next = underSource({ regions: piece.regions ?? [] }, term);
   // The records change here from now on: whoever takes over has to send all of them.
-  if (reign.region === here) return { ...next, ...(piece.returnable && { before: from.region }) };
+  if (term.region === here) return { ...next, ...(piece.returnable && { before: from.region }) };
   const sentAt = counterOf(piece.atMs, "the time of a state");
   return { ...next, ...cursor, digest: bytesOr(piece.digest), sentAt };
 }
 
-function isFollowed(home: IdentityHome, from: string, reign: Reign): boolean {
+function isFollowed(home: IdentityHome, from: string, term: SourceTerm): boolean {
   if (!home.regions.includes(from)) return false;
-  return isLater(reign, home) || (isSameReign(reign, home) && reign.region === from);
+  return isLater(term, home) || (isSameTerm(term, home) && term.region === from);
 }
 
-/** Returns the places where there was something else, and those where there was nothing. */
-function takeRecords(taking: TakingRecords, told: readonly Fields<"LinkedRecord">[]) {
+/** Returns the keys of the records that were replaced, and of those that are new. */
+function takeRecords(target: RecordTarget, received: readonly Fields<"LinkedRecord">[]) {
   const [changed, added]: [string[], string[]] = [[], []];
-  for (const record of told) {
+  for (const record of received) {
     // A newer release may link more tables than this one has.
     const table = linkedTables.find(({ name }) => name === record.table);
     if (table === undefined) continue;
     const [id, content] = [textOr(record.id), bytesOr(record.content)];
-    const known = taking.view.record({ table: table.name, id });
-    const own = known && table.pack(known.content, taking.keyring);
+    const known = target.view.record({ table: table.name, id });
+    const own = known && table.pack(known.content, target.keyring);
     const isSame = own !== undefined && hasSameBytes(own, content);
     own?.fill(0);
     if (isSame) continue;
-    table.take(taking, id, content);
-    if (!taking.records.isWritten(table, id)) continue;
+    table.take(target, id, content);
+    if (!target.records.isWritten(table, id)) continue;
     (known === undefined ? added : changed).push(placeOf({ table, id }));
   }
   return { changed, added };
 }
 
-function removeGone(taking: TakingRecords, gone: readonly string[]): void {
+function removeGone(target: RecordTarget, gone: readonly string[]): void {
   for (const place of gone) {
     const table = linkedTables.find(({ name }) => place.startsWith(`${name} `));
     if (table === undefined) continue;
     const id = place.slice(table.name.length + 1);
-    const known = taking.view.record({ table: table.name, id });
-    if (known !== undefined && table.goes(taking, known.content)) taking.records.remove(table, id);
+    const known = target.view.record({ table: table.name, id });
+    if (known !== undefined && table.isRemovable(target, known.content)) {
+      target.records.remove(table, id);
+    }
   }
 }
 
 async function removeOthers(
-  taking: TakingRecords,
+  target: RecordTarget,
   view: QueryView,
   piece: Fields<"IdentityPiece">,
 ): Promise<readonly string[]> {
@@ -213,8 +215,8 @@ async function removeOthers(
   for (const table of linkedTables.filter(({ since = 0 }) => since <= (piece.format ?? 0))) {
     for await (const { id, content } of recordsOf(view, table.name)) {
       const place = placeOf({ table, id });
-      if (present.has(place) || !table.goes(taking, content)) continue;
-      taking.records.remove(table, id);
+      if (present.has(place) || !table.isRemovable(target, content)) continue;
+      target.records.remove(table, id);
       removed.push(place);
     }
   }

@@ -33,14 +33,14 @@ export async function retryFailedReplicas(
   const names = await failedReplicas(call.deps.group.view, region);
   for (let at = 0; at < names.length; at += batchSize) {
     await placeSecrets(call, names.slice(at, at + batchSize), (secret) =>
-      owedAgain(secret, region),
+      pendingAgain(secret, region),
     );
   }
   return names.length;
 }
 
 /** The secret is sent to `region` again. A failure stays on record until that succeeds. */
-export function owedAgain(
+export function pendingAgain(
   { placement, changedAt }: SecretRecord,
   region: string,
 ): PlacementChange | undefined {
@@ -68,22 +68,21 @@ export interface RegionLag {
 
 /** How many are examined to find the oldest pending change. */
 const maxExamined = 1_000;
-const countedMost = 10_000;
 
 export async function lagOf(
   region: string,
   view: Pick<QueryView, "indexed" | "secret">,
 ): Promise<RegionLag> {
   const range = { index: "owed", prefix: owedTerm(region), direction: "ascending" } as const;
-  const owed = await view.indexed({ ...range, after: undefined, limit: countedMost });
+  const owed = await view.indexed({ ...range, after: undefined, limit: maxCounted });
   const failed = await failedReplicas(view, region);
   const pending = owed.slice(0, maxExamined).map(({ name }) => name);
   const behind = [...new Set([...pending, ...failed.slice(0, maxExamined)])].flatMap((name) => {
     const { copies = [], generation = 0 } = view.secret(name)?.placement ?? {};
     const copy = copies.find((each) => each.region === region);
     if (copy === undefined) return [];
-    const unheard = generation - (copy.answered?.generation ?? generation);
-    return { since: copy.behindSince, further: Math.max(0, unheard - 1) };
+    const missing = generation - (copy.answered?.generation ?? generation);
+    return { since: copy.behindSince, further: Math.max(0, missing - 1) };
   });
   const since = behind.flatMap((each) => each.since ?? []);
   const changes = behind.reduce((sum, { further }) => sum + further, owed.length);

@@ -1,5 +1,5 @@
-// The keys by which other regions know this one: drawn once by a leader, and kept in the state,
-// sealed like a value of the region.
+// The keys that identify this region to others. A leader generates their seed once and stores it
+// encrypted like a value.
 import { storedSecretArn } from "../../base/arn.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring, ValueHome } from "../../crypto/keyring.ts";
@@ -13,42 +13,45 @@ import type { OperationCall } from "../../services/operation-call.ts";
 const table = recordTables["region-identity"];
 const recordId = "own";
 
-/** No secret has such an ARN, so that no value of a secret opens as a seed. */
-function seedHome(seedId: string): ValueHome {
+/** No secret has this ARN, so no secret's value decrypts as a seed. */
+function seedContext(seedId: string): ValueHome {
   const arn = storedSecretArn("arn:aws:holdfast:::region-identity");
   return { arn, versionId: seedId, kind: "binary" };
 }
 
-/** Opened once: they are those of the state for as long as it has this keyring. */
-const openedKeys = new WeakMap<Keyring, { readonly seedId: string; readonly keys: LinkKeys }>();
+/** Caches the decrypted keys for each keyring. */
+const decryptedKeys = new WeakMap<Keyring, { readonly seedId: string; readonly keys: LinkKeys }>();
 
-/** Draws the keys unless there are some. Only a leader can. */
+/** Generates the keys on first use, which only a leader can do. */
 export async function ownLinkKeys(
   call: Pick<OperationCall, "deps" | "caller">,
   keyring: Keyring,
 ): Promise<LinkKeys> {
   const { entropy, group } = call.deps;
   const known = readRecord(group.view, table, recordId);
-  if (known !== undefined) return opened(keyring, known);
+  if (known !== undefined) return decrypted(keyring, known);
   const seedId = entropy.uuid();
   using seed = Plaintext.take(entropy.bytes(keyBytes));
-  const { sealedValue, sealedDataKey } = keyring.sealValue(seedHome(seedId), seed);
-  const drawn = { seedId, sealedSeed: sealedValue, sealedDataKey };
+  const { sealedValue, sealedDataKey } = keyring.sealValue(seedContext(seedId), seed);
+  const generated = { seedId, sealedSeed: sealedValue, sealedDataKey };
   const identity = await changeRecords(call, (records) => {
     const first = records.get(table, recordId);
-    if (first === undefined) records.put(table, recordId, drawn);
-    return first ?? drawn;
+    if (first === undefined) records.put(table, recordId, generated);
+    return first ?? generated;
   });
-  return opened(keyring, identity);
+  return decrypted(keyring, identity);
 }
 
-function opened(keyring: Keyring, { seedId, sealedSeed, sealedDataKey }: RegionIdentity): LinkKeys {
-  const known = openedKeys.get(keyring);
+function decrypted(
+  keyring: Keyring,
+  { seedId, sealedSeed, sealedDataKey }: RegionIdentity,
+): LinkKeys {
+  const known = decryptedKeys.get(keyring);
   if (known?.seedId === seedId) return known.keys;
   const sealed = { sealedValue: sealedSeed, sealedDataKey };
-  using plaintext = keyring.openValue(seedHome(seedId), sealed);
+  using plaintext = keyring.openValue(seedContext(seedId), sealed);
   using seed = SecretKey.take(Uint8Array.from(plaintext.reveal()));
   const keys = new LinkKeys(seed);
-  openedKeys.set(keyring, { seedId, keys });
+  decryptedKeys.set(keyring, { seedId, keys });
   return keys;
 }

@@ -46,7 +46,7 @@ export interface PackingDeps {
   readonly to: string;
 }
 
-export interface OwedSecret {
+export interface PendingSecret {
   /** As it was when it was offered. */
   readonly secret: SecretRecord;
   readonly policy: string | undefined;
@@ -59,8 +59,8 @@ export interface OwedSecret {
  */
 export function packedItem(
   deps: PackingDeps,
-  { secret, policy, wanted }: OwedSecret,
-  bytesMost: number,
+  { secret, policy, wanted }: PendingSecret,
+  maxBytes: number,
 ): PackedItem | undefined {
   const { placement } = secret;
   const copy = placement?.copies.find(({ region }) => region === deps.to);
@@ -79,10 +79,10 @@ export function packedItem(
     const { versions } = offerOf(secret);
     return { ...packed, ...nothing, item: { ...about, removed: true, lineage, versions } };
   }
-  const values = packedValues(deps, { secret, wanted }, bytesMost);
+  const values = packedValues(deps, { secret, wanted }, maxBytes);
   if (values === "changed") return undefined;
   if (values === "unreadable") return { ...packed, ...nothing, item: undefined };
-  const row = encodeSecret({ ...secret, placement: toldPlacement(secret, placement, deps.to) });
+  const row = encodeSecret({ ...secret, placement: sentPlacement(secret, placement, deps.to) });
   return {
     item: {
       document: {
@@ -106,7 +106,7 @@ export function packedItem(
 }
 
 /** Lists every other holder, this region included, for a region that takes over later. */
-function toldPlacement(secret: SecretRecord, placement: Placement, to: string): Placement {
+function sentPlacement(secret: SecretRecord, placement: Placement, to: string): Placement {
   const here = regionOf(secret.arn);
   const others = placement.copies.filter(
     ({ region, task }) =>
@@ -137,8 +137,8 @@ interface PackedValues {
 
 function packedValues(
   deps: PackingDeps,
-  { secret, wanted }: Pick<OwedSecret, "secret" | "wanted">,
-  bytesMost: number,
+  { secret, wanted }: Pick<PendingSecret, "secret" | "wanted">,
+  maxBytes: number,
 ): PackedValues | "changed" | "unreadable" {
   const labelled = labelledVersions(secret.labels);
   const isFirst = (versionId: VersionId): number => (labelled.has(versionId) ? 0 : 1);
@@ -148,7 +148,7 @@ function packedValues(
   for (const versionId of [...wanted].sort((one, other) => isFirst(one) - isFirst(other))) {
     const hasLabel = labelled.has(versionId);
     // The rest follows later; unreadable values are reported with the last of them.
-    if (bytes > bytesMost && !hasLabel) return { plain, valueless, bytes, lacksUnreadable: false };
+    if (bytes > maxBytes && !hasLabel) return { plain, valueless, bytes, lacksUnreadable: false };
     const value = packedValue(deps, secret, versionId);
     if (value === "changed" || (value === "unreadable" && hasLabel)) return value;
     if (value === "unreadable") lacksUnreadable = true;
@@ -205,10 +205,10 @@ export function openedValue(
 }
 
 /** The size at which a batch is full. */
-const maxParcelBytes = 1_048_576;
-const maxParcelSecrets = 256;
+const maxBatchBytes = 1_048_576;
+const maxBatchSecrets = 256;
 
-export interface OfferedSecret extends Pick<OwedSecret, "secret" | "policy"> {
+export interface OfferedSecret extends Pick<PendingSecret, "secret" | "policy"> {
   readonly place: IndexPlace;
   readonly offered: Fields<"OfferedSecret">;
 }
@@ -218,7 +218,7 @@ export interface OfferedSecrets {
   readonly wanted: readonly Fields<"WantedValues">[];
 }
 
-export interface PackedParcel extends Disposable {
+export interface PackedBatch extends Disposable {
   readonly items: readonly PackedItem[];
   /** How many of the offered secrets have been processed. */
   readonly through: number;
@@ -234,7 +234,7 @@ export async function packBatch(
   { deps: services, caller }: Pick<OperationCall, "deps" | "caller">,
   to: string,
   { secrets, wanted, after }: OfferedSecrets & { readonly after: number },
-): Promise<PackedParcel> {
+): Promise<PackedBatch> {
   const slices = new WorkSlices(services.clock, caller.deadlineMs);
   const items: PackedItem[] = [];
   const wipe = (): void => {
@@ -244,13 +244,13 @@ export async function packBatch(
   let hasOutdated = false;
   let bytes = 0;
   try {
-    for (const { secret, policy } of secrets.slice(after, after + maxParcelSecrets)) {
-      if (bytes > maxParcelBytes) break;
+    for (const { secret, policy } of secrets.slice(after, after + maxBatchSecrets)) {
+      if (bytes > maxBatchBytes) break;
       if (slices.isOver()) await slices.rest();
       const packing = { services, keyring: requireKeyring(services.keys), to };
-      const owedSecret = { secret, policy, wanted: wanted[through]?.versionIds ?? [] };
+      const pending = { secret, policy, wanted: wanted[through]?.versionIds ?? [] };
       through += 1;
-      const packed = packedItem(packing, owedSecret, maxParcelBytes - bytes);
+      const packed = packedItem(packing, pending, maxBatchBytes - bytes);
       if (packed === undefined) {
         hasOutdated = true;
         continue;

@@ -1,5 +1,5 @@
-// The home's side of a link, one round at a time: see what the other region is owed, ask what it
-// lacks, send that, and write down what it answered. Nothing of a round has to be remembered.
+// One round of a link in the primary region: offer the backlog, send the values that the other
+// region lacks, and record its responses. A round has no durable state.
 import type { ClusterId } from "../../base/ids.ts";
 import type { LinkKeys } from "../../crypto/curve-keys.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
@@ -8,22 +8,22 @@ import { owedTerm } from "../../secrets/queries/index-entries.ts";
 import { replicaKeyId } from "../../secrets/placement.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { WorkSlices } from "../../services/search/work-slices.ts";
-import { identityHome } from "../identity-standing.ts";
+import { identityHome } from "../identity-source.ts";
 import { ownAddresses } from "../known-regions.ts";
 import { type LinkAnswer, outcomes, type ItemAnswer, type RegionWire } from "../region-wire.ts";
 import { identityFormat } from "../linked-tables.ts";
 import { offerBytes, offerOf } from "../offered-secret.ts";
-import { deliver, nextPosition, recordResponses, type ParcelPosition } from "./deliver-parcel.ts";
+import { deliver, nextPosition, recordResponses, type BatchPosition } from "./deliver-batch.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
 import {
   packBatch,
   type OfferedSecret,
   type OfferedSecrets,
-  type PackedParcel,
+  type PackedBatch,
 } from "./packed-item.ts";
-import { identitiesFor } from "./tell-identities.ts";
+import { identitiesFor } from "./send-identities.ts";
 
-export interface PushParts {
+export interface PushDeps {
   readonly call: Pick<OperationCall, "deps" | "caller">;
   readonly clusterId: ClusterId;
   readonly keys: LinkKeys;
@@ -31,15 +31,15 @@ export interface PushParts {
 }
 
 export interface PushRound {
-  /** How many secrets the region answered for. */
+  /** How many secrets the region acknowledged. */
   readonly answered: number;
-  /** Whether it could not take some of them, such as for a key that is disabled. */
+  /** Whether it failed to apply some, as under a disabled key. */
   readonly hasFailed: boolean;
-  /** Whether there may be more at once. */
+  /** Whether the next round should start immediately. */
   readonly hasMore: boolean;
-  /** Behind which secret the next round goes on; nothing: it begins with the first. */
-  readonly goOnAfter: IndexPlace | undefined;
-  /** Where the other region is reached now. */
+  /** The next round continues after this secret; undefined: from the first. */
+  readonly resumeAfter: IndexPlace | undefined;
+  /** The other region's current addresses. */
   readonly addresses: readonly string[];
   /** Whether it retains orphans. */
   readonly hasOrphans: boolean;
@@ -49,22 +49,22 @@ export interface PushRound {
 
 type RemoteState = Pick<PushRound, "addresses" | "hasOrphans" | "sharesIdentities">;
 
-/** What is offered at once: several parcels. */
-const secretsMost = 1_024;
-/** What an offer may weigh before the next secret waits: some have very many versions. */
-const offerBytesMost = 1_048_576;
-/** After so long no other parcel follows: there may be other news by then. */
+/** One offer covers several batches. */
+const maxOffered = 1_024;
+/** Limits an offer of secrets with very many versions. */
+const maxOfferBytes = 1_048_576;
+/** No batch starts later than this, so that newer changes and identities get their turn. */
 const roundMs = 5_000;
-/** Beyond these they are not counted. */
-const countedMost = 10_000;
+/** The backlog is counted up to this size. */
+const maxCounted = 10_000;
 
 /**
- * Rounds go through all that is owed in turns, so that what the region cannot take, and what
- * changes all the time, holds up nothing behind it. Throws what the wire throws, and
- * `RefusedError`. Whatever happened, a later round mends it.
+ * Successive rounds walk the backlog in a circle, so a secret that fails or changes constantly
+ * delays no other. Throws what the transport throws, and `RefusedError`; a later round repeats
+ * whatever was left.
  */
 export async function pushRound(
-  deps: PushParts,
+  deps: PushDeps,
   to: KnownRegion,
   after?: IndexPlace,
 ): Promise<PushRound> {
@@ -72,34 +72,34 @@ export async function pushRound(
   const { position, remote } = offer;
   const identities = await identitiesFor(deps, to.region, offer.identities);
   if (identities === undefined) return deliverSecrets(deps, to, offer);
-  // Secrets that name them come after them.
+  // Identities go first, because secrets refer to them.
   const isWhole = identities.isWhole === true;
   await deliver(deps, to, { position, items: [], identities });
-  // There may be other changes by now, again and again: secrets do not wait for those.
+  // Do not wait for further identity changes: a stream of them would starve the secrets.
   if (isWhole) return deliverSecrets(deps, to, await offerSecrets(deps, to, after));
-  return { answered: 0, hasFailed: false, hasMore: true, goOnAfter: after, ...remote };
+  return { answered: 0, hasFailed: false, hasMore: true, resumeAfter: after, ...remote };
 }
 
-interface AnsweredOffer extends OfferedSecrets {
-  /** The last place that was looked at. */
+interface AcceptedOffer extends OfferedSecrets {
+  /** The last backlog entry that was read. */
   readonly end: IndexPlace | undefined;
-  readonly position: ParcelPosition;
+  readonly position: BatchPosition;
   readonly remote: RemoteState;
   readonly identities: LinkAnswer<"offer">["identities"];
 }
 
 async function offerSecrets(
-  deps: PushParts,
+  deps: PushDeps,
   to: KnownRegion,
   after: IndexPlace | undefined,
-): Promise<AnsweredOffer> {
+): Promise<AcceptedOffer> {
   const { view } = deps.call.deps.group;
   const range = { index: "owed", prefix: owedTerm(to.region), direction: "ascending" } as const;
-  const owed = await view.indexed({ ...range, after: undefined, limit: countedMost });
+  const owed = await view.indexed({ ...range, after: undefined, limit: maxCounted });
   const ahead =
-    after === undefined ? owed : await view.indexed({ ...range, after, limit: secretsMost + 1 });
-  // As they are now: what changes while the other region answers is owed again.
-  const secrets = await offeredSecrets(deps.call, to.region, ahead.slice(0, secretsMost));
+    after === undefined ? owed : await view.indexed({ ...range, after, limit: maxOffered + 1 });
+  // A snapshot: a secret that changes during the round is pending again afterwards.
+  const secrets = await offeredSecrets(deps.call, to.region, ahead.slice(0, maxOffered));
   const home = identityHome(view);
   const offer = await deps.wire.ask(to, "offer", {
     secrets: secrets.map(({ offered }) => offered),
@@ -123,62 +123,62 @@ async function offerSecrets(
   };
 }
 
-interface ToldParcel extends Pick<PushRound, "answered" | "hasFailed"> {
-  readonly next: ParcelPosition;
-  /** Whether some are to be told again at once. */
+interface SentBatch extends Pick<PushRound, "answered" | "hasFailed"> {
+  readonly next: BatchPosition;
+  /** Whether some must be sent again immediately. */
   readonly hasLeft: boolean;
 }
 
-/** One parcel after the other: while the region takes one, the next is packed here. */
+/** Sends batches in order, and packs the next while the region applies one. */
 async function deliverSecrets(
-  deps: PushParts,
+  deps: PushDeps,
   to: KnownRegion,
-  { secrets, wanted, end, position, remote }: AnsweredOffer,
+  { secrets, wanted, end, position, remote }: AcceptedOffer,
 ): Promise<PushRound> {
   const { clock } = deps.call.deps;
   const endsMs = clock.monotonicMs() + roundMs;
   const pack = (after: number) => packBatch(deps.call, to.region, { secrets, wanted, after });
-  const told: ToldParcel[] = [];
+  const sent: SentBatch[] = [];
   let through = 0;
-  for (let parcel: PackedParcel | undefined = await pack(0); parcel !== undefined;) {
-    through = parcel.through;
+  for (let batch: PackedBatch | undefined = await pack(0); batch !== undefined;) {
+    through = batch.through;
     const isLast = through === secrets.length || clock.monotonicMs() >= endsMs;
-    const telling = tellParcel(deps, to, { position: told.at(-1)?.next ?? position, parcel });
-    const [answer, next] = await bothEnded(telling, isLast ? undefined : pack(through));
-    told.push(answer);
-    parcel = next;
+    const sending = sendBatch(deps, to, { position: sent.at(-1)?.next ?? position, batch });
+    const [answer, next] = await settleBoth(sending, isLast ? undefined : pack(through));
+    sent.push(answer);
+    batch = next;
   }
   const last = secrets[through - 1]?.place;
-  const goOnAfter = last === end ? undefined : last;
+  const resumeAfter = last === end ? undefined : last;
   return {
-    answered: told.reduce((sum, { answered }) => sum + answered, 0),
-    hasFailed: told.some(({ hasFailed }) => hasFailed),
-    hasMore: goOnAfter !== undefined || told.some(({ hasLeft }) => hasLeft),
-    goOnAfter,
+    answered: sent.reduce((sum, { answered }) => sum + answered, 0),
+    hasFailed: sent.some(({ hasFailed }) => hasFailed),
+    hasMore: resumeAfter !== undefined || sent.some(({ hasLeft }) => hasLeft),
+    resumeAfter,
     ...remote,
   };
 }
 
-/** Throws what either throws, once both have ended: no value stays in the clear. */
-async function bothEnded(
-  telling: Promise<ToldParcel>,
-  packing: Promise<PackedParcel> | undefined,
-): Promise<readonly [ToldParcel, PackedParcel | undefined]> {
-  const [told, packed] = await Promise.allSettled([telling, packing]);
-  if (told.status === "rejected") {
+/** Waits for both before it throws, so that every packed value is wiped. */
+async function settleBoth(
+  sending: Promise<SentBatch>,
+  packing: Promise<PackedBatch> | undefined,
+): Promise<readonly [SentBatch, PackedBatch | undefined]> {
+  const [sent, packed] = await Promise.allSettled([sending, packing]);
+  if (sent.status === "rejected") {
     if (packed.status === "fulfilled") packed.value?.[Symbol.dispose]();
-    throw told.reason;
+    throw sent.reason;
   }
   if (packed.status === "rejected") throw packed.reason;
-  return [told.value, packed.value];
+  return [sent.value, packed.value];
 }
 
-async function tellParcel(
-  deps: PushParts,
+async function sendBatch(
+  deps: PushDeps,
   to: KnownRegion,
-  { position, parcel }: { readonly position: ParcelPosition; readonly parcel: PackedParcel },
-): Promise<ToldParcel> {
-  using packed = parcel;
+  { position, batch }: { readonly position: BatchPosition; readonly batch: PackedBatch },
+): Promise<SentBatch> {
+  using packed = batch;
   const { items, hasOutdated } = packed;
   if (items.length === 0) {
     return { answered: 0, hasFailed: false, hasLeft: hasOutdated, next: position };
@@ -186,7 +186,7 @@ async function tellParcel(
   const { answers, next } = await deliver(deps, to, { position, items });
   const answered = await recordResponses(deps, to.region, { items, answers });
   const isFailed = ({ outcome }: ItemAnswer): boolean => outcome === outcomes.ITEM_OUTCOME_FAILED;
-  // Who cannot take over now is asked again after a rest.
+  // A handover that the region rejected is retried after a delay.
   const areResting = items.every(
     ({ copy }, at) => copy.task === "lead" && isFailed(answers[at] ?? {}),
   );
@@ -194,9 +194,9 @@ async function tellParcel(
   return { answered, hasFailed: answers.some(isFailed), hasLeft, next };
 }
 
-/** As many as fit into an offer; the others come with the next. */
+/** As many as fit into one offer. */
 async function offeredSecrets(
-  { deps: { group, clock }, caller }: PushParts["call"],
+  { deps: { group, clock }, caller }: PushDeps["call"],
   to: string,
   owed: readonly IndexedName[],
 ): Promise<readonly OfferedSecret[]> {
@@ -205,7 +205,7 @@ async function offeredSecrets(
   const secrets: OfferedSecret[] = [];
   let bytes = 0;
   for (const place of owed) {
-    if (bytes > offerBytesMost) break;
+    if (bytes > maxOfferBytes) break;
     if (slices.isOver()) await slices.rest();
     const secret = view.secret(place.name);
     if (secret === undefined) continue;

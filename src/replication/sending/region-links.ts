@@ -3,20 +3,20 @@
 import { backoffMs } from "../../base/backoff.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
-import { knownRegions, type RegionServiceParts } from "../known-regions.ts";
+import { knownRegions, type RegionServiceDeps } from "../known-regions.ts";
 import { isLinkError, type RegionWire } from "../region-wire.ts";
 import { lagOf, retryFailedReplicas } from "./failed-replicas.ts";
 import { LagHistory, type LagSample } from "./lag-history.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
-import { pushRound, type PushParts, type PushRound } from "./push-documents.ts";
-import { repairCopies, type Comparison } from "./repair-copies.ts";
+import { pushRound, type PushDeps, type PushRound } from "./push-documents.ts";
+import { repairReplicas, type Comparison } from "./repair-replicas.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { requireKeyring } from "../../services/deps.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 
 export interface RegionLinksDeps {
-  readonly service: Omit<RegionServiceParts, "onHeard">;
+  readonly service: Omit<RegionServiceDeps, "onHeard">;
   readonly wire: RegionWire;
   /** Calls back after so many milliseconds; returns how to stop it. */
   readonly later: (ms: number, callback: () => void) => () => void;
@@ -50,15 +50,15 @@ interface Link {
   trouble: string | undefined;
   remote: LinkState["remote"];
   failures: number;
-  readonly comparison: CopyComparison;
+  readonly comparison: ReplicaComparison;
   readonly history: LagHistory;
-  goOnAfter: IndexPlace | undefined;
+  resumeAfter: IndexPlace | undefined;
   /** When failed replicas are retried next, and the delay before that; absent: none has failed. */
   retry: { readonly atMs: number; readonly delayMs: number } | undefined;
-  underWay: Promise<void> | undefined;
+  inProgress: Promise<void> | undefined;
   /** Whether something has changed since the current round began. */
   isOutdated: boolean;
-  stopWaiting: () => void;
+  cancelTimer: () => void;
 }
 
 export class RegionLinks {
@@ -75,7 +75,7 @@ export class RegionLinks {
   /** Called when leadership may have changed and when entries were applied. Cheap. */
   poll(): void {
     if (!this.#isLeading() || this.#isClosed) return;
-    this.#look().catch(this.#deps.onFatal);
+    this.#startRounds().catch(this.#deps.onFatal);
   }
 
   stateOf(region: string): LinkState {
@@ -99,19 +99,19 @@ export class RegionLinks {
   /** Resolves when no round is in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    const ends = [...this.#links.values()].map(({ stopWaiting, underWay, comparison }) => {
-      stopWaiting();
-      return Promise.all([underWay, comparison.close()]);
+    const ends = [...this.#links.values()].map(({ cancelTimer, inProgress, comparison }) => {
+      cancelTimer();
+      return Promise.all([inProgress, comparison.close()]);
     });
     await Promise.all(ends);
   }
 
-  async #look(): Promise<void> {
+  async #startRounds(): Promise<void> {
     for (const region of await this.#regions()) {
       const link = this.#linkTo(region);
       link.isOutdated = true;
       // One that waits after a failure goes on waiting.
-      if (link.underWay === undefined && link.failures === 0) this.#begin(region, link);
+      if (link.inProgress === undefined && link.failures === 0) this.#begin(region, link);
     }
   }
 
@@ -126,7 +126,7 @@ export class RegionLinks {
   }
 
   #begin(region: string, link: Link): void {
-    link.stopWaiting();
+    link.cancelTimer();
     if (this.#isClosed) return;
     if (!this.#isLeading()) {
       // No backoff remains: if this node leads again, the next round begins immediately.
@@ -135,11 +135,11 @@ export class RegionLinks {
     }
     link.isOutdated = false;
     this.#deps.onRound?.(region);
-    link.underWay = this.#round(region, link).then((waitMs) => {
-      link.underWay = undefined;
+    link.inProgress = this.#round(region, link).then((waitMs) => {
+      link.inProgress = undefined;
       if (this.#isClosed) return;
-      const isAtOnce = link.isOutdated && link.failures === 0;
-      link.stopWaiting = this.#deps.later(isAtOnce ? 0 : waitMs, () => {
+      const isImmediate = link.isOutdated && link.failures === 0;
+      link.cancelTimer = this.#deps.later(isImmediate ? 0 : waitMs, () => {
         this.#begin(region, link);
       });
     });
@@ -183,9 +183,9 @@ export class RegionLinks {
       link.history.record(await lagOf(region, group.view), { failing: link.failures > 0 });
     }
     const own = await ownLinkKeys(call, keyring);
-    const deps: PushParts = { call, clusterId: service.clusterId, keys: own, wire };
-    const round = await pushRound(deps, known, link.goOnAfter);
-    link.goOnAfter = round.goOnAfter;
+    const deps: PushDeps = { call, clusterId: service.clusterId, keys: own, wire };
+    const round = await pushRound(deps, known, link.resumeAfter);
+    link.resumeAfter = round.resumeAfter;
     if (round.hasFailed) link.retry ??= this.#retryAfter(retry.firstMs);
     await this.#retryIfDue(call, region, link);
     await this.#noteAddresses(call, known, round.addresses);
@@ -193,7 +193,7 @@ export class RegionLinks {
     return round;
   }
 
-  async #retryIfDue(call: PushParts["call"], region: string, link: Link): Promise<void> {
+  async #retryIfDue(call: PushDeps["call"], region: string, link: Link): Promise<void> {
     if (link.retry === undefined || call.deps.clock.monotonicMs() < link.retry.atMs) return;
     const delayMs = Math.min(2 * link.retry.delayMs, retry.maxMs);
     const failed = await retryFailedReplicas(call, region);
@@ -205,7 +205,7 @@ export class RegionLinks {
   }
 
   async #noteAddresses(
-    call: PushParts["call"],
+    call: PushDeps["call"],
     known: KnownRegion,
     addresses: readonly string[],
   ): Promise<void> {
@@ -226,13 +226,13 @@ export class RegionLinks {
       trouble: undefined,
       remote: undefined,
       failures: 0,
-      comparison: new CopyComparison(this.#deps),
+      comparison: new ReplicaComparison(this.#deps),
       history: new LagHistory(this.#deps.service.services.clock),
-      goOnAfter: undefined,
+      resumeAfter: undefined,
       retry: undefined,
-      underWay: undefined,
+      inProgress: undefined,
       isOutdated: false,
-      stopWaiting: () => undefined,
+      cancelTimer: () => undefined,
     };
     this.#links.set(region, link);
     return link;
@@ -254,16 +254,16 @@ const afterFailureMs = 3_600_000;
 /** After a comparison that did not finish. */
 const comparisonBackoff = { firstMs: 60_000, mostMs: 3_600_000 };
 
-class CopyComparison {
+class ReplicaComparison {
   readonly #deps: Omit<RegionLinksDeps, "later">;
   readonly #ending = new AbortController();
-  #underWay: Promise<void> | undefined;
+  #inProgress: Promise<void> | undefined;
   #comparedAt: number | undefined;
   #comparedWith: string | undefined;
   /** Whether the last one found secrets without a primary region. */
   #hasFailed = false;
   #attempts = 0;
-  #restsUntil = 0;
+  #retryAtMs = 0;
   #trouble: string | undefined;
 
   constructor(deps: Omit<RegionLinksDeps, "later">) {
@@ -277,21 +277,23 @@ class CopyComparison {
 
   /** Called when the backlog is empty. */
   beginIfDue(known: KnownRegion): void {
-    if (this.#underWay !== undefined || this.#ending.signal.aborted || !this.#isDue(known)) return;
-    this.#underWay = this.#compare(known).finally(() => {
-      this.#underWay = undefined;
+    if (this.#inProgress !== undefined || this.#ending.signal.aborted || !this.#isDue(known)) {
+      return;
+    }
+    this.#inProgress = this.#compare(known).finally(() => {
+      this.#inProgress = undefined;
     });
   }
 
   /** Resolves when nothing reads the secrets any more. */
   async close(): Promise<void> {
     this.#ending.abort();
-    await this.#underWay;
+    await this.#inProgress;
   }
 
   #isDue({ clusterId }: KnownRegion): boolean {
     const now = this.#deps.service.services.clock.monotonicMs();
-    if (now < this.#restsUntil) return false;
+    if (now < this.#retryAtMs) return false;
     const waitMs = this.#hasFailed ? afterFailureMs : everyMs;
     const isRecent = this.#comparedAt !== undefined && now - this.#comparedAt < waitMs;
     return !isRecent || this.#comparedWith !== clusterId;
@@ -311,7 +313,7 @@ class CopyComparison {
       },
     };
     try {
-      const found = await repairCopies({ call, wire }, known, { undecided: "name" });
+      const found = await repairReplicas({ call, wire }, known, { undecided: "name" });
       this.#comparedAt = clock.monotonicMs();
       this.#comparedWith = known.clusterId;
       this.#attempts = 0;
@@ -324,9 +326,9 @@ class CopyComparison {
       this.#trouble = error instanceof Error ? error.message : String(error);
       this.#hasFailed ||= hadFailed;
       this.#attempts += 1;
-      const restMs =
+      const delayMs =
         1_000 + backoffMs(comparisonBackoff, this.#attempts, entropy.below(1_000) / 1_000);
-      this.#restsUntil = clock.monotonicMs() + restMs;
+      this.#retryAtMs = clock.monotonicMs() + delayMs;
     }
   }
 }

@@ -1,6 +1,5 @@
-// What becomes of a secret by the word of its placement: it is kept in more regions or fewer, gets
-// another home, or is written down as its home has it. Planned on what was found, and left alone
-// when that is not there any more.
+// Replication's changes to one secret: a new placement, a received document, or its removal. A
+// change is skipped if the secret is no longer as it was when the change was planned.
 import type { SecretArn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { without, withMembers } from "../../base/objects.ts";
@@ -22,10 +21,10 @@ export interface FoundPlacement {
 
 export type PlacementChange =
   | { readonly kind: "placed"; readonly placement: Placement }
-  /** The secret as its home has it, sealed with this region's keys. */
+  /** The primary's document, encrypted with this region's keys. */
   | {
       readonly kind: "document";
-      /** Its `order` means nothing: it keeps the one it has here, or gets the next. */
+      /** Its `order` is ignored: the secret keeps its own, or gets the next. */
       readonly secret: SecretRecord;
       readonly values: readonly { readonly versionId: VersionId; readonly value: SealedValue }[];
       readonly policy: string | undefined;
@@ -34,14 +33,14 @@ export type PlacementChange =
 
 type WrittenDocument = Extract<PlacementChange, { kind: "document" }>;
 
-/** Nothing, when the secret is not as it was found. */
+/** Undefined if the secret has changed since. */
 export function placeSecret(
   secret: SecretRecord | undefined,
   { found, change }: PlacedSecret,
   { lastAt, nextOrder }: { readonly lastAt: EpochMs; readonly nextOrder: number },
 ): SecretChange | undefined {
   if (!isAsFound(secret, found)) return undefined;
-  if (change.kind === "document") return writtenDown(secret, change, nextOrder);
+  if (change.kind === "document") return withDocument(secret, change, nextOrder);
   if (secret === undefined) return undefined;
   if (change.kind === "removed") return removed(secret);
   return placed(secret, change.placement, lastAt);
@@ -54,12 +53,12 @@ function isAsFound(secret: SecretRecord | undefined, found: FoundPlacement | und
 
 function placed(secret: SecretRecord, placement: Placement, at: EpochMs): SecretChange {
   const successor = withMembers(secret, { placement });
-  // Who deleted it was not kept waiting for regions that were still to be told.
+  // A tombstone is removed once the last region has confirmed the deletion.
   const isOver = secret.deletion !== undefined && secret.deletion.scheduledFor <= at;
   return isOver && placement.copies.length === 0 ? removed(successor) : changeTo(successor);
 }
 
-function writtenDown(
+function withDocument(
   before: SecretRecord | undefined,
   { secret, values, policy }: WrittenDocument,
   nextOrder: number,
@@ -69,7 +68,7 @@ function writtenDown(
     const created = { ...document, order: nextOrder };
     return { secret: created, putValues: values, dropValues: [], ...policyOf(policy) };
   }
-  // When it was read is each region's own to know.
+  // Each region tracks reads separately.
   const { order, accessedDay, arn } = before;
   const isSame = arn === secret.arn;
   const isRead = isSame && accessedDay !== undefined;
@@ -83,16 +82,16 @@ function writtenDown(
   };
 }
 
-/** Data keys of values that were here already may have been sealed again since this was planned. */
+/** Versions that were already here may have been rewrapped since this was planned. */
 function underTheirKeys(
   before: SecretRecord,
   { secret, values }: Pick<WrittenDocument, "secret" | "values">,
 ): SecretRecord["versions"] {
-  const brought = new Set(values.map(({ versionId }) => versionId));
+  const arrived = new Set(values.map(({ versionId }) => versionId));
   return new Map(
     [...secret.versions].map(([versionId, version]) => {
       const { keyRef } =
-        (brought.has(versionId) ? undefined : before.versions.get(versionId)) ?? version;
+        (arrived.has(versionId) ? undefined : before.versions.get(versionId)) ?? version;
       return [versionId, { ...version, keyRef }];
     }),
   );

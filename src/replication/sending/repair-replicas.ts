@@ -1,5 +1,5 @@
-// Anti-entropy: the home compares what it takes for copied with what is there, and owes the other
-// region whatever differs, and what it could not take before.
+// Anti-entropy: the primary region compares the replicas that it believes current with what the
+// other region has, and queues those that differ or have failed.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { arnSuffix, regionOf } from "../../base/arn.ts";
@@ -17,7 +17,7 @@ import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom } from "../../storage/codecs/placement-row.ts";
-import { learnReads } from "../copy-reads.ts";
+import { fetchReads } from "../replica-reads.ts";
 import {
   bucketCount,
   bucketOf,
@@ -25,119 +25,119 @@ import {
   sharedSecrets,
   stride,
 } from "../document-digests.ts";
-import { takenOver } from "../move-homes.ts";
-import { owedAgain } from "./failed-replicas.ts";
-import type { PushParts } from "./push-documents.ts";
+import { takenOver } from "../move-primaries.ts";
+import { pendingAgain } from "./failed-replicas.ts";
+import type { PushDeps } from "./push-documents.ts";
 
-/** What one command changes at most. */
-const atOnce = 200;
+/** Secrets in one Raft entry. */
+const batchSize = 200;
 
 export interface Comparison {
-  /** How many secrets are to be copied again. */
+  /** How many secrets are sent again. */
   readonly repaired: number;
   /**
-   * Copies over there that nobody keeps up to date: this region, their home as they know it, has
-   * no such secret, or whoever is the home does not know of the copy. Only a person makes it one
-   * again: whoever names a secret would be given its value otherwise.
+   * Replicas in the other region that receive no updates: their primary has no such secret, or does
+   * not know of the replica. Only an operator reattaches one; otherwise a region could obtain a
+   * value by naming its secret.
    */
   readonly stranded: readonly string[];
   /**
-   * Nobody decides about these: the two regions take each other for their home, and the last word
-   * on them is here. A third region may know better, so that only a person says who decides.
+   * Secrets without a primary: each region takes the other for it, and this one has the later
+   * document. A third region may have a still later one, so an operator decides.
    */
   readonly undecided: readonly string[];
 }
 
 export interface RepairOptions {
-  /** What becomes of secrets that nobody decides about: they are named, or this region decides. */
+  /** Whether secrets without a primary are only listed, or this region becomes their primary. */
   readonly undecided: "name" | "decide";
 }
 
-export type RepairParts = Pick<PushParts, "call" | "wire">;
+export type RepairDeps = Pick<PushDeps, "call" | "wire">;
 
-/** Takes the longer the more secrets there are, and ends when the caller hangs up. */
-export async function repairCopies(
-  deps: RepairParts,
+/** Reads every secret, and stops when the caller disconnects. */
+export async function repairReplicas(
+  deps: RepairDeps,
   to: KnownRegion,
   options: RepairOptions,
 ): Promise<Comparison> {
   const { view } = deps.call.deps.group;
   const { signal } = deps.call.caller;
-  const isCopied = (secret: SecretRecord): boolean => isInSync(secret, to.region);
-  const digests = await documentDigests(view, isCopied, { signal });
-  const there = await copiesThere(deps, to, { digests });
-  const { compared, same, stranded } = there;
-  const { homeless, undecided } = await homelessStill(deps, to, { digests, there });
+  const isCurrent = (secret: SecretRecord): boolean => isInSync(secret, to.region);
+  const digests = await documentDigests(view, isCurrent, { signal });
+  const remote = await remoteReplicas(deps, to, { digests });
+  const { compared, same, stranded } = remote;
+  const { withoutPrimary, undecided } = await stillWithoutPrimary(deps, to, { digests, remote });
   const isDeciding = options.undecided === "decide";
-  const takenBack = await takeBack(deps, to, [...homeless, ...(isDeciding ? undecided : [])]);
+  const taken = await takeOver(deps, to, [...withoutPrimary, ...(isDeciding ? undecided : [])]);
   const isDifferent = (secret: SecretRecord): boolean => {
     if (hasFailed(secret, to.region)) return true;
-    return isCopied(secret) && compared.has(bucketOf(secret.name)) && !same.has(secret.order);
+    return isCurrent(secret) && compared.has(bucketOf(secret.name)) && !same.has(secret.order);
   };
   const different: string[] = [];
   for await (const { name } of sharedSecrets(view, isDifferent, { signal })) different.push(name);
-  for (let at = 0; at < different.length; at += atOnce) {
-    await placeSecrets(deps.call, different.slice(at, at + atOnce), (secret) =>
-      owedAgain(secret, to.region),
+  for (let at = 0; at < different.length; at += batchSize) {
+    await placeSecrets(deps.call, different.slice(at, at + batchSize), (secret) =>
+      pendingAgain(secret, to.region),
     );
   }
-  if (there.tellsReads) await learnReads(deps.call, deps.wire, to);
-  const repaired = different.length + takenBack;
+  if (remote.tellsReads) await fetchReads(deps.call, deps.wire, to);
+  const repaired = different.length + taken;
   return { repaired, stranded, undecided: isDeciding ? [] : undecided };
 }
 
-interface CopiesThere {
-  /** Releases before do not. */
+interface RemoteReplicas {
+  /** Whether the region supports the `reads` call. */
   readonly tellsReads: boolean;
   /** The buckets that differ. */
   readonly compared: Set<number>;
-  /** What is in them and the same here, by its order: there may be a million of them. */
+  /** The `order` of each secret in those buckets that is equal: smaller than a million names. */
   readonly same: Set<number>;
   readonly stranded: string[];
-  /** Each region takes the other for the home of these, and that one has forgotten that it was. */
-  readonly homeless: string[];
-  /** The same, but whether the other one ever was the home is not known here. */
+  /** Each region takes the other for the primary, and the other lost its takeover in a restore. */
+  readonly withoutPrimary: string[];
+  /** The same, but this region cannot tell whether the other ever was the primary. */
   readonly undecided: string[];
 }
 
-/** What the other region tells of the buckets that differ, in as many answers as it takes. */
-async function copiesThere(
-  { call, wire }: RepairParts,
+/** Fetches the other region's entries for the buckets that differ, page by page. */
+async function remoteReplicas(
+  { call, wire }: RepairDeps,
   to: KnownRegion,
   { digests, only = [] }: { readonly digests: readonly Uint8Array[]; readonly only?: number[] },
-): Promise<CopiesThere> {
-  const there = {
+): Promise<RemoteReplicas> {
+  const remote = {
     tellsReads: false,
     compared: new Set<number>(),
     same: new Set<number>(),
     stranded: [],
-    homeless: [],
+    withoutPrimary: [],
     undecided: [],
   };
   let left: readonly number[] = only;
-  // Each answer tells of one bucket at least.
-  for (let answers = 0; answers < bucketCount; answers += 1) {
-    const answer = await wire.ask(to, "compare", { buckets: [...digests], only: [...left] });
-    for (const { bucket, secrets } of answer.buckets ?? []) {
-      there.compared.add(bucket ?? 0);
-      await noteCopies(there, to, { view: call.deps.group.view, copies: secrets ?? [] });
+  // Each response covers at least one bucket.
+  for (let pages = 0; pages < bucketCount; pages += 1) {
+    const response = await wire.ask(to, "compare", { buckets: [...digests], only: [...left] });
+    for (const { bucket, secrets } of response.buckets ?? []) {
+      remote.compared.add(bucket ?? 0);
+      await classifyReplicas(remote, to, { view: call.deps.group.view, copies: secrets ?? [] });
     }
-    there.tellsReads = answer.tellsReads === true;
-    left = answer.left ?? [];
+    remote.tellsReads = response.tellsReads === true;
+    left = response.left ?? [];
     if (left.length === 0) break;
   }
-  return there;
+  return remote;
 }
 
-interface CopiesTold {
+interface ReportedReplicas {
   readonly view: QueryView;
   readonly copies: readonly Fields<"OfferedSecret">[];
 }
 
-async function noteCopies(
-  { same, stranded, homeless, undecided }: CopiesThere,
+async function classifyReplicas(
+  { same, stranded, withoutPrimary, undecided }: RemoteReplicas,
   { region }: KnownRegion,
-  { view, copies }: CopiesTold,
+  { view, copies }: ReportedReplicas,
 ): Promise<void> {
   for (const [place, copy] of copies.entries()) {
     if (place % stride === 0) await nextTurn();
@@ -146,7 +146,7 @@ async function noteCopies(
     if (isStranded(region, secret, copy)) stranded.push(name);
     if (secret !== undefined && isSameDocument(secret, copy)) same.add(secret.order);
     if (secret === undefined || !isAwaitedBy(region, secret, copy)) continue;
-    (isForgottenBy(region, secret, copy) ? homeless : undecided).push(name);
+    (isForgottenBy(region, secret, copy) ? withoutPrimary : undecided).push(name);
   }
 }
 
@@ -179,7 +179,7 @@ function awaitedRegion(secret: SecretRecord, region: string): string | undefined
   return home === region || !wasGiven ? home : undefined;
 }
 
-/** Whether the region waits for this one's word, and this one waits too. It has none later. */
+/** Whether both regions wait for a primary, and the other has no later document. */
 function isAwaitedBy(
   region: string,
   secret: SecretRecord,
@@ -187,60 +187,62 @@ function isAwaitedBy(
 ): boolean {
   const { arn, placement } = secret;
   if (placement === undefined || awaitedRegion(secret, region) === undefined) return false;
-  // What is on its way there it will hear.
-  const isTold = placement.copies.some((copy) => copy.region === region && copy.task === "lead");
-  return !isTold && suffix === arnSuffix(arn) && compareMarks(markFrom(mark), placement) <= 0;
+  // A handover to it is in progress.
+  const isHandedOver = placement.copies.some(
+    (copy) => copy.region === region && copy.task === "lead",
+  );
+  return !isHandedOver && suffix === arnSuffix(arn) && compareMarks(markFrom(mark), placement) <= 0;
 }
 
-/** Whether it was the home: it was brought back from a backup of before it took over. */
+/** Whether the region was the primary, and was restored from a backup older than its takeover. */
 function isForgottenBy(
   region: string,
   { placement }: SecretRecord,
   { mark }: Fields<"OfferedSecret">,
 ): boolean {
-  // Of what other regions said of it, it may not have heard.
+  // After a mere notice of a takeover, this region may not know the latest one.
   if (placement === undefined || placement.supersededBy !== undefined) return false;
   return placement.home === region && compareMarks(markFrom(mark), placement) < 0;
 }
 
-type Homeless = Pick<CopiesThere, "homeless" | "undecided">;
+type WithoutPrimary = Pick<RemoteReplicas, "withoutPrimary" | "undecided">;
 
-/** The other region may have become the home while it answered: it is asked again. */
-async function homelessStill(
-  deps: RepairParts,
+/** Checks again, because the other region may have become the primary during the comparison. */
+async function stillWithoutPrimary(
+  deps: RepairDeps,
   to: KnownRegion,
-  { digests, there }: { readonly digests: readonly Uint8Array[]; readonly there: Homeless },
-): Promise<Homeless> {
-  const only = [...new Set([...there.homeless, ...there.undecided].map(bucketOf))];
-  if (only.length === 0) return there;
-  const again = await copiesThere(deps, to, { digests, only });
+  { digests, remote }: { readonly digests: readonly Uint8Array[]; readonly remote: WithoutPrimary },
+): Promise<WithoutPrimary> {
+  const only = [...new Set([...remote.withoutPrimary, ...remote.undecided].map(bucketOf))];
+  if (only.length === 0) return remote;
+  const again = await remoteReplicas(deps, to, { digests, only });
   return {
-    homeless: again.homeless.filter((name) => there.homeless.includes(name)),
-    undecided: again.undecided.filter((name) => there.undecided.includes(name)),
+    withoutPrimary: again.withoutPrimary.filter((name) => remote.withoutPrimary.includes(name)),
+    undecided: again.undecided.filter((name) => remote.undecided.includes(name)),
   };
 }
 
-/** This region decides about them, and the other one hears of it. Gives how many there were. */
-async function takeBack(
-  { call }: RepairParts,
+/** Makes this region their primary, and returns how many moved. */
+async function takeOver(
+  { call }: RepairDeps,
   to: KnownRegion,
   names: readonly string[],
 ): Promise<number> {
   const { clock, identity } = call.deps;
   let taken = 0;
-  for (let at = 0; at < names.length; at += atOnce) {
-    const placed = await placeSecrets(call, names.slice(at, at + atOnce), (secret) => {
+  for (let at = 0; at < names.length; at += batchSize) {
+    const placed = await placeSecrets(call, names.slice(at, at + batchSize), (secret) => {
       const from = awaitedRegion(secret, to.region);
       if (secret.placement === undefined || from === undefined) return undefined;
-      const heir = { from, region: identity.region, at: clock.now() };
-      return { kind: "placed", placement: takenOver(secret.placement, heir) };
+      const successor = { from, region: identity.region, at: clock.now() };
+      return { kind: "placed", placement: takenOver(secret.placement, successor) };
     });
     taken += placed.length;
   }
   return taken;
 }
 
-/** Its last word did not arrive, for a reason that may have passed. */
+/** Whether the region rejected the last document; the cause may be gone. */
 function hasFailed(secret: SecretRecord, region: string): boolean {
   if (isReplica(secret)) return false;
   const copy = secret.placement?.copies.find((each) => each.region === region);

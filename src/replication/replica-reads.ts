@@ -1,5 +1,5 @@
-// On which day copies were last read (AWS: LastAccessedDate of ReplicationStatus). Their home asks
-// when it compares them, so that a read costs the link nothing.
+// The day on which each replica was last read (AWS: LastAccessedDate of ReplicationStatus). The
+// primary fetches these with each comparison, so a read causes no traffic between regions.
 import type { EndSignal } from "../base/call-end.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";
@@ -14,13 +14,15 @@ import { textOr } from "../storage/codecs/message-fields.ts";
 import { sharedSecrets } from "./document-digests.ts";
 import type { LinkAnswer, LinkRequest, RegionWire } from "./region-wire.ts";
 
-/** In one answer, and so in one command of the home. */
-const readsMost = 500;
-/** Enough for two million copies; a region that tells of more is not asked for ever. */
-const answersMost = 4_000;
+/** Entries in one response, and so in one Raft entry of the primary. */
+const maxReads = 500;
+/** Enough for two million replicas; it bounds the loop if a region keeps returning pages. */
+const maxPages = 4_000;
 
-/** A page of the copies of `home` that were read here. Throws `timed_out` when nobody waits. */
-export async function toldReads(
+/**
+ * A page of the replicas of `home` that were read here. Throws `timed_out` once the signal aborts.
+ */
+export async function listReads(
   { group, accessNotes }: ServiceDeps,
   home: string,
   { from }: LinkRequest<"reads">,
@@ -31,26 +33,26 @@ export async function toldReads(
   const isTheirs = (secret: SecretRecord): boolean => homeRegionOf(secret) === home;
   const reads: { name: string; day: number }[] = [];
   for await (const secret of sharedSecrets(group.view, isTheirs, walk)) {
-    if (reads.length === readsMost) return { reads, next: secret.order };
+    if (reads.length === maxReads) return { reads, next: secret.order };
     const { name, accessedDay: day } = accessNotes.shown(secret);
     if (day !== undefined) reads.push({ name, day });
   }
   return { reads };
 }
 
-/** Writes the days down beside the copies. Throws what the wire throws, and `RefusedError`. */
-export async function learnReads(
+/** Stores the days in the placements. Throws what the transport throws, and `RefusedError`. */
+export async function fetchReads(
   call: Pick<OperationCall, "deps" | "caller">,
   wire: RegionWire,
   to: KnownRegion,
 ): Promise<void> {
   const { clock } = call.deps;
   let from = 0;
-  for (let answers = 0; answers < answersMost; answers += 1) {
+  for (let pages = 0; pages < maxPages; pages += 1) {
     const { reads, next } = await wire.ask(to, "reads", { from });
     const today = Math.floor(clock.now() / dayMs);
-    const told = (reads ?? []).slice(0, readsMost);
-    const days = new Map(told.map(({ name, day }) => [textOr(name), Math.min(day ?? 0, today)]));
+    const page = (reads ?? []).slice(0, maxReads);
+    const days = new Map(page.map(({ name, day }) => [textOr(name), Math.min(day ?? 0, today)]));
     await placeSecrets(call, [...days.keys()], (secret) =>
       readThere(secret, to.region, days.get(secret.name) ?? 0),
     );
@@ -59,7 +61,7 @@ export async function learnReads(
   }
 }
 
-/** It makes no new document: nobody is owed anything for it. */
+/** The mark stays the same, so nothing becomes pending. */
 function readThere(
   secret: SecretRecord,
   region: string,

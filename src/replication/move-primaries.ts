@@ -28,7 +28,7 @@ const rotatedWeight = 5;
 const workMs = 4_000;
 const maxNamed = 100;
 
-export interface HomesMoved {
+export interface PrimariesMoved {
   readonly secrets: number;
   /** Some of those that cannot move yet. */
   readonly waiting: readonly string[];
@@ -37,19 +37,19 @@ export interface HomesMoved {
 
 export interface MoveOptions {
   readonly prefix: string;
-  /** Of the one secret that is meant. */
+  /** Limits the move to this secret. */
   readonly name: string | undefined;
   readonly mode: "carry_out" | "dry_run";
 }
 
-export interface Gift {
+export interface Handover {
   readonly kind: "switchover" | "failback";
   /** The region that a secret moves to; undefined if it stays. */
   readonly destination: (secret: SecretRecord) => string | undefined;
   /** Whether to wait for secrets that are already moving to the region. */
-  readonly isMeant: (region: string) => boolean;
+  readonly includes: (region: string) => boolean;
   /** Throws for a region that does not respond. */
-  readonly requireAnswer: (region: string) => Promise<unknown>;
+  readonly requireResponse: (region: string) => Promise<unknown>;
 }
 
 /**
@@ -57,11 +57,11 @@ export interface Gift {
  * writes immediately, and the other starts when it is notified, so they never both do. The move is
  * complete when all are confirmed.
  */
-export async function giveHomes(
+export async function handOverPrimaries(
   call: OperationCall,
-  { kind, destination, isMeant, requireAnswer }: Gift,
+  { kind, destination, includes, requireResponse }: Handover,
   options: MoveOptions,
-): Promise<HomesMoved> {
+): Promise<PrimariesMoved> {
   const isReturn = kind === "failback" && featureLevel(call.deps.group.view) >= returnFeatureLevel;
   const mark = isReturn ? { returned: true as const } : {};
   const waiting: string[] = [];
@@ -70,16 +70,16 @@ export async function giveHomes(
     return false;
   };
   const moved = await moveEach(call, options, {
-    isMeant: (secret) => {
-      const next = nextHomeOf(secret);
-      if (next !== undefined) return isMeant(next) && wait(secret);
+    includes: (secret) => {
+      const next = nextPrimaryOf(secret);
+      if (next !== undefined) return includes(next) && wait(secret);
       const to = destination(secret);
       if (to === undefined || isReplica(secret) || secret.deletion !== undefined) return false;
       return isInSyncAt(secret, to) || wait(secret);
     },
     requireReady: async (secret) => {
       const to = destination(secret);
-      if (to !== undefined) await requireAnswer(to);
+      if (to !== undefined) await requireResponse(to);
     },
     plan: (secret) => {
       const to = destination(secret);
@@ -92,34 +92,34 @@ export async function giveHomes(
       const copies = placement.copies.map((copy) =>
         copy.region === to ? owedCopy(copy, "lead", at) : copy,
       );
-      const given = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
-      return { kind: "placed", placement: { ...given, ...mark } };
+      const moved = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
+      return { kind: "placed", placement: { ...moved, ...mark } };
     },
   });
-  const isHeard = waiting.length === 0 && (moved.secrets === 0 || options.mode === "dry_run");
-  return { ...moved, waiting, isComplete: moved.isComplete && isHeard };
+  const isConfirmed = waiting.length === 0 && (moved.secrets === 0 || options.mode === "dry_run");
+  return { ...moved, waiting, isComplete: moved.isComplete && isConfirmed };
 }
 
 /** The region that was made its primary and has not confirmed that yet. */
-function nextHomeOf({ placement }: SecretRecord): string | undefined {
+function nextPrimaryOf({ placement }: SecretRecord): string | undefined {
   const isOnItsWay = (copy: RegionCopy): boolean =>
     copy.task === "lead" && placement !== undefined && isOwed(copy, placement);
   return placement?.copies.find(isOnItsWay)?.region;
 }
 
 /** Takes over the secrets whose primary is `from`, without its unreplicated writes. */
-export function takeHomes(
+export function takeOverPrimaries(
   call: OperationCall,
   from: string,
   options: MoveOptions,
-): Promise<Omit<HomesMoved, "waiting">> {
+): Promise<Omit<PrimariesMoved, "waiting">> {
   const { region } = call.deps.identity;
-  const isMeant = (secret: SecretRecord): boolean =>
+  const includes = (secret: SecretRecord): boolean =>
     isReplica(secret) && homeRegionOf(secret) === from;
   return moveEach(call, options, {
-    isMeant,
+    includes,
     plan: (secret) => {
-      if (secret.placement === undefined || !isMeant(secret)) return undefined;
+      if (secret.placement === undefined || !includes(secret)) return undefined;
       const placement = takenOver(secret.placement, { from, region, at: call.deps.clock.now() });
       const rotation = pausedRotation(secret, call.deps.group.stateTime());
       if (rotation === undefined) return { kind: "placed", placement };
@@ -136,14 +136,14 @@ export function takenOver(
 ): Placement {
   const copies = owedByNewHome(placement.copies, at);
   // A forgotten region is not among them, but may still run: it is notified when it returns.
-  const isTold = copies.some((copy) => copy.region === from);
-  const former = isTold ? [] : [owedCopy({ region: from, kmsKeyId: undefined }, "copy", at)];
-  const told = [...copies, ...former];
-  return withNewHome(placement, { home: region, grantedBy: region, copies: told });
+  const isListed = copies.some((copy) => copy.region === from);
+  const former = isListed ? [] : [owedCopy({ region: from, kmsKeyId: undefined }, "copy", at)];
+  const all = [...copies, ...former];
+  return withNewHome(placement, { home: region, grantedBy: region, copies: all });
 }
 
 interface Move {
-  readonly isMeant: (secret: SecretRecord) => boolean;
+  readonly includes: (secret: SecretRecord) => boolean;
   /** Throws when it cannot be carried out. */
   readonly requireReady?: (secret: SecretRecord) => Promise<void>;
   readonly plan: (secret: SecretRecord) => PlacementChange | undefined;
@@ -152,14 +152,14 @@ interface Move {
 async function moveEach(
   call: OperationCall,
   options: MoveOptions,
-  { isMeant, requireReady, plan }: Move,
-): Promise<Omit<HomesMoved, "waiting">> {
+  { includes, requireReady, plan }: Move,
+): Promise<Omit<PrimariesMoved, "waiting">> {
   const { clock, group } = call.deps;
   const end = Math.min(clock.monotonicMs() + workMs, call.caller.deadlineMs - 1_000);
   let secrets = 0;
   let batch: string[] = [];
   let weight = 0;
-  const carryOut = async (): Promise<void> => {
+  const flush = async (): Promise<void> => {
     const names = batch;
     batch = [];
     weight = 0;
@@ -167,15 +167,15 @@ async function moveEach(
     secrets += moved.length;
   };
   const isNamed = (name: string): boolean => isInScope(options, name);
-  for await (const secret of sharedSecrets(group.view, isMeant, { isNamed })) {
+  for await (const secret of sharedSecrets(group.view, includes, { isNamed })) {
     await requireReady?.(secret);
     batch.push(secret.name);
     weight += secret.rotation === undefined ? 1 : rotatedWeight;
     if (weight < batchSize) continue;
-    await carryOut();
+    await flush();
     if (clock.monotonicMs() > end) return { secrets, isComplete: false };
   }
-  await carryOut();
+  await flush();
   return { secrets, isComplete: true };
 }
 

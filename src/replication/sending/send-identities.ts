@@ -1,5 +1,5 @@
-// The deciding region's side: what another one lacks of the linked tables. Nothing is remembered of
-// whom was told what. Who follows says how far it has come, and gets what has changed since.
+// The source region's side of shared identities. It keeps no state for a follower: the follower
+// reports its revision and receives the changes since.
 import { createHash } from "node:crypto";
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { IdentityHome } from "../../generated/record-types.ts";
@@ -13,30 +13,30 @@ import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import {
-  afterHearingOf,
+  afterLearningOf,
   identityHome,
   isLater,
-  isSameReign,
-  type Reign,
-} from "../identity-standing.ts";
+  isSameTerm,
+  type SourceTerm,
+} from "../identity-source.ts";
 import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import type { PushParts } from "./push-documents.ts";
+import type { PushDeps } from "./push-documents.ts";
 
-/** What a parcel has of them at most, and one change more. */
-const pieceBytesMost = 524_288;
+/** A batch exceeds this by one change at most. */
+const maxPieceBytes = 524_288;
 const pageSize = 1_000;
-/** All of them fit into the answer to an offer. */
+/** This many fit into the response to an offer. */
 export const maxRevocations = 10_000;
 const revocationBatch = 200;
 const { revocation: revocations } = recordTables;
 
 /**
- * Nothing, when `to` does not follow, or has everything. The caller wipes the records. Throws
- * `node_locked`.
+ * The next records for `to`; undefined if it does not follow or is current. The caller wipes them.
+ * Throws `node_locked`.
  */
 export async function identitiesFor(
-  { call }: Pick<PushParts, "call">,
+  { call }: Pick<PushDeps, "call">,
   to: string,
   standing: Fields<"IdentityStanding"> | null | undefined,
 ): Promise<Fields<"IdentityPiece"> | undefined> {
@@ -45,33 +45,39 @@ export async function identitiesFor(
   if (home?.regions.includes(to) !== true || !standing) return undefined;
   const theirs = { region: textOr(standing.region), epoch: counterOf(standing.epoch, "an epoch") };
   if (isLater(theirs, home)) {
-    await hearOfLater({ call }, theirs);
+    await followLater({ call }, theirs);
     return undefined;
   }
   if (home.region !== identity.region) return undefined;
-  const reign = reignFor(home, to);
+  const term = termFor(home, to);
   await mergeRevocations(call, standing);
   const listing = await linkedRows(group.view);
-  const heard = bytesOr(standing.digest);
-  if (isSameReign(theirs, reign) && hasSameBytes(listing.digest, heard)) return undefined;
+  const theirDigest = bytesOr(standing.digest);
+  if (isSameTerm(theirs, term) && hasSameBytes(listing.digest, theirDigest)) return undefined;
   const known = counterOf(standing.revision, "a revision");
-  // Whoever knows more than there is knows another past of this region.
+  // A follower whose revision is ahead of ours followed this region before a restore. Send
+  // everything again.
   const since = known > (group.view.counters().recordRevision ?? 0) ? 0 : known;
-  const gone = goneSince(listing, standing);
+  const gone = deletedSince(listing, standing);
   const changes = changesSince(since, { listing, gone, keyring: requireKeyring(keys) });
   const state = { format: identityFormat, fence: standing.fence, atMs: listing.at };
   await pruneRevocations(call, listing);
-  return { ...reign, regions: [...home.regions], ...state, ...changes };
+  return { ...term, regions: [...home.regions], ...state, ...changes };
 }
 
-/** Before this region's records replace the follower's. Throws `MalformedBytesError`. */
+/**
+ * Applies the follower's revocations before this region's records replace its own. Throws
+ * `MalformedBytesError`.
+ */
 async function mergeRevocations(
-  call: PushParts["call"],
+  call: PushDeps["call"],
   standing: Fields<"IdentityStanding">,
 ): Promise<void> {
-  const told = standing.revocations ?? [];
-  for (let at = 0; at < told.length; at += revocationBatch) {
-    const batch = told.slice(at, at + revocationBatch).map((bytes) => revocations.decode(bytes));
+  const reported = standing.revocations ?? [];
+  for (let at = 0; at < reported.length; at += revocationBatch) {
+    const batch = reported
+      .slice(at, at + revocationBatch)
+      .map((bytes) => revocations.decode(bytes));
     await changeRecords(call, (records) => {
       for (const revocation of batch) mergeRevocation(records, revocation);
       const home = records.get(recordTables.identityHome, identityHomeId);
@@ -83,7 +89,7 @@ async function mergeRevocations(
 }
 
 /** Drops the oldest beyond the limit, a batch at a time. Followers drop them in turn. */
-async function pruneRevocations(call: PushParts["call"], { rows }: Listing): Promise<void> {
+async function pruneRevocations(call: PushDeps["call"], { rows }: Listing): Promise<void> {
   const kept = rows.filter(({ table }) => table.name === revocations.name);
   if (kept.length < maxRevocations + revocationBatch) return;
   const oldest = kept
@@ -94,15 +100,15 @@ async function pruneRevocations(call: PushParts["call"], { rows }: Listing): Pro
   });
 }
 
-/** Whoever it is given to decides with the last word it hears. */
-function reignFor(
+/** The successor of a handover becomes the source when it applies the last batch. */
+function termFor(
   { region, epoch, givenTo, returnable = false }: IdentityHome,
   to: string,
-): Reign & { readonly returnable?: boolean } {
+): SourceTerm & { readonly returnable?: boolean } {
   return givenTo === to ? { region: to, epoch: epoch + 1, returnable } : { region, epoch };
 }
 
-/** As many as fit; with the last of them, all that there is. */
+/** As many changes as fit. The last batch also tells the follower what to delete. */
 function changesSince(
   since: number,
   {
@@ -125,13 +131,13 @@ function changesSince(
   return { ...piece, digest, isWhole: true, ...left };
 }
 
-/** Another region has taken over: this one follows it, and says so to whoever wants a change. */
-async function hearOfLater({ call }: Pick<PushParts, "call">, reign: Reign): Promise<void> {
+/** Another region has taken over: this one follows it, and rejects changes from now on. */
+async function followLater({ call }: Pick<PushDeps, "call">, term: SourceTerm): Promise<void> {
   const { identityHome: table } = recordTables;
   await changeRecords(call, (records) => {
     const home = records.get(table, identityHomeId);
-    if (home === undefined || !isLater(reign, home)) return;
-    records.put(table, identityHomeId, afterHearingOf(reign, home, call.deps.identity.region));
+    if (home === undefined || !isLater(term, home)) return;
+    records.put(table, identityHomeId, afterLearningOf(term, home, call.deps.identity.region));
   });
 }
 
@@ -143,7 +149,7 @@ export function placeOf({ table, id }: Pick<LinkedRow, "table" | "id">): string 
   return `${table.name} ${id}`;
 }
 
-/** In the order in which they were written, with everything of one change or nothing. */
+/** Packs rows in revision order, and never splits the rows of one revision. */
 function packedRows(
   rows: readonly LinkedRow[],
   since: number,
@@ -152,7 +158,7 @@ function packedRows(
   const records: Fields<"LinkedRecord">[] = [];
   let [bytes, last] = [0, since];
   for (const { table, id, content, revision } of rows) {
-    if (bytes > pieceBytesMost && revision !== last) break;
+    if (bytes > maxPieceBytes && revision !== last) break;
     last = revision;
     const packed = table.pack(content, keyring);
     if (packed === undefined) continue;
@@ -162,7 +168,7 @@ function packedRows(
   return { records, revision: last };
 }
 
-/** Of who takes part, too: whoever takes over has to know whom to tell. */
+/** Covers the participants too, because a region that takes over must know where to send. */
 function digestOf(rows: readonly LinkedRow[], regions: readonly string[]): Uint8Array {
   const digest = createHash("sha256").update(`${regions.join(" ")}\n`);
   for (const row of rows) digest.update(`${placeOf(row)} ${row.revision}\n`);
@@ -175,20 +181,20 @@ interface Listing {
   readonly at: number;
   readonly rows: readonly LinkedRow[];
   readonly digest: Uint8Array;
-  /** What has gone since the listings before, oldest first. */
-  readonly departures: readonly Departure[];
+  /** The deletions between the earlier listings, oldest first. */
+  readonly deletions: readonly Deletions[];
 }
 
-interface Departure {
-  /** Of the listing in which they were last. */
+interface Deletions {
+  /** Of the last listing that had these records. */
   readonly digest: Uint8Array;
   readonly places: readonly string[];
 }
 
-/** Who has heard none of so many listings is told of everything that there is. */
-const departuresKept = 100;
+/** A follower that is more listings behind receives the keys of all records instead. */
+const maxDeletionSets = 100;
 
-/** As of a revision: most rounds find nothing new. */
+/** Cached by revision, because most rounds find no change. */
 const listings = new WeakMap<QueryView, Listing>();
 
 /** The tables are read one by one, so a listing that finds a later change starts again. */
@@ -200,9 +206,9 @@ async function linkedRows(view: QueryView, retries = 2): Promise<Listing> {
   if (retries > 0 && rows.some((row) => row.revision > revision)) {
     return linkedRows(view, retries - 1);
   }
-  const departures = known === undefined ? [] : [...known.departures, departureFrom(known, rows)];
+  const deletions = known === undefined ? [] : [...known.deletions, deletionsFrom(known, rows)];
   const digest = digestOf(rows, identityHome(view)?.regions ?? []);
-  const listing = { revision, at, rows, digest, departures: departures.slice(-departuresKept) };
+  const listing = { revision, at, rows, digest, deletions: deletions.slice(-maxDeletionSets) };
   listings.set(view, listing);
   return listing;
 }
@@ -215,24 +221,26 @@ async function readRows(view: QueryView): Promise<readonly LinkedRow[]> {
   return rows.sort((one, other) => one.revision - other.revision);
 }
 
-function departureFrom({ rows, digest }: Listing, now: readonly LinkedRow[]): Departure {
+function deletionsFrom({ rows, digest }: Listing, now: readonly LinkedRow[]): Deletions {
   const present = new Set(now.map(placeOf));
   return { digest, places: rows.map(placeOf).filter((place) => !present.has(place)) };
 }
 
-/** What is gone of the listing that was heard; nothing, when that is not remembered. */
-function goneSince(
-  { rows, departures }: Listing,
-  { takesGone, digest: told }: Fields<"IdentityStanding">,
+/**
+ * The records deleted since the follower's listing; undefined if that listing is no longer cached.
+ */
+function deletedSince(
+  { rows, deletions }: Listing,
+  { takesGone, digest: reported }: Fields<"IdentityStanding">,
 ): readonly string[] | undefined {
-  // A release before takes only the names of all that there is.
+  // An earlier release accepts only the keys of all records.
   if (takesGone !== true) return undefined;
-  const heard = bytesOr(told);
-  const first = departures.findIndex(({ digest }) => hasSameBytes(digest, heard));
+  const theirDigest = bytesOr(reported);
+  const first = deletions.findIndex(({ digest }) => hasSameBytes(digest, theirDigest));
   if (first < 0) return undefined;
-  const gone = departures.slice(first).flatMap(({ places }) => places);
+  const gone = deletions.slice(first).flatMap(({ places }) => places);
   if (gone.length === 0) return [];
-  // Some may have come back.
+  // Some may have been created again.
   const present = new Set(rows.map(placeOf));
   return gone.filter((place) => !present.has(place));
 }

@@ -8,7 +8,7 @@ import { forgottenTo } from "../forgotten-times.ts";
 import { publicKeysOf } from "../known-regions.ts";
 import { type LinkAnswer, outcomes, type ItemAnswer, probe } from "../region-wire.ts";
 import type { PackedItem } from "./packed-item.ts";
-import type { PushParts } from "./push-documents.ts";
+import type { PushDeps } from "./push-documents.ts";
 import {
   compareMarks,
   withNewHome,
@@ -32,10 +32,10 @@ const unreadable: ItemAnswer = {
 const maxAttempts = 5;
 
 /** The batch that the next one follows. */
-export type ParcelPosition = Pick<ParcelPlace, "sequence" | "previous">;
+export type BatchPosition = Pick<ParcelPlace, "sequence" | "previous">;
 
 export interface Delivery {
-  readonly position: ParcelPosition;
+  readonly position: BatchPosition;
   readonly items: readonly PackedItem[];
   /** Wiped as soon as they are encrypted. */
   readonly identities?: Fields<"IdentityPiece">;
@@ -44,27 +44,27 @@ export interface Delivery {
 export interface Delivered {
   /** In the order of the items. */
   readonly answers: readonly ItemAnswer[];
-  readonly next: ParcelPosition;
+  readonly next: BatchPosition;
 }
 
 /** The position of the next batch, from the response to an offer. */
-export function nextPosition({ sequence, previous }: LinkAnswer<"offer">): ParcelPosition {
+export function nextPosition({ sequence, previous }: LinkAnswer<"offer">): BatchPosition {
   return {
     sequence: counterOf(sequence, "the place of a parcel") + 1,
     previous: bytesOr(previous),
   };
 }
 
-function sealContent(
-  { call, clusterId, keys }: PushParts,
+function encryptContent(
+  { call, clusterId, keys }: PushDeps,
   to: KnownRegion,
-  position: ParcelPosition,
-  said: Fields<"ParcelContent">,
+  position: BatchPosition,
+  message: Fields<"ParcelContent">,
 ) {
   const { identity, entropy, group } = call.deps;
   const place = { ...position, from: { clusterId, region: identity.region }, to };
   const forgotten = group.view.forgottenTimes().map(forgottenTo);
-  const content = encodeAs(internal.ParcelContent, { ...said, forgotten });
+  const content = encodeAs(internal.ParcelContent, { ...message, forgotten });
   const sealed = sealParcel(place, { own: keys, receiver: publicKeysOf(to) }, content, entropy);
   content.fill(0);
   return { place, sealed };
@@ -75,13 +75,13 @@ function sealContent(
  * undefined for a release without adoption. Throws what the transport throws.
  */
 export async function deliverAdoption(
-  deps: PushParts,
+  deps: PushDeps,
   to: KnownRegion,
   adoption: Fields<"Adoption">,
 ): Promise<ItemAnswer | undefined> {
   for (let attempt = 1; ; attempt += 1) {
     const position = nextPosition(await probe(deps.wire, to));
-    const { sealed } = sealContent(deps, to, position, { adoption });
+    const { sealed } = encryptContent(deps, to, position, { adoption });
     try {
       return (await deps.wire.ask(to, "deliver", { ...position, ...sealed })).answers?.[0];
     } catch (error) {
@@ -93,32 +93,32 @@ export async function deliverAdoption(
 }
 
 export async function deliver(
-  deps: PushParts,
+  deps: PushDeps,
   to: KnownRegion,
   { position, items, identities }: Delivery,
 ): Promise<Delivered> {
   const { call, wire } = deps;
   const { trail } = call.deps;
-  const said = { items: items.flatMap(({ item }) => item ?? []), identities };
-  const { place, sealed } = sealContent(deps, to, position, said);
+  const message = { items: items.flatMap(({ item }) => item ?? []), identities };
+  const { place, sealed } = encryptContent(deps, to, position, message);
   for (const record of identities?.records ?? []) record.content?.fill(0);
   if (identities !== undefined) await trail.tellFirst("SendIdentities", [{ region: to.region }]);
   await auditSending(call.deps, to.region, items);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
-  const given = [...(answers ?? [])];
-  const told = items.map(({ item, lacksUnreadable }) => {
-    const answer = item === undefined ? unreadable : (given.shift() ?? {});
+  const remaining = [...(answers ?? [])];
+  const entry = items.map(({ item, lacksUnreadable }) => {
+    const answer = item === undefined ? unreadable : (remaining.shift() ?? {});
     const isPartial = answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL;
     return lacksUnreadable && isPartial ? unreadable : answer;
   });
-  auditResponses(call.deps, to.region, { items, answers: told });
+  auditResponses(call.deps, to.region, { items, answers: entry });
   const next = { sequence: position.sequence + 1, previous: parcelDigest(place, sealed) };
-  return { answers: told, next };
+  return { answers: entry, next };
 }
 
 /** Returns how many items are settled. */
 export async function recordResponses(
-  { call }: Pick<PushParts, "call">,
+  { call }: Pick<PushDeps, "call">,
   region: string,
   {
     items,
@@ -129,9 +129,9 @@ export async function recordResponses(
     items.map((item, place) => [item.secret.name, { item, answer: answers[place] }]),
   );
   const plan = (secret: SecretRecord) => {
-    const told = byName.get(secret.name);
-    if (told?.answer === undefined || told.item.secret.arn !== secret.arn) return undefined;
-    const placement = afterResponse(secret, { region, sent: told.item, answer: told.answer });
+    const entry = byName.get(secret.name);
+    if (entry?.answer === undefined || entry.item.secret.arn !== secret.arn) return undefined;
+    const placement = afterResponse(secret, { region, sent: entry.item, answer: entry.answer });
     return placement && ({ kind: "placed", placement } as const);
   };
   return (await placeSecrets(call, [...byName.keys()], plan)).length;
@@ -145,8 +145,8 @@ function auditSending(
 ): Promise<void> {
   const leaving = items.flatMap((item) => {
     const versionIds = versionsIn(item);
-    const told = { SecretId: item.secret.arn, region, versionIds };
-    return versionIds.length === 0 ? [] : [told];
+    const entry = { SecretId: item.secret.arn, region, versionIds };
+    return versionIds.length === 0 ? [] : [entry];
   });
   return trail.tellFirst("ReplicationStarted", leaving);
 }
@@ -163,12 +163,12 @@ function auditResponses(
   for (const [at, item] of items.entries()) {
     if (versionsIn(item).length === 0) continue;
     const { outcome, reason } = answers[at] ?? {};
-    const told = { SecretId: item.secret.arn, region };
+    const entry = { SecretId: item.secret.arn, region };
     if (outcome === outcomes.ITEM_OUTCOME_DONE || outcome === outcomes.ITEM_OUTCOME_PARTIAL) {
-      trail.tell("ReplicationSucceeded", told);
+      trail.tell("ReplicationSucceeded", entry);
     } else {
       const errorMessage = textOr(reason) || "The replica region did not accept the secret.";
-      trail.tell("ReplicationFailed", told, { errorMessage });
+      trail.tell("ReplicationFailed", entry, { errorMessage });
     }
   }
 }
@@ -179,7 +179,7 @@ function versionsIn({ item }: PackedItem): readonly string[] {
 
 // How a region's response changes a secret's placement.
 
-export interface HeardAnswer {
+export interface ItemResponse {
   readonly region: string;
   readonly sent: Pick<PackedItem, "copy" | "mark">;
   readonly answer: ItemAnswer;
@@ -188,7 +188,7 @@ export interface HeardAnswer {
 /** Undefined if the response changes nothing: the secret is sent again. */
 function afterResponse(
   secret: Pick<SecretRecord, "arn" | "placement">,
-  { region, sent, answer }: HeardAnswer,
+  { region, sent, answer }: ItemResponse,
 ): Placement | undefined {
   const { placement } = secret;
   const copy = placement?.copies.find((each) => each.region === region);
@@ -198,7 +198,7 @@ function afterResponse(
   return follow?.({ here: regionOf(secret.arn), placement, copy, sent, answer });
 }
 
-interface AnsweredCopy extends Omit<HeardAnswer, "region"> {
+interface AcknowledgedReplica extends Omit<ItemResponse, "region"> {
   readonly here: string;
   readonly placement: Placement;
   readonly copy: RegionCopy;
@@ -206,12 +206,12 @@ interface AnsweredCopy extends Omit<HeardAnswer, "region"> {
 
 /** An outcome without a row changes nothing. */
 const successors: Readonly<
-  Partial<Record<number, (answered: AnsweredCopy) => Placement | undefined>>
+  Partial<Record<number, (answered: AcknowledgedReplica) => Placement | undefined>>
 > = {
   [outcomes.ITEM_OUTCOME_DONE]: (answered) => {
     const { placement, copy } = answered;
     const isEnded = copy.task === "remove" || copy.task === "release";
-    return isEnded ? withoutCopy(placement, copy) : withCopy(placement, answeredCopy(answered));
+    return isEnded ? withoutCopy(placement, copy) : withCopy(placement, acknowledged(answered));
   },
   [outcomes.ITEM_OUTCOME_FAILED]: (answered) => {
     const { placement, copy, answer } = answered;
@@ -222,19 +222,19 @@ const successors: Readonly<
     }
     const { behindSince } = copy;
     // A request to overwrite, and who made it, stay for the next attempt.
-    return withCopy(placement, { ...copy, ...answeredCopy(answered), failure, behindSince });
+    return withCopy(placement, { ...copy, ...acknowledged(answered), failure, behindSince });
   },
   [outcomes.ITEM_OUTCOME_SUPERSEDED]: superseded,
   [outcomes.ITEM_OUTCOME_AHEAD]: (answered) => {
     const { placement, copy } = answered;
     // It is the primary already and has moved on: only its response was lost.
-    if (copy.task === "lead") return withCopy(placement, answeredCopy(answered));
+    if (copy.task === "lead") return withCopy(placement, acknowledged(answered));
     // This region was restored from a backup, and starts a later epoch.
     return withNewHome(placement, { ...placement, grantedBy: placement.home });
   },
 };
 
-function superseded({ here, placement, copy, answer }: AnsweredCopy): Placement | undefined {
+function superseded({ here, placement, copy, answer }: AcknowledgedReplica): Placement | undefined {
   const mark = markFrom(answer.mark);
   // The release was sent to a former primary: it goes to the successor.
   if (copy.task === "release") {
@@ -243,17 +243,17 @@ function superseded({ here, placement, copy, answer }: AnsweredCopy): Placement 
   }
   if (compareMarks(mark, placement) <= 0) return undefined;
   // It was to take over, but another region has since: nothing is left to send.
-  const heard = copy.task === "lead" ? withCopy(placement, { ...copy, task: "copy" }) : placement;
-  if (mark.home !== here) return { ...heard, supersededBy: mark };
+  const updated = copy.task === "lead" ? withCopy(placement, { ...copy, task: "copy" }) : placement;
+  if (mark.home !== here) return { ...updated, supersededBy: mark };
   // The secret is on its way back here.
-  if (copy.task === "lead") return heard;
+  if (copy.task === "lead") return updated;
   // This region was restored from a backup of before it got the secret back. No document will
   // come, so it starts a later epoch; the replica retains what only it has.
   const own = { home: here, grantedBy: here, copies: placement.copies };
   return withNewHome({ ...placement, supersededBy: mark }, own);
 }
 
-function answeredCopy({ placement, copy, sent: { mark } }: AnsweredCopy): RegionCopy {
+function acknowledged({ placement, copy, sent: { mark } }: AcknowledgedReplica): RegionCopy {
   const isInSync = compareMarks(mark, placement) === 0;
   return {
     ...without(without(copy, "overwrites"), "overwrittenBy"),
