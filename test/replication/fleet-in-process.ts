@@ -122,7 +122,7 @@ export class RegionInProcess {
   readonly #dispatcher: Dispatcher;
   readonly #wire: RegionWire;
   /** Where the next round of telling a region goes on. */
-  readonly #resumeAfter = new Map<string, PushRound["goOnAfter"]>();
+  readonly #resumeAfter = new Map<string, PushRound["resumeAfter"]>();
 
   /** `life`: counts the clusters that the region was. */
   constructor(fleet: FleetInProcess, name: string, life = 1, state = foundedState(name)) {
