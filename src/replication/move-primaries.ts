@@ -92,8 +92,8 @@ export async function handOverPrimaries(
       const copies = placement.copies.map((copy) =>
         copy.region === to ? owedCopy(copy, "lead", at) : copy,
       );
-      const moved = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
-      return { kind: "placed", placement: { ...moved, ...mark } };
+      const next = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
+      return { kind: "placed", placement: { ...next, ...mark } };
     },
   });
   const isConfirmed = waiting.length === 0 && (moved.secrets === 0 || options.mode === "dry_run");

@@ -106,14 +106,14 @@ export async function deliver(
   await auditSending(call.deps, to.region, items);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
   const remaining = [...(answers ?? [])];
-  const entry = items.map(({ item, lacksUnreadable }) => {
+  const responses = items.map(({ item, lacksUnreadable }) => {
     const answer = item === undefined ? unreadable : (remaining.shift() ?? {});
     const isPartial = answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL;
     return lacksUnreadable && isPartial ? unreadable : answer;
   });
-  auditResponses(call.deps, to.region, { items, answers: entry });
+  auditResponses(call.deps, to.region, { items, answers: responses });
   const next = { sequence: position.sequence + 1, previous: parcelDigest(place, sealed) };
-  return { answers: entry, next };
+  return { answers: responses, next };
 }
 
 /** Returns how many items are settled. */
