@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { maxFileBytes } from "../base/text-file.ts";
 import { HoldfastError, isUnauthenticated } from "../client/call-errors.ts";
-import type { ClientOptions } from "../client/client.ts";
+import type { AnswerNote, ClientOptions } from "../client/client.ts";
 import { readSetting, SettingsError } from "../client/environment.ts";
 import { readConfig, type ServiceConfig } from "./config.ts";
 import { Identities, type Identity } from "./identities.ts";
@@ -37,7 +37,7 @@ export async function runAgent({
   const credentials = tokenFile === undefined ? config.credentials_file_path : undefined;
   const options = inRegion(clientOptions(credentials && readToken(credentials)), config.region);
   const log = openLog(logging);
-  using identities = new Identities(options, config);
+  using identities = new Identities({ ...options, onAnswer: holdWarning(log) }, config);
   const templates = new Templates(templateConfigs, identities.own, log);
   const upstream = new Upstream(identities.own);
   if (config.validate_credentials) await validateCredentials(upstream, log);
@@ -69,6 +69,16 @@ export async function runAgent({
     stopping.abort();
   }
   await rendering;
+}
+
+/** Logs at most one warning a minute. */
+function holdWarning(log: Logger): (answer: AnswerNote) => void {
+  let warnedAt = -Infinity;
+  return ({ endpoint, onHold }) => {
+    if (onHold !== true || performance.now() - warnedAt < 60_000) return;
+    warnedAt = performance.now();
+    log.warn({ endpoint }, "The region is on hold after a recovery; its values may be out of date");
+  };
 }
 
 function stopOnSignals(): AbortController {

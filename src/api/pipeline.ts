@@ -56,6 +56,7 @@ export interface Handlers {
 
 export interface PipelineDeps {
   readonly isSealed: () => boolean;
+  readonly isOnHold: () => boolean;
   readonly authenticator: Pick<Authenticator, keyof Authenticator>;
   readonly throttle: Pick<LoginThrottle, "hold">;
   readonly rates: Pick<RateLimits, "admit">;
@@ -83,6 +84,8 @@ export interface RequestHead {
   readonly accessKeyId: string | undefined;
   /** The caller's deadline in epoch milliseconds, or `Infinity`. It does not end a stream. */
   readonly deadline: number | undefined;
+  /** The caller has another region to try, and wants no response from a region on hold. */
+  readonly unlessOnHold?: boolean;
 }
 
 export interface CallTime {
@@ -97,6 +100,8 @@ export interface ApiRequest {
   readonly requestId: string;
   /** The log index that the response reflects. */
   readonly index: LogIndex | undefined;
+  /** Whether the response comes from a region on hold, whose state may be out of date. */
+  readonly isOnHold: boolean;
   /** The decision ID of each denial. A successful batch has one for each secret it withholds. */
   readonly denials: readonly string[] | undefined;
   /**
@@ -191,6 +196,10 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     return this.#principal;
   }
 
+  get isOnHold(): boolean {
+    return this.#principal !== undefined && this.#deps.isOnHold();
+  }
+
   requireUnsealed(): void {
     // A sealed node reports its status, and nothing else.
     if (!this.#deps.isSealed() || this.#operation === "Status") return;
@@ -216,6 +225,10 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   #authenticate(credential: Credential): this | Promise<this> {
     this.requireUnsealed();
+    // Before authentication: a restored region does not know credentials newer than its backup.
+    if (this.#head.unlessOnHold === true && this.#deps.isOnHold()) {
+      throw this.#reject(refuseCall("cluster_on_hold", {}));
+    }
     const verifying = this.#deps.authenticator.prepare(credential);
     if (verifying === undefined) return this.#identify(credential);
     return verifying.then(

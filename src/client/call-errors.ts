@@ -65,6 +65,10 @@ const outages: ReadonlySet<CallErrorCode> = new Set([
   "upgrade_under_way",
 ]);
 
+export function codeOf(error: unknown): CallErrorCode {
+  return error instanceof HoldfastError ? error.code : "internal_error";
+}
+
 /** Whether the code says that the region could not serve, and nothing about what was asked. */
 export function isOutage(code: CallErrorCode): boolean {
   return outages.has(code);

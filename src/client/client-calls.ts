@@ -62,9 +62,16 @@ export interface AnswerNote {
    * read saw. Undefined for an operation that reads no state.
    */
   readonly index: number | undefined;
+  /** Present if the region is on hold after a recovery: what it serves may be out of date. */
+  readonly onHold?: true;
 }
 
-export interface LogicalCall {
+export interface HoldChoice {
+  /** A region on hold rejects the request with `cluster_on_hold`, before it has any effect. */
+  readonly unlessOnHold?: boolean;
+}
+
+export interface LogicalCall extends HoldChoice {
   readonly method: CallName;
   readonly request: object;
   readonly repeatability: Repeatability;
@@ -187,13 +194,13 @@ export class ClientCalls {
   }
 
   /** Reconnects to any node until its signal aborts or the client is closed. */
-  async *watch(options: WatchOptions): AsyncGenerator<WatchResponse> {
+  async *watch(options: WatchOptions, choice: HoldChoice = {}): AsyncGenerator<WatchResponse> {
     requireSendable(this.#settings.token);
     const nodes = this.#connections.map((node): WatchedNode => ({
       endpoint: node.endpoint,
       isReady: (timeoutMs) => node.isReady(timeoutMs),
       explain: (timeoutMs) => node.explain(timeoutMs),
-      watch: (request, signal) => this.#watch(node, request, signal),
+      watch: (request, signal) => watchAt(node, this.#encode("Watch", request, choice), signal),
     }));
     const ends = [this.#closing.signal, options.signal].filter((end) => end !== undefined);
     // Node 20 collects an `AbortSignal.timeout` as garbage unless somebody listens to it itself.
@@ -211,16 +218,6 @@ export class ClientCalls {
     for (const connection of this.#connections) connection.close();
   }
 
-  async *#watch(
-    node: NodeConnection,
-    request: object,
-    signal: AbortSignal,
-  ): AsyncGenerator<WatchResponse> {
-    for await (const message of node.stream(this.#encode("Watch", request), signal)) {
-      yield decode("Watch", message);
-    }
-  }
-
   async #attempt(call: LogicalCall, end: number): Promise<Attempt> {
     const node = this.#routes.choose(call.repeatability === "read" ? "read" : "write");
     if (!(await node.isReady(Math.min(connectMs, this.#leftMs(end))))) {
@@ -230,11 +227,12 @@ export class ClientCalls {
     // An unresponsive node may use only part of the deadline if another can be tried.
     const shareMs = call.repeatability === "once" ? Infinity : this.#settings.deadlineMs / 3;
     const timeoutMs = Math.min(this.#leftMs(end), Math.ceil(shareMs));
-    const result = await node.call(this.#encode(call.method, call.request), timeoutMs);
+    const result = await node.call(this.#encode(call.method, call.request, call), timeoutMs);
     if (result.ok) {
       this.#routes.answered(node);
       const { endpoint } = node;
-      this.#settings.onAnswer?.({ method: call.method, endpoint, index: result.index });
+      const note = { method: call.method, endpoint, index: result.index };
+      this.#settings.onAnswer?.(result.isOnHold ? { ...note, onHold: true } : note);
       return { kind: "reply", reply: decode(call.method, result.reply) };
     }
     const failure = failureOf(result.error, call.repeatability);
@@ -284,12 +282,13 @@ export class ClientCalls {
     }
   }
 
-  #encode(name: CallName, request: object): EncodedCall {
+  #encode(name: CallName, request: object, { unlessOnHold }: HoldChoice = {}): EncodedCall {
     const { service, method } = operations[name];
     const definition = publicService(service)[method];
     assert(definition !== undefined, "proto/ has the RPC of every operation");
     const metadata = new Metadata();
     metadata.set("authorization", `Bearer ${this.#settings.token}`);
+    if (unlessOnHold === true) metadata.set("holdfast-unless-on-hold", "true");
     return { definition, request: toWire(messageShapes, `${name}Request`, request), metadata };
   }
 
@@ -300,6 +299,14 @@ export class ClientCalls {
 
 function decode(name: CallName, message: Message): object {
   return fromWire(messageShapes, `${name}Response`, message);
+}
+
+async function* watchAt(
+  node: NodeConnection,
+  call: EncodedCall,
+  signal: AbortSignal,
+): AsyncGenerator<WatchResponse> {
+  for await (const message of node.stream(call, signal)) yield decode("Watch", message);
 }
 
 async function* decodedMessages(

@@ -148,11 +148,11 @@ export class HoldfastClient implements Disposable {
 
   /**
    * Streams changes to secrets, each exactly once, with heartbeats in between. Reconnects to any
-   * node until `signal` aborts or the client is closed. After the error `position_too_old`, list
-   * the secrets again and watch without a position.
+   * node until `signal` aborts or the client is closed. After the error `position_too_old` or
+   * `position_elsewhere`, list the secrets again and watch without a position.
    */
   watch(options: WatchOptions = {}): AsyncGenerator<WatchResponse> {
-    return this.#near.watch(options);
+    return this.#regions.watch(options);
   }
 
   /** The same as `status()`. */

@@ -28,7 +28,12 @@ export interface EncodedCall {
 }
 
 export type UnaryResult =
-  | { readonly ok: true; readonly reply: Message; readonly index: number | undefined }
+  | {
+      readonly ok: true;
+      readonly reply: Message;
+      readonly index: number | undefined;
+      readonly isOnHold: boolean;
+    }
   | { readonly ok: false; readonly error: ServiceError };
 
 const channelOptions: ChannelOptions = {
@@ -128,7 +133,8 @@ export class NodeConnection {
       );
       // What the node says of its answer comes with the status, which comes last.
       sent.on("status", (end) => {
-        resolve({ ok: true, reply: answer, index: indexIn(end.metadata) });
+        const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;
+        resolve({ ok: true, reply: answer, index: indexIn(end.metadata), isOnHold });
       });
     });
   }

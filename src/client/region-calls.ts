@@ -1,15 +1,24 @@
-// Routes calls on secrets between regions: to the nearest one, or to another if that is down or is
-// not the secret's primary region. The primary can change at any time.
+// Routes calls on secrets between regions: to the nearest one, or to another if that is down, is on
+// hold after a recovery, or is not the secret's primary region. The primary can change at any time.
 import { setTimeout as sleep } from "node:timers/promises";
 import { inRegion, regionOf, storedSecretArn, type SecretArn } from "../base/arn.ts";
 import { assert } from "../base/assert.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import { operations } from "../contract/operations.ts";
-import type { DescribeSecretResponse, StatusResponse } from "../generated/public-contract.ts";
-import { finalError, HoldfastError, isOutage, type CallErrorCode } from "./call-errors.ts";
+import type {
+  DescribeSecretResponse,
+  StatusResponse,
+  WatchResponse,
+} from "../generated/public-contract.ts";
+import { codeOf, finalError, HoldfastError, isOutage, type CallErrorCode } from "./call-errors.ts";
 import type { ClientCalls, LogicalCall } from "./client-calls.ts";
+import type { WatchOptions } from "./watch.ts";
 
-type Region = Pick<ClientCalls, "call" | "name">;
+type Region = Pick<ClientCalls, "call" | "watch" | "name">;
+
+/** Regions are tried in this order. */
+const conditions = ["serving", "on hold", "down"] as const;
+type Condition = (typeof conditions)[number];
 
 /** The region is unavailable. */
 const down: ReadonlySet<CallErrorCode> = new Set([
@@ -29,6 +38,7 @@ const notThere: ReadonlySet<CallErrorCode> = new Set([
 ]);
 
 const rememberedHomes = 1_000;
+const rememberedSources = 10_000;
 const probeIntervalMs = 1_000;
 
 /** Keeps no process alive. */
@@ -41,8 +51,10 @@ export class RegionCalls {
   readonly #others: readonly Region[];
   /** For each secret written, the region that accepted the write. */
   readonly #homes = new LruCache<string, Region>(rememberedHomes);
-  /** Tried last, until a call or a probe succeeds there. */
-  readonly #down = new Set<Region>();
+  /** For each secret, the last region that served it while not on hold. */
+  readonly #sources = new LruCache<string, Region>(rememberedSources);
+  /** A region that is not serving is probed until it is. */
+  readonly #conditions = new Map<Region, Condition>();
   readonly #probed = new Set<Region>();
   readonly #pause: () => Promise<void>;
   #isClosed = false;
@@ -67,63 +79,150 @@ export class RegionCalls {
     return this.#callInTurn(call, named ?? this.#near);
   }
 
-  /** `meant`: the region of the secret that the caller named. */
-  async #callInTurn(call: LogicalCall, meant: Region): Promise<object> {
-    const written = call.repeatability === "read" ? undefined : secretIdOf(call.request);
-    let failure: HoldfastError | undefined;
-    for (const region of this.#regionsFor(meant, written)) {
-      try {
-        const reply = await callIn(region, call, meant);
-        this.#down.delete(region);
-        if (reply === undefined) continue;
-        if (written !== undefined) this.#homes.set(written, region);
-        return reply;
-      } catch (error) {
-        if (!(error instanceof HoldfastError)) throw error;
-        this.#noteFailure(region, error);
-        const passed = region === meant ? elsewhere : notThere;
-        if (!mayAskOthers(call, error, passed)) throw finalError(failure, error);
-        failure = tellingFailure(failure, error, region === meant ? "meant" : "tried");
-      }
+  /** Watches the nearest region, or another while that is on hold. Throws a `HoldfastError`. */
+  async *watch(options: WatchOptions): AsyncGenerator<WatchResponse> {
+    const resume = { ...options };
+    for (const region of this.#others.length === 0 ? [] : [this.#near, ...this.#others]) {
+      if ((yield* this.#watchUnlessOnHold(region, resume)) === "ended") return;
     }
-    assert(failure !== undefined, "a region was asked");
-    throw failure;
+    yield* this.#near.watch(resume);
   }
 
-  #noteFailure(region: Region, { code }: HoldfastError): void {
-    if (!down.has(code)) return;
-    this.#down.add(region);
-    if (!this.#probed.has(region)) void this.#probe(region);
+  /** Keeps the position in `resume`, so that another cluster rejects it and no gap goes unseen. */
+  async *#watchUnlessOnHold(
+    region: Region,
+    resume: { position?: string | undefined },
+  ): AsyncGenerator<WatchResponse, "ended" | "passed over"> {
+    const isNear = region === this.#near;
+    let isChosen = isNear;
+    try {
+      for await (const response of region.watch(resume, { unlessOnHold: true })) {
+        isChosen = true;
+        // Reads have returned to the nearest region, whose replicas may lag behind these events.
+        if (!isNear && this.#conditionOf(this.#near) === "serving") throw resumed();
+        resume.position = (response.event ?? response.heartbeat)?.position;
+        yield response;
+      }
+      return "ended";
+    } catch (error) {
+      if (codeOf(error) === "cluster_on_hold") this.#note(region, "on hold");
+      else if (isChosen) throw error;
+      return "passed over";
+    }
+  }
+
+  /** `meant`: the region of the secret that the caller named. */
+  async #callInTurn(call: LogicalCall, meant: Region): Promise<object> {
+    const left = this.#regionsFor(call, meant);
+    /** Each gets a second turn, after the regions that are serving. */
+    const onHold = new Map<Region, HoldfastError>();
+    let failure: HoldfastError | undefined;
+    for (let region = this.#takeBest(left); region !== undefined; region = this.#takeBest(left)) {
+      const unlessOnHold = !this.#mayServeOnHold(region, call);
+      try {
+        const reply = await this.#tryIn(region, { ...call, unlessOnHold }, meant);
+        if (reply !== undefined) return reply;
+      } catch (error) {
+        if (!(error instanceof HoldfastError)) throw error;
+        if (error.code !== "cluster_on_hold" || !unlessOnHold) {
+          failure = passedFailure(call, [failure, error], region === meant ? "meant" : "tried");
+        } else if (!onHold.has(region)) {
+          onHold.set(region, error);
+          left.push(region);
+        }
+      }
+    }
+    throw reported(failure ?? onHold.get(meant));
+  }
+
+  /** Calls one region, and remembers what its response says about it. */
+  async #tryIn(region: Region, call: LogicalCall, meant: Region): Promise<object | undefined> {
+    try {
+      const reply = await callIn(region, call, meant);
+      if (call.unlessOnHold !== true) return reply;
+      this.#note(region, "serving");
+      if (reply === undefined) return undefined;
+      this.#sources.set(subjectOf(call), region);
+      if (call.repeatability !== "read") this.#homes.set(subjectOf(call), region);
+      return reply;
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === "cluster_on_hold") this.#note(region, "on hold");
+      else if (down.has(code)) this.#note(region, "down");
+      throw error;
+    }
+  }
+
+  /**
+   * A region on hold is the last resort. It never replaces another region as the source of a
+   * secret: a moment's outage there would bring back the value of the backup. It takes a write only
+   * if that source is up, and so has just shown that it is not the primary.
+   */
+  #mayServeOnHold(region: Region, call: LogicalCall): boolean {
+    if (this.#conditionOf(region) !== "on hold") return false;
+    const source = this.#sources.get(subjectOf(call)) ?? region;
+    if (source === region) return true;
+    return call.repeatability !== "read" && this.#conditionOf(source) !== "down";
+  }
+
+  #conditionOf(region: Region): Condition {
+    return this.#conditions.get(region) ?? "serving";
+  }
+
+  #note(region: Region, condition: Condition): void {
+    this.#conditions.set(region, condition);
+    if (condition !== "serving" && !this.#probed.has(region)) void this.#probe(region);
   }
 
   async #probe(region: Region): Promise<void> {
     this.#probed.add(region);
     for (;;) {
       await this.#pause();
-      if (this.#isClosed || !this.#down.has(region)) break;
-      if (await isServing(region)) this.#down.delete(region);
+      if (this.#isClosed || this.#conditionOf(region) === "serving") break;
+      this.#conditions.set(region, await probedCondition(region));
     }
     this.#probed.delete(region);
   }
 
-  /** In the order in which they are tried. */
-  #regionsFor(meant: Region, written: string | undefined): readonly Region[] {
-    const home = written === undefined ? undefined : this.#homes.get(written);
-    const rank = (region: Region): number => Number(this.#down.has(region));
-    const preferred = new Set([home ?? meant, meant, this.#near, ...this.#others]);
-    return [...preferred].sort((one, other) => rank(one) - rank(other));
+  /** In the order in which they are tried, if all are serving. */
+  #regionsFor(call: LogicalCall, meant: Region): Region[] {
+    const home = call.repeatability === "read" ? undefined : this.#homes.get(subjectOf(call));
+    return [...new Set([home ?? meant, meant, this.#near, ...this.#others])];
+  }
+
+  #takeBest(regions: Region[]): Region | undefined {
+    const rank = (region: Region): number => conditions.indexOf(this.#conditionOf(region));
+    return regions.sort((one, other) => rank(one) - rank(other)).shift();
   }
 }
 
-async function isServing(region: Region): Promise<boolean> {
-  const probe = { method: "Status", request: {}, repeatability: "read" } as const;
+async function probedCondition(region: Region): Promise<Condition> {
+  const probe = {
+    method: "Status",
+    request: {},
+    repeatability: "read",
+    unlessOnHold: true,
+  } as const;
   try {
     const { leader, locked } = (await region.call(probe)) as StatusResponse;
-    return leader !== undefined && locked !== true;
+    return leader !== undefined && locked !== true ? "serving" : "down";
   } catch (error) {
+    if (!(error instanceof HoldfastError) || isOutage(error.code)) return "down";
     // A region that rejects the caller is up, and the caller's next call should learn why.
-    return error instanceof HoldfastError && !isOutage(error.code);
+    return error.code === "cluster_on_hold" ? "on hold" : "serving";
   }
+}
+
+function reported(error: HoldfastError | undefined): HoldfastError {
+  assert(error !== undefined, "the region that was meant has failed");
+  return error;
+}
+
+function resumed(): HoldfastError {
+  return new HoldfastError(
+    "The watch was served by another region while the nearest was on hold, and that hold has ended. Watch again without a position.",
+    { code: "position_elsewhere", awsType: "PositionOfAnotherRegion", requestId: undefined },
+  );
 }
 
 /** Undefined for a write to a region that is not the secret's primary. */
@@ -144,12 +243,33 @@ async function callIn(
 
 /** Two regions may have unrelated secrets of the same name. */
 async function isHomeFor(region: Region, request: object, { name }: Region): Promise<boolean> {
-  const { replicationStatus } = (await region.call({
-    method: "DescribeSecret",
-    request: { secretId: secretIdOf(request) },
-    repeatability: "read",
-  })) as DescribeSecretResponse;
-  return replicationStatus.some((copy) => name === undefined || copy.region === name);
+  const describe = (secretId: string | undefined): Promise<object> =>
+    region.call({ method: "DescribeSecret", request: { secretId }, repeatability: "read" });
+  const { arn = "", replicationStatus } = (await describe(
+    secretIdOf(request),
+  )) as DescribeSecretResponse;
+  if (replicationStatus.some((copy) => name === undefined || copy.region === name)) return true;
+  if (name === undefined || !arn.startsWith("arn:")) return false;
+  // A protection rule's replicas are not listed, but a stand-in knows both regions' ARNs of those.
+  try {
+    await describe(inRegion(storedSecretArn(arn), name));
+    return true;
+  } catch (error) {
+    if (error instanceof HoldfastError && !isOutage(error.code)) return false;
+    throw error;
+  }
+}
+
+/** The error to report if no later region serves the call. Throws it if none may be tried. */
+function passedFailure(
+  call: LogicalCall,
+  [earlier, last]: readonly [HoldfastError | undefined, HoldfastError],
+  from: "meant" | "tried",
+): HoldfastError {
+  if (!mayAskOthers(call, last, from === "meant" ? elsewhere : notThere)) {
+    throw finalError(earlier, last);
+  }
+  return tellingFailure(earlier, last, from);
 }
 
 function mayAskOthers(
@@ -174,6 +294,11 @@ function tellingFailure(
 function arnOf(request: object): SecretArn | undefined {
   const secretId = secretIdOf(request);
   return secretId?.startsWith("arn:") === true ? storedSecretArn(secretId) : undefined;
+}
+
+/** A listing or a batch read names no single secret. */
+function subjectOf({ method, request }: LogicalCall): string {
+  return secretIdOf(request) ?? `${method}()`;
 }
 
 function secretIdOf(request: object): string | undefined {

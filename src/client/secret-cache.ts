@@ -19,7 +19,13 @@ import {
 } from "./cache-settings.ts";
 import { followChanges, type SecretChange, type WatchStep } from "./cache-watch.ts";
 import type { CachedSecret, KeptValue } from "./cached-secret.ts";
-import { HoldfastError, isOutage, isUnauthenticated, type CallErrorCode } from "./call-errors.ts";
+import {
+  codeOf,
+  HoldfastError,
+  isOutage,
+  isUnauthenticated,
+  type CallErrorCode,
+} from "./call-errors.ts";
 import type { WatchOptions } from "./watch.ts";
 
 /** The methods of a client that the cache uses. */
@@ -392,10 +398,6 @@ export class SecretCache implements Disposable {
   #mustBeOpen(): void {
     if (this.#isClosed) throw closedError();
   }
-}
-
-function codeOf(error: unknown): CallErrorCode {
-  return error instanceof HoldfastError ? error.code : "internal_error";
 }
 
 function closedError(): TypeError {

@@ -105,6 +105,7 @@ function pipelineOf(
   const onLimit = metrics.countLimit;
   return new Pipeline({
     isSealed: () => keys.keyring() === undefined,
+    isOnHold: () => known.isOnHold(),
     authenticator: new Authenticator({
       credentials,
       console: deps.consoleCredentials,

@@ -13,6 +13,8 @@ class Region {
   copies = ["near"];
   /** By which ids it was asked, for anything but a description. */
   readonly ids: unknown[] = [];
+  /** The regions whose ARNs it accepts, if it has the secret by a protection rule. */
+  ruleRegions: readonly string[] | undefined;
   refusal: CallErrorCode | undefined;
   probes = 0;
 
@@ -24,10 +26,22 @@ class Region {
     return this.ids.length;
   }
 
-  call({ method, request }: LogicalCall): Promise<object> {
-    if (method === "DescribeSecret") {
+  watch(): never {
+    assert.fail("nothing is watched");
+  }
+
+  #describe({ secretId = "" }: { readonly secretId?: string }): Promise<object> {
+    if (this.ruleRegions === undefined) {
       return Promise.resolve({ replicationStatus: this.copies.map((region) => ({ region })) });
     }
+    const [, , , region = "far"] = secretId.split(":");
+    if (!this.ruleRegions.includes(region)) return Promise.reject(refused("access_denied"));
+    const arn = "arn:aws:secretsmanager:far:0:secret:db-AbCdEf";
+    return Promise.resolve({ arn, replicationStatus: [] });
+  }
+
+  call({ method, request }: LogicalCall): Promise<object> {
+    if (method === "DescribeSecret") return this.#describe(request);
     if (method === "Status") {
       this.probes += 1;
       if (this.refusal === "unreachable") return Promise.reject(refused(this.refusal));
@@ -190,6 +204,16 @@ describe("calls to the regions of a fleet", () => {
       isRefused("unreachable"),
     );
     assert.deepEqual([alone.asked, other.asked], [0, 0]);
+  });
+
+  it("write a protection rule's secret in a region that stands in for the near one", async () => {
+    const [near, other] = [new Region("unreachable"), new Region()];
+    [near.name, other.ruleRegions] = ["near", ["far"]];
+    const calls = new RegionCalls(near, [other]);
+    await assert.rejects(calls.call(write()), isRefused("unreachable"));
+
+    other.ruleRegions = ["far", "near"];
+    assert.deepEqual(await calls.call(write()), { from: other });
   });
 
   it("pass over a region that has lost its quorum or its keys", async () => {

@@ -50,6 +50,7 @@ export interface RegionOptions {
   readonly server?: GrpcServer;
   readonly failedSignIns?: PipelineDeps["throttle"];
   readonly isLocked?: () => boolean;
+  readonly isOnHold?: () => boolean;
   readonly connections?: Partial<ConnectionLimits>;
   readonly oldest?: "TLSv1.2";
   readonly onLimit?: OnLimit;
@@ -106,7 +107,7 @@ function pipelineOf(
   onInternalError: PipelineDeps["onInternalError"],
 ): ReturnType<typeof testPipeline> {
   const { status = { members: [] }, backup = nothing, watch = nothing, onLimit } = options;
-  const { failedSignIns, isLocked, audit } = options;
+  const { failedSignIns, isLocked, isOnHold, audit } = options;
   return testPipeline({
     call,
     status: options.readStatus ?? (() => Promise.resolve(status)),
@@ -115,7 +116,7 @@ function pipelineOf(
       options.authenticate ?? ((shown) => (shown === token ? administrator : undefined)),
     metrics: { countRequest: () => undefined, countLimit: onLimit ?? ignoreLimit },
     onInternalError,
-    ...definedOf({ throttle: failedSignIns, isSealed: isLocked, audit }),
+    ...definedOf({ throttle: failedSignIns, isSealed: isLocked, isOnHold, audit }),
   });
 }
 

@@ -42,6 +42,7 @@ export function testPipeline({
   return new Pipeline({
     ...shared,
     isSealed: () => false,
+    isOnHold: () => false,
     authenticator: {
       credentials,
       standsInFor: () => [],

@@ -201,7 +201,11 @@ const lookupMs = 2_000;
 /** Up to the next "/", as with directories. */
 async function secretNames(prefix: string, program: Command): Promise<Candidate[]> {
   const deadline = performance.now() + lookupMs;
-  using client = await connect({ ...clientOptionsOf(program), deadlineMs: lookupMs });
+  using client = await connect({
+    ...clientOptionsOf(program),
+    deadlineMs: lookupMs,
+    onAnswer: () => undefined,
+  });
   const found = new Set<string>();
   let nextToken: string | undefined;
   let filters = prefix === "" ? [] : [{ key: "name", values: [prefix] }];

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
-import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
+import type { AnswerNote, ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
 import { isSettingsError } from "./errors.ts";
 import { printWarning, showProgress } from "./output.ts";
@@ -10,6 +10,9 @@ import { namedProfile, readProfiles, requireProfile, type Profile } from "./prof
 
 /** Connection settings by the names of their variables. */
 export type Settings = Readonly<Record<string, string | undefined>>;
+
+const warnedOfHold = new WeakSet<Command>();
+const unaffectedByHold = ["Status", "ListMembers", "InviteMember", "ResumeCluster"];
 
 export async function connect(options: ClientOptions): Promise<HoldfastClient> {
   const client = await import("../../client/client.ts");
@@ -21,6 +24,22 @@ export function clientOptionsOf(
   command: Command,
   environment: NodeJS.ProcessEnv = process.env,
 ): ClientOptions {
+  return { ...accessOf(command, environment), onAnswer: holdWarning(command) };
+}
+
+/** Warns once. The commands that manage a cluster show its hold themselves. */
+function holdWarning(command: Command): (answer: AnswerNote) => void {
+  return ({ method, endpoint, onHold }) => {
+    if (onHold !== true || warnedOfHold.has(command) || unaffectedByHold.includes(method)) return;
+    warnedOfHold.add(command);
+    printWarning(
+      `The region at ${endpoint} is on hold after a recovery. What it returns may be out of date, and changes reach no other region before "holdfast cluster resume".`,
+      command,
+    );
+  };
+}
+
+function accessOf(command: Command, environment: NodeJS.ProcessEnv): ClientOptions {
   const given = givenSettings(command, environment);
   const named = namedProfile(command, environment);
   const endpoint = given["HOLDFAST_ENDPOINT"];

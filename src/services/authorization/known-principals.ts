@@ -18,6 +18,7 @@ import type {
 import type { StateView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { holdPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import { personId, type FederatedPerson } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
@@ -53,6 +54,7 @@ export class KnownPrincipals {
   readonly #revocations = new LruCache<string, ConsoleRevocations | "none">(maxCachedProviders);
   readonly #persons = new LruCache<string, number | "none">(maxCachedRecords);
   #standsInFor: readonly string[] | undefined;
+  #isOnHold: boolean | undefined;
   readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
 
   constructor(view: () => RecordsView) {
@@ -125,6 +127,13 @@ export class KnownPrincipals {
     return this.#standsInFor;
   }
 
+  /** Asked for every response, so it is cached with the other records. */
+  isOnHold(): boolean {
+    const view = this.#view();
+    this.#invalidateIfStale(view.counters().recordRevision ?? 0);
+    return (this.#isOnHold ??= view.record(holdPlace) !== undefined);
+  }
+
   /** By its complete ARN in this region. */
   secretWithArn(arn: string): SecretRecord | undefined {
     const secret = this.#view().secret(arn.slice(arn.lastIndexOf(":") + 1, -"-xxxxxx".length));
@@ -180,9 +189,10 @@ export class KnownPrincipals {
   }
 
   #invalidateIfStale(revision: number): void {
-    if (revision !== this.#revision) this.#standsInFor = undefined;
     if (this.#revision === revision) return;
     this.#revision = revision;
+    this.#standsInFor = undefined;
+    this.#isOnHold = undefined;
     const caches = [this.#principals, this.#keys, this.#tokens, this.#providers, this.#policies];
     for (const cache of [...caches, this.#revocations, this.#persons]) cache.clear();
   }

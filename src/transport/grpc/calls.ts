@@ -80,6 +80,7 @@ interface Sender {
   readonly origin: Origin;
   readonly credential: Credential;
   readonly isTooLarge: boolean;
+  readonly unlessOnHold: boolean;
 }
 
 type Method = ServerMethodDefinition<unknown, unknown>;
@@ -222,10 +223,17 @@ export class GrpcCalls {
     return true;
   };
 
-  #openRequest({ path, responseStream }: Method, { origin }: Sender, end: number): PendingRequest {
+  #openRequest({ path, responseStream }: Method, sender: Sender, end: number): PendingRequest {
     const operation = this.#methods.get(path)?.name;
     const deadline = responseStream ? undefined : end;
-    return this.#deps.pipeline.open({ operation, origin, accessKeyId: undefined, deadline });
+    const { origin, unlessOnHold } = sender;
+    return this.#deps.pipeline.open({
+      operation,
+      origin,
+      accessKeyId: undefined,
+      deadline,
+      unlessOnHold,
+    });
   }
 
   #senderOf(metadata: Metadata, peer: string): Sender {
@@ -242,6 +250,7 @@ export class GrpcCalls {
       origin: { sourceIp, userAgent, clientCertificate: certificate?.fingerprint256 },
       credential: bearerCredential(metadata.get("authorization"), certificate),
       isTooLarge: metadataBytes(metadata) > maxMetadataBytes,
+      unlessOnHold: metadata.get("holdfast-unless-on-hold").length > 0,
     };
     this.#senders.set(metadata, sender);
     return sender;
@@ -333,10 +342,11 @@ async function respond(
   }
 }
 
-function trailersOf({ requestId, index, denials }: ApiRequest): Trailers {
+function trailersOf({ requestId, index, denials, isOnHold }: ApiRequest): Trailers {
   const trailers: [string, string][] = [["holdfast-request-id", requestId]];
   if (index !== undefined) trailers.push(["holdfast-index", String(index)]);
   if (denials !== undefined) trailers.push(["holdfast-decision-id", denials.join(", ")]);
+  if (isOnHold) trailers.push(["holdfast-on-hold", "true"]);
   return trailers;
 }
 

@@ -100,7 +100,7 @@ export function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
   { http, body, contentType = awsJson, headers: own }: AwsResponse,
-  { requestId, index, denials }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
+  { requestId, index, denials, isOnHold }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
 ): void {
   const headers: OutgoingHttpHeaders = {
     "x-amzn-RequestId": requestId,
@@ -111,6 +111,7 @@ export function sendResponse(
   if (own !== undefined) Object.assign(headers, own);
   if (index !== undefined) headers["x-holdfast-index"] = String(index);
   if (denials !== undefined) headers["x-holdfast-decision-id"] = denials.join(", ");
+  if (isOnHold === true) headers["x-holdfast-on-hold"] = "true";
   const mayLinger = Number(request.headers["content-length"] ?? Infinity) <= lingerBytes;
   if (!request.complete && !mayLinger) headers.connection = "close";
   response.writeHead(http, headers);
