@@ -25,12 +25,12 @@ import type { SecretChange, SecretRecord, SecretTarget } from "../secrets/secret
  * command makes this throw. An unknown *kind* does, which halts the node: it must never skip what
  * others apply.
  */
-export function applyCommand(view: StateView, { at, command, author }: Envelope): Applied {
+export function applyCommand(view: StateView, envelope: Envelope): Applied {
+  const { at, command } = envelope;
   const before = view.counters();
   const now = { ...before, lastAt: at > before.lastAt ? at : before.lastAt };
   const { changes, outcome, counters } = applyAt(view, command, now);
-  const history =
-    author === undefined ? [] : recordHistory(view, changes, { at: now.lastAt, by: author });
+  const history = recordHistory(view, changes, envelope, now.lastAt);
   return { changes: changes.concat(history, countersRow(before, counters)), outcome };
 }
 

@@ -91,6 +91,8 @@ export interface Envelope {
   readonly command: Command;
   /** If present, apply records the changes to secrets under this name: see history.ts. */
   readonly author?: string | undefined;
+  /** The region's clock, if `at` is ahead of it. It dates the history. */
+  readonly clockAt?: EpochMs | undefined;
 }
 
 /** What a command came to: the reply, or the refusal. The rows it wrote are not told here. */

@@ -1,39 +1,34 @@
 // The history of each secret: who changed what, and when. It holds no values, descriptions or tag
 // values. Apply records it for commands that name their author, which they do from feature level
-// 13. It is local to a region: replication does not carry it.
+// 13. From level 14, a replica stores the entries of its primary region instead of its own.
 //
 // A secret's newest entries are in one record, so most writes cost one more row. Full chunks move
 // to a ring. Records are lines of JSON, so a write appends an entry without parsing the others.
 // All of this is part of apply: changing a format or a figure needs a feature level.
 import { concat, textOf, utf8 } from "../base/bytes.ts";
+import type { EpochMs } from "../base/ids.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
-import { isReplica } from "../secrets/placement.ts";
+import type {
+  History,
+  HistoryEntry,
+  HistoryUpdate,
+  LabelChange,
+  PurgedSecret,
+} from "../secrets/history-entry.ts";
+import { compareMarks, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import { addedVersions } from "../secrets/versions.ts";
-import type { Command } from "./command.ts";
+import type { Command, Envelope } from "./command.ts";
 import {
   batchFeatureLevel,
   dataFeatureLevel,
   accountabilityFeatureLevel,
+  sharedHistoryFeatureLevel,
 } from "./feature-level.ts";
 import { enqueue, journalRow, type QueuedRecord } from "./journal.ts";
 import type { FoundRecord, RecordPlace } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
 import { personOf, type Principal } from "../access/principal.ts";
-
-/** The empty string stands for no version. */
-type LabelChange = readonly [label: string, from: string, to: string];
-
-export interface HistoryEntry {
-  readonly at: number;
-  /** As `authorOf` writes it; empty if unknown. */
-  readonly by: string;
-  /** The words that changes.proto lists for `HistoryEntry.changes`. */
-  readonly changes: readonly string[];
-  readonly versions?: readonly string[] | undefined;
-  readonly labels?: readonly LabelChange[] | undefined;
-  readonly tagKeys?: readonly string[] | undefined;
-}
 
 interface HistoryHead {
   /** No change after this time is missing. */
@@ -47,19 +42,12 @@ interface HistoryHead {
   readonly lines: Uint8Array;
 }
 
-/** What is remembered of a secret that was deleted permanently. */
-export interface PurgedSecret {
-  readonly name: string;
-  readonly arn: string;
-  readonly createdAt: number;
-  readonly deletedAt: number;
-  readonly by: string;
-}
-
 export const purgedTable = "journal-purged";
 export const historyTable = "journal-history";
 const chunkEntries = 4;
 const ringChunks = 25;
+/** The most entries that a history has. */
+export const maxEntries = (ringChunks + 1) * chunkEntries;
 
 const headPlace = (name: string): RecordPlace => ({ table: historyTable, id: name });
 const chunkPlace = (name: string, chunk: number) => headPlace(`${name} ${chunk % ringChunks}`);
@@ -70,8 +58,30 @@ const onManySecrets: ReadonlySet<Command["kind"]> = new Set([
   "purge_secrets",
 ]);
 
-/** What a proposer puts into `Envelope.author`. */
-export function authorOf(
+/** The state's time may be this far ahead of the clock and still date the history. */
+const toleratedLeadMs = 1_000;
+
+/**
+ * What a proposer adds to an envelope. After a clock was ahead, the state's time stays ahead for
+ * longer still, so the history takes its dates from the clock.
+ */
+export function historyStamp(
+  view: Pick<StateView, "configuration" | "member">,
+  command: Command,
+  principal: Principal | undefined,
+  times: Readonly<Record<"state" | "clock", EpochMs>>,
+): Pick<Envelope, "author" | "clockAt"> {
+  const author = authorOf(view, command, principal);
+  if (author === undefined) return {};
+  const isAhead = times.state - times.clock > toleratedLeadMs;
+  return isAhead && isShared(view) ? { author, clockAt: times.clock } : { author };
+}
+
+function isShared(view: Pick<StateView, "configuration" | "member">): boolean {
+  return dataFeatureLevel(view) >= sharedHistoryFeatureLevel;
+}
+
+function authorOf(
   view: Pick<StateView, "configuration" | "member">,
   command: Command,
   principal: Principal | undefined,
@@ -93,36 +103,70 @@ export function parseAuthor(
   return { principal: by.slice(0, space), person: by.slice(space + 1) };
 }
 
-/** The rows that record `changes`, which are not in `view` yet. */
+type Stamp = Pick<HistoryEntry, "at" | "by" | "latest">;
+
+/** The rows that record `changes`, which are not in `view` yet. `at` is the state's time. */
 export function recordHistory(
   view: StateView,
   changes: readonly RowChange[],
-  stamp: Pick<HistoryEntry, "at" | "by">,
+  { command, author: by, clockAt }: Envelope,
+  at: EpochMs,
 ): readonly RowChange[] {
+  if (by === undefined) return [];
+  const stamp = clockAt === undefined ? { at, by } : { at: clockAt, by, latest: at };
+  const placed = command.kind === "place_secrets" ? command.secrets : [];
+  const updates = new Map(placed.map(({ name, history }) => [name, history]));
+  const transitions = transitionsOf(view, changes);
   const rows: RowChange[] = [];
   const purged: QueuedRecord[] = [];
   const lastPolicies: QueuedRecord[] = [];
-  const policies = new Map(
-    changes.flatMap((row) => (row.row === "policy" ? [[row.name, row.policy]] : [])),
-  );
-  for (const change of changes) {
-    if (change.row !== "secret") continue;
-    const { name } = change;
-    const [found, after] = [existing(view.secret(name)), existing(change.record)];
-    const before = found?.arn === after?.arn ? found : undefined;
-    if (found !== undefined && before === undefined) {
-      purged.push(...purgedRecord(view, found, stamp));
-      lastPolicies.push(...lastPolicyRecord(view, found));
+  for (const { name, ended, after, ...transition } of transitions) {
+    const update = updates.get(name);
+    purged.push(...purgedRecords(view, { name, ended, update }, stamp));
+    if (ended !== undefined) {
+      lastPolicies.push(...lastPolicyRecord(view, ended));
       rows.push(...removalRows(view, name));
     }
     if (after === undefined) continue;
-    const hasNewPolicy = policies.has(name) && policies.get(name) !== view.resourcePolicy(name);
-    rows.push(...entryRows(view, { before, after, hasNewPolicy }, stamp));
+    const change = { ...transition, after };
+    const dated = updates.has(name) && !update ? placedStamp(view, change, stamp) : stamp;
+    rows.push(...(update ? updateRows(view, change, update) : entryRows(view, change, dated)));
   }
   return rows.concat(
     enqueue(view, purgedTable, purged),
     enqueue(view, lastPolicyTable, lastPolicies),
   );
+}
+
+/** `ended` is a secret that had the name and is gone. */
+function transitionsOf(view: StateView, changes: readonly RowChange[]) {
+  const policies = new Map(
+    changes.flatMap((row) => (row.row === "policy" ? [[row.name, row.policy]] : [])),
+  );
+  return changes
+    .filter((change) => change.row === "secret")
+    .map(({ name, record }) => {
+      const [found, after] = [existing(view.secret(name)), existing(record)];
+      const [before, ended] = found?.arn === after?.arn ? [found, undefined] : [undefined, found];
+      const hasNewPolicy = policies.has(name) && policies.get(name) !== view.resourcePolicy(name);
+      return { name, before, after, ended, hasNewPolicy };
+    });
+}
+
+/** A document without its history has the date of its last change, and may merge several. */
+function placedStamp(
+  view: StateView,
+  { before, after }: Transition,
+  stamp: Stamp,
+): Stamp & Pick<HistoryEntry, "earliest"> {
+  if (before?.placement === undefined || after.placement === undefined) return stamp;
+  if (!isShared(view)) return stamp;
+  const next = { ...before.placement, generation: before.placement.generation + 1 };
+  const dated = { at: after.changedAt, by: stamp.by };
+  if (compareMarks(next, after.placement) === 0) return dated;
+  // A document that replaces unreplicated writes may be older than they are.
+  const known = before.changedAt < after.changedAt ? before.changedAt : after.createdAt;
+  return { ...dated, earliest: known };
 }
 
 /** A tombstone counts as gone. */
@@ -142,13 +186,25 @@ function parseLines(lines: Uint8Array | undefined): unknown[] {
   return texts.map((text): unknown => JSON.parse(text));
 }
 
-/** The first line has the head's numbers. */
-function headRow(name: string, head: HistoryHead, added: Uint8Array = noLines): RowChange {
-  const { since, changedAt, chunks, count, lines } = head;
-  return journalRow(
-    headPlace(name),
-    concat([lineOf([since, changedAt, chunks, count]), lines, added]),
-  );
+/** The head with more entries, and the chunks that they fill. Its first line has its numbers. */
+function appendedRows(
+  { name, changedAt }: SecretRecord,
+  head: HistoryHead,
+  entries: readonly HistoryEntry[],
+): readonly RowChange[] {
+  const rows: RowChange[] = [];
+  let { chunks, count } = head;
+  let lines = [head.lines];
+  for (const entry of entries) {
+    if (count >= chunkEntries) {
+      rows.push(journalRow(chunkPlace(name, chunks), concat(lines)));
+      [chunks, count, lines] = [chunks + 1, 0, []];
+    }
+    lines.push(lineOf(entry));
+    count += 1;
+  }
+  const numbers = lineOf([head.since, changedAt, chunks, count]);
+  return [...rows, journalRow(headPlace(name), concat([numbers, ...lines]))];
 }
 
 function decodeHead(content: Uint8Array): HistoryHead {
@@ -169,22 +225,43 @@ function headOf(view: Pick<StateView, "record">, { name, changedAt }: SecretReco
   return head.changedAt === changedAt ? head : { ...head, since: changedAt };
 }
 
-/** Oldest first. No change after `since` is missing from `entries`. */
-export function historyOf(
+export function historyOf(view: Pick<StateView, "record">, secret: SecretRecord): History {
+  return historyReader(view, secret)(() => false);
+}
+
+/** Reads from the newest entry back, and stops before the one that `isKnown`. */
+export type HistoryReader = (
+  isKnown: (entry: HistoryEntry) => boolean,
+) => History & { readonly isTail: boolean };
+
+/** The history as it is now, for a reader that may come after further changes. */
+export function historyReader(
   view: Pick<StateView, "record">,
   secret: SecretRecord,
-): { readonly since: number; readonly entries: readonly HistoryEntry[] } {
+): HistoryReader {
   const { since, chunks, lines } = headOf(view, secret);
-  const entries: HistoryEntry[] = [];
-  for (let chunk = Math.max(0, chunks - ringChunks); chunk < chunks; chunk += 1) {
-    entries.push(
-      ...(parseLines(view.record(chunkPlace(secret.name, chunk))?.content) as HistoryEntry[]),
-    );
-  }
-  entries.push(...(parseLines(lines) as HistoryEntry[]));
-  // What the ring dropped may be as recent as the oldest entry that it kept.
-  const kept = chunks > ringChunks ? (entries[0]?.at ?? 0) : 0;
-  return { since: Math.max(since, kept), entries };
+  return (isKnown) => {
+    const first = chunks === 0 ? 0 : Math.max(0, headOf(view, secret).chunks - ringChunks);
+    const entries: HistoryEntry[] = [];
+    for (let chunk = chunks; chunk >= Math.min(first, chunks); chunk -= 1) {
+      const stored =
+        chunk === chunks ? lines : view.record(chunkPlace(secret.name, chunk))?.content;
+      const parsed = parseLines(stored) as HistoryEntry[];
+      const known = parsed.findLastIndex(isKnown);
+      entries.unshift(...parsed.slice(known + 1));
+      if (known !== -1) return { since, entries, isTail: true };
+    }
+    // What the ring dropped may be as recent as the oldest entry that it kept.
+    const kept = first > 0 ? (entries[0]?.at ?? 0) : 0;
+    return { since: Math.max(since, kept), entries, isTail: false };
+  };
+}
+
+export function newestEntry(
+  view: Pick<StateView, "record">,
+  secret: SecretRecord,
+): HistoryEntry | undefined {
+  return parseLines(headOf(view, secret).lines).at(-1) as HistoryEntry | undefined;
 }
 
 /** The secret and its creator's ARN, if this record of `historyTable` has the creation. */
@@ -202,34 +279,30 @@ interface Transition {
   readonly hasNewPolicy: boolean;
 }
 
-function entryRows(
-  view: StateView,
-  transition: Transition,
-  stamp: Pick<HistoryEntry, "at" | "by">,
-): readonly RowChange[] {
+function entryRows(view: StateView, transition: Transition, stamp: Stamp): readonly RowChange[] {
   const { before, after } = transition;
-  const { name, changedAt } = after;
   const entry = entryOf(transition, stamp);
-  if (entry.changes.length === 0 && before?.changedAt === changedAt) return [];
-  const { since, chunks, count, lines } =
-    before === undefined ? emptyHead(0) : headOf(view, before);
-  if (entry.changes.length === 0) {
-    return [headRow(name, { since, changedAt, chunks, count, lines })];
-  }
-  const added = lineOf(entry);
-  if (count < chunkEntries) {
-    return [headRow(name, { since, changedAt, chunks, count: count + 1, lines }, added)];
-  }
-  return [
-    journalRow(chunkPlace(name, chunks), lines),
-    headRow(name, { since, changedAt, chunks: chunks + 1, count: 1, lines: added }),
-  ];
+  if (entry.changes.length === 0 && before?.changedAt === after.changedAt) return [];
+  const head = before === undefined ? emptyHead(0) : headOf(view, before);
+  if (entry.changes.length === 0) return appendedRows(after, head, []);
+  const generation = after.placement && isShared(view) ? after.placement.generation : undefined;
+  return appendedRows(after, head, [{ ...entry, generation }]);
 }
 
-function entryOf(
-  transition: Transition,
-  { at, by }: Pick<HistoryEntry, "at" | "by">,
-): HistoryEntry {
+function updateRows(
+  view: StateView,
+  { before, after }: Transition,
+  { after: known, since, entries }: HistoryUpdate,
+): readonly RowChange[] {
+  if (before === undefined) return appendedRows(after, emptyHead(since), entries);
+  if (known === "") {
+    return [...removalRows(view, after.name), ...appendedRows(after, emptyHead(since), entries)];
+  }
+  const head = headOf(view, before);
+  return appendedRows(after, { ...head, since: Math.max(head.since, since) }, entries);
+}
+
+function entryOf(transition: Transition, stamp: Stamp): HistoryEntry {
   const { before, after, hasNewPolicy } = transition;
   const versions = addedVersions(before?.versions, after.versions);
   const labels = differences(before?.labels ?? new Map<string, string>(), after.labels).map(
@@ -248,8 +321,7 @@ function entryOf(
       ? ["created"]
       : [...wordsOf(has), ...wordsOf(settingsChanged(before, after))];
   return {
-    at,
-    by,
+    ...stamp,
     changes,
     versions: unlessEmpty(versions),
     labels: unlessEmpty(labels),
@@ -309,22 +381,43 @@ function removalRows(view: StateView, name: string): readonly RowChange[] {
   return [headPlace(name), ...ring].map((place) => journalRow(place, undefined));
 }
 
-/** None for a replica: the secret may live on in its primary region. */
-function purgedRecord(
+interface Ending {
+  readonly name: string;
+  readonly ended: SecretRecord | undefined;
+  readonly update: HistoryUpdate | undefined;
+}
+
+/** Only the primary region can tell a deleted secret from a replica that was removed. */
+function purgedRecords(
   view: StateView,
-  secret: SecretRecord,
-  { at, by }: Pick<HistoryEntry, "at" | "by">,
+  { name, ended, update }: Ending,
+  stamp: Stamp,
 ): readonly QueuedRecord[] {
-  if (isReplica(secret)) return [];
-  const { name, arn, createdAt, deletion } = secret;
-  const scheduled = historyOf(view, secret).entries.findLast(({ changes }) =>
-    changes.includes("deleted"),
-  );
+  const received = update?.purged ?? [];
+  const isOwn = ended && !isReplica(ended) && !received.some(({ arn }) => arn === ended.arn);
+  return received
+    .filter(({ id }) => view.record({ table: purgedTable, id }) === undefined)
+    .map(({ id, ...rest }) => ({ id, content: utf8(JSON.stringify({ name, ...rest })) }))
+    .concat(isOwn === true ? [purgedRecord(view, ended, stamp)] : []);
+}
+
+function purgedRecord(view: StateView, secret: SecretRecord, stamp: Stamp): QueuedRecord {
+  const { name, arn, deletion } = secret;
+  const { entries } = historyOf(view, secret);
+  const byClock = (time: number): number =>
+    entries.find(({ latest }) => latest === time)?.at ?? time;
+  const createdAt = byClock(secret.createdAt);
+  const by = entries.findLast(({ changes }) => changes.includes("deleted"))?.by ?? "";
   const purged: PurgedSecret =
     deletion === undefined
-      ? { name, arn, createdAt, deletedAt: at, by }
-      : { name, arn, createdAt, deletedAt: deletion.requestedAt, by: scheduled?.by ?? "" };
-  return [{ id: `${name} ${at} ${secret.order}`, content: utf8(JSON.stringify(purged)) }];
+      ? { name, arn, createdAt, deletedAt: stamp.at, by: stamp.by }
+      : { name, arn, createdAt, deletedAt: byClock(deletion.requestedAt), by };
+  const id = `${name} ${stamp.latest ?? stamp.at} ${secret.order}`;
+  return { id, content: utf8(JSON.stringify(purged)) };
+}
+
+export function decodePurged({ content }: Pick<FoundRecord, "content">): PurgedSecret {
+  return JSON.parse(textOf(content) ?? "") as PurgedSecret;
 }
 
 // Events about a secret may be delivered after it is purged. Its last resource policy still decides

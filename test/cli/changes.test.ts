@@ -177,6 +177,41 @@ describe("the commands that change many secrets", function () {
     assert.equal(await valueOf("rotated/db"), "s3cret old");
   });
 
+  it("roll back to the last value that differs, and fail if there is none", async () => {
+    await create("twice/db");
+    await put("twice/db", "s3cret old");
+    const none = await holdfast("secret rollback twice/db");
+    await put("twice/db");
+    await put("twice/db");
+
+    const back = await holdfast("secret rollback twice/db", { onTerminal: true });
+
+    assert.equal(none.exitCode, 1);
+    assert.match(none.printed, /no earlier value is known that differs/);
+    assert.doesNotMatch(back.printed, /Warning/);
+    assert.equal(await valueOf("twice/db"), "s3cret old");
+  });
+
+  it("warn before they undo a rollback, and ask on a terminal", async () => {
+    await create("again/db");
+    await put("again/db");
+    const at = await now();
+    await holdfast("secret rollback again/db");
+    const warned = /again\/db was already rolled back/;
+
+    const declined = await holdfast("secret rollback again/db", {
+      onTerminal: true,
+      stdin: "no\n",
+    });
+    const planned = await holdfast(`restore --prefix again/ --at ${at} --dry-run`);
+
+    assert.match(declined.printed, warned);
+    assert.match(planned.printed, warned);
+    assert.equal(await valueOf("again/db"), "s3cret old");
+    assert.match((await holdfast("secret rollback again/db")).stderr, warned);
+    assert.equal(await valueOf("again/db"), "s3cret new");
+  });
+
   it("reject a time that is ambiguous, impossible or in the future", async () => {
     for (const at of ["2026-01-31T12:00", "2024-02-30", "9999-01-01"]) {
       assert.equal((await holdfast(`restore --prefix r/ --at ${at} --yes`)).exitCode, 2, at);

@@ -16,7 +16,7 @@ import type {
 import { StateClock } from "../../src/consensus/runtime/region-clock.ts";
 import { applyCommand } from "../../src/machine/apply.ts";
 import type { Command, ReplyTo } from "../../src/machine/command.ts";
-import { authorOf } from "../../src/machine/history.ts";
+import { historyStamp } from "../../src/machine/history.ts";
 import { MemoryState } from "./memory-state.ts";
 
 export type Leader = (request: ReceivedRequest) => Promise<ForwardedAnswer>;
@@ -30,6 +30,7 @@ export class SoloRaftGroup implements RaftGroup {
   barriers = 0;
 
   readonly #clock: StateClock;
+  readonly #regionClock: Clock;
   #leads = true;
   #term = 1;
   #leader: Leader | undefined;
@@ -40,6 +41,7 @@ export class SoloRaftGroup implements RaftGroup {
   /** Two groups with one state are a leader and a follower that never lags. */
   constructor(clock: Clock, view = new MemoryState()) {
     this.#clock = new StateClock({ clock, lastAt: () => view.counters().lastAt });
+    this.#regionClock = clock;
     this.view = view;
   }
 
@@ -82,8 +84,9 @@ export class SoloRaftGroup implements RaftGroup {
     const happening = this.#beforeApply;
     this.#beforeApply = undefined;
     happening?.();
-    const author = authorOf(this.view, command, options?.principal);
-    const applied = applyCommand(this.view, { at: this.#clock.now(), command, author });
+    const times = { state: this.stateTime(), clock: this.#regionClock.now() };
+    const stamp = historyStamp(this.view, command, options?.principal, times);
+    const applied = applyCommand(this.view, { at: this.#clock.now(), command, ...stamp });
     this.view.absorb(applied.changes);
     this.#onApplied.tell();
     return { ...applied.outcome, index: logIndex(this.proposed.length) };

@@ -6,6 +6,7 @@ import type { Change } from "../core/batches.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { isoDate, isStructured, printWarning, reply, type Output } from "../core/output.ts";
+import { EarlierValues } from "./earlier-values.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
 import {
   byName,
@@ -13,7 +14,6 @@ import {
   isSameValue,
   labelsOf,
   readProblem,
-  readValue,
   secretsUnder,
   type ListedSecret,
 } from "./read-secrets.ts";
@@ -46,12 +46,12 @@ export async function history(
     printWarning(`Changes before ${isoDate(response.completeSince)} may be missing.`, self);
   }
   const Entries = response.entries.map(
-    ({ date = 0, principal, person, changes, versionIds, labels, tagKeys }) => ({
+    ({ date = 0, principal, person, changes, versionIds, labels, tagKeys, isMerged }) => ({
       Date: isoDate(date),
       Principal:
         (person === undefined ? "" : `${person} as `) +
         (principal?.replace(/^arn:aws:\w+::\d+:/, "") ?? "unknown"),
-      Changes: changes.join(", "),
+      Changes: changes.join(", ") + (isMerged === true ? " (merged)" : ""),
       Details: [
         ...versionIds.map(
           (id) => `version ${id}${response.versionIds.includes(id) ? "" : " (pruned)"}`,
@@ -83,38 +83,53 @@ export async function rollback(
   const { name = "", arn = "" } = secret;
   const labels = labelsOf(secret.versionIdsToStages);
   const past = await client.getSecretHistory({ secretId: arn, at: options.at });
-  const versionId = options.to ?? earlierVersion(past, labels);
-  if (versionId === undefined || !past.versionIds.includes(versionId)) {
-    throw new CommandFailure(
-      "version_not_found",
-      `Cannot roll back ${name}: ${versionId === undefined ? "it has no earlier value" : `it has no version ${versionId}`}`,
-      `Run "holdfast secret history ${name}" to see its versions.`,
-    );
+  const values = new EarlierValues(client, past, labels);
+  const versionId = options.to ?? (await earlierVersion(past, values));
+  if (!past.versionIds.includes(versionId)) {
+    throw cannotRollBack(past, `it has no version ${versionId}`);
   }
   const expectedVersionId = labels.get(current) ?? "";
-  const value = await readValue(client, arn, versionId);
-  if (isSameValue(value, await readValue(client, arn, expectedVersionId))) {
+  const value = await values.read(versionId);
+  if (isSameValue(value, await values.read(expectedVersionId))) {
     return applyPlan(client, [], options, self);
   }
-  const warning = rotationWarning({ ...secret, name });
+  const rotated = rotationWarning({ ...secret, name });
+  const repeated = options.to === undefined ? await values.repeatWarning(versionId) : undefined;
   const change = { name, action: "update", expectedVersionId, versions: [value] };
   const detail = `the value of version ${versionId}${estimateNote(past)}`;
+  const warning = joined(repeated, rotated);
   const item = { name, action: "restore", detail, change, warning } as const;
-  return applyPlan(
-    client,
-    [item],
-    warning === undefined ? { ...options, yes: true } : options,
-    self,
+  // A script may roll back and forth on purpose, and has nobody to ask.
+  const prompts = (process.stdin.isTTY ? warning : rotated) !== undefined;
+  return applyPlan(client, [item], prompts ? options : { ...options, yes: true }, self);
+}
+
+async function earlierVersion(past: History, values: EarlierValues): Promise<string> {
+  const { stateAt } = past;
+  if (stateAt?.unknownReason !== undefined) {
+    throw cannotRollBack(past, unknown(stateAt.unknownReason));
+  }
+  const versionId = stateAt === undefined ? await values.lastDifferent() : stateAt.labels[current];
+  if (versionId !== undefined) return versionId;
+  const why =
+    stateAt === undefined ? "no earlier value is known that differs" : "it has no earlier value";
+  throw cannotRollBack(past, why);
+}
+
+function cannotRollBack({ name = "" }: History, why: string): CommandFailure {
+  return new CommandFailure(
+    "version_not_found",
+    `Cannot roll back ${name}: ${why}`,
+    `Run "holdfast secret history ${name}" to see its versions, and choose one with --to.`,
   );
 }
 
-function earlierVersion(
-  { stateAt, entries }: History,
-  labels: ReadonlyMap<string, string>,
-): string | undefined {
-  if (stateAt !== undefined) return stateAt.labels[current];
-  const lastMove = entries.flatMap((entry) => entry.labels).find(({ label }) => label === current);
-  return lastMove?.fromVersionId ?? labels.get("AWSPREVIOUS");
+function unknown(reason: string): string {
+  return `its state at that time is unknown, because ${reason}`;
+}
+
+function joined(...warnings: readonly (string | undefined)[]): string | undefined {
+  return warnings.filter((warning) => warning !== undefined).join(" ") || undefined;
 }
 
 function estimateNote({ stateAt }: History): string {
@@ -179,18 +194,27 @@ async function planSecret(
 ): Promise<readonly PlanItem[]> {
   const { name, arn } = secret;
   const past = await client.getSecretHistory({ secretId: arn ?? name, at: options.at });
-  if (past.stateAt?.existed !== true) return planNewer(secret, options);
-  const then = past.stateAt.labels[current];
-  const hasValue = labelsOf(secret.secretVersionsToStages).has(current);
-  if (then === undefined ? hasValue : !past.versionIds.includes(then)) {
-    const isLost = then !== undefined || past.stateAt.isEstimate === true;
-    return [
-      isLost
-        ? { name, action: "cannot", detail: "its value at that time is no longer stored" }
-        : { name, action: "keep", detail: "it had no value at that time" },
-    ];
+  const { existed, unknownReason } = past.stateAt ?? {};
+  if (unknownReason !== undefined) {
+    const detail = `${unknown(unknownReason)}; use "holdfast secret rollback --to"`;
+    return [{ name, action: "cannot", detail }];
   }
+  if (existed !== true) return planNewer(secret, options);
+  const missing = missingValue(secret, past);
+  if (missing !== undefined) return [missing];
   return [...(await planReturn(client, secret, past, options)), ...leftOut(name, past, options.at)];
+}
+
+function missingValue(
+  { name, secretVersionsToStages }: ListedSecret,
+  { stateAt, versionIds }: History,
+): PlanItem | undefined {
+  const then = stateAt?.labels[current];
+  const hasValue = labelsOf(secretVersionsToStages).has(current);
+  if (then === undefined ? !hasValue : versionIds.includes(then)) return undefined;
+  return then !== undefined || stateAt?.isEstimate === true
+    ? { name, action: "cannot", detail: "its value at that time is no longer stored" }
+    : { name, action: "keep", detail: "it had no value at that time" };
 }
 
 function planNewer(
@@ -212,7 +236,7 @@ async function planReturn(
 ): Promise<readonly PlanItem[]> {
   const { name } = secret;
   const isDeleted = secret.deletedDate !== undefined;
-  const { versions, labels } = await valueAndLabels(client, secret, past);
+  const { versions, labels, repeated } = await valueAndLabels(client, secret, past);
   const changesValue = versions.length > 0 || labels.some(({ label }) => label === current);
   const implied = changesValue ? [current, "AWSPREVIOUS"] : [];
   const moved = labels.map(({ label }) => label).filter((label) => !implied.includes(label));
@@ -222,8 +246,8 @@ async function planReturn(
     [`labels ${moved.join(", ")}`]: moved.length > 0,
   }).flatMap(([part, isNeeded]) => (isNeeded ? [part] : []));
   if (parts.length === 0) return [];
-  const warning = changesValue ? rotationWarning(secret) : undefined;
-  if (warning !== undefined && skipRotated === true) {
+  const rotated = changesValue ? rotationWarning(secret) : undefined;
+  if (rotated !== undefined && skipRotated === true) {
     return [{ name, action: "keep", detail: "it is rotated" }];
   }
   const change: Change = {
@@ -235,7 +259,15 @@ async function planReturn(
     versions,
     labels,
   };
-  return [{ name, action: "restore", detail: parts.join("; "), change, warning }];
+  return [
+    {
+      name,
+      action: "restore",
+      detail: parts.join("; "),
+      change,
+      warning: joined(repeated, rotated),
+    },
+  ];
 }
 
 /** A deleted secret cannot be read, so its labels return to the old versions instead. */
@@ -246,18 +278,20 @@ async function valueAndLabels(client: HoldfastClient, secret: ListedSecret, past
   if (oldId === nowId || secret.deletedDate !== undefined) {
     return { versions: [], labels: labelMoves(past, now, then) };
   }
-  const secretId = past.arn ?? secret.name;
-  const [value, present] = await Promise.all([
-    readValue(client, secretId, oldId),
-    readValue(client, secretId, nowId),
-  ]);
+  const values = new EarlierValues(client, past, now);
+  const [value, present] = await Promise.all([values.read(oldId), values.read(nowId)]);
   // The present version stands for the old one if it has its value, as after an earlier restore.
   const versionId = isSameValue(value, present) ? nowId : crypto.randomUUID();
   const wanted = new Map([...then].map(([label, id]) => [label, id === oldId ? versionId : id]));
   const kept = { ...past, versionIds: [...past.versionIds, versionId] };
   if (versionId === nowId) return { versions: [], labels: labelMoves(kept, now, wanted) };
   const written = new Map([...now, [current, versionId], ["AWSPREVIOUS", nowId]]);
-  return { versions: [{ ...value, versionId }], labels: labelMoves(kept, written, wanted) };
+  const repeated = await values.repeatWarning(oldId);
+  return {
+    versions: [{ ...value, versionId }],
+    labels: labelMoves(kept, written, wanted),
+    repeated,
+  };
 }
 
 /** AWSPENDING belongs to rotation. An estimate knows nothing of labels other than AWSCURRENT. */

@@ -104,12 +104,12 @@ export const historyCommands = [
     .addOption(
       new Option(
         "--to <version>",
-        "a version ID; by default the value before the current one",
+        "a version ID; by default the last value that differs",
       ).conflicts("at"),
     )
     .option("--at <time>", `the value at a time, ${times}`, pastTime)
     .addOptions(planOptions)
-    .details("Prompts only for a secret that is rotated.")
+    .details("Prompts for a secret that is rotated, and on a terminal before it undoes a rollback.")
     .call(async (client, secretId: string, options: RollbackOptions, self: Command) => {
       const { rollback } = await import("../changes/undo.ts");
       return rollback(client, secretId, options, self);

@@ -4,7 +4,7 @@
 // leader's. At the deadline, the outcome is unknown.
 import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import { logIndex, type LogIndex, type Term } from "../../base/ids.ts";
-import type { CommandOutcome, Command, ReplyTo } from "../../machine/command.ts";
+import type { CommandOutcome, Command, Envelope, ReplyTo } from "../../machine/command.ts";
 import { knownLeader, type RaftState } from "../../raft/state.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { ChangeMembership } from "../../machine/membership.ts";
@@ -218,13 +218,13 @@ export class Proposer {
   propose<C extends Command>(
     command: C,
     { deadlineMs, inTerm }: ProposalOptions,
-    author?: string,
+    stamp?: Pick<Envelope, "author" | "clockAt">,
   ): Promise<AppliedOutcome<ReplyTo<C>>> {
     return new Promise((resolve, reject) => {
       this.#needLead();
       const objection = this.#deps.objectionTo(command);
       if (objection !== undefined) throw objection;
-      const payload = encodeEnvelope({ at: this.#deps.clock.now(), command, author });
+      const payload = encodeEnvelope({ at: this.#deps.clock.now(), command, ...stamp });
       this.#deps.proposals.add({
         payload,
         inTerm,

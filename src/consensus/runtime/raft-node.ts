@@ -6,7 +6,7 @@ import type { Entropy } from "../../base/entropy.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { EpochMs, LogIndex, NodeId } from "../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
-import { authorOf } from "../../machine/history.ts";
+import { historyStamp } from "../../machine/history.ts";
 import { ownFeatureLevel } from "../../machine/feature-level.ts";
 import type { Entry } from "../../raft/input.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
@@ -250,7 +250,10 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     return this.#proposer.propose(
       command,
       options,
-      authorOf(this.view, command, options.principal),
+      historyStamp(this.view, command, options.principal, {
+        state: this.stateTime(),
+        clock: this.regionClock.now(),
+      }),
     );
   }
 

@@ -26,6 +26,7 @@ import {
   outcomes,
   type ItemAnswer,
 } from "../region-wire.ts";
+import { historyCursor } from "../shared-history.ts";
 import { missingVersions } from "../offered-secret.ts";
 import { answerReadiness } from "../protection/target-status.ts";
 import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
@@ -150,8 +151,10 @@ async function wantedOf(
     if (slices.isOver()) await slices.rest();
     const local = group.view.secret(textOr(offered.name));
     // A sender that is not a known holder proves itself by sending all values.
-    const shared = local && isHolder(local, from) && keepsKey(local, offered) ? local : undefined;
-    wanted.push({ versionIds: [...missingVersions(shared, offered)] });
+    const held = local && isHolder(local, from) ? local : undefined;
+    const shared = held && keepsKey(held, offered) ? held : undefined;
+    const historyAfter = historyCursor(group.view, held);
+    wanted.push({ versionIds: [...missingVersions(shared, offered)], historyAfter });
   }
   return wanted;
 }

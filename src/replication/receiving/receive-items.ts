@@ -25,6 +25,7 @@ import {
   type IncomingDocument,
   type Receiver,
 } from "./take-document.ts";
+import { withHistory } from "../shared-history.ts";
 import { type ItemAnswer, outcomes } from "../region-wire.ts";
 import type { PlacedSecret, PlacementChange } from "../../secrets/commands/place-secret.ts";
 import {
@@ -68,9 +69,11 @@ const done: ItemAnswer = { outcome: outcomes.ITEM_OUTCOME_DONE };
 export function receiveItem(context: ReceiveContext, item: Fields<"ParcelItem">): ReceivedItem {
   const name = textOr(item.name);
   const local = context.view.secret(name);
-  if (item.document) return receiveDocument(context, local, item);
-  if (item.removed === true) return receiveRemoval(context, local, item);
-  return receiveRelease(context, local, item);
+  if (!item.document && item.removed !== true) return receiveRelease(context, local, item);
+  const received = (item.document ? receiveDocument : receiveRemoval)(context, local, item);
+  if (received.placed === undefined || !item.history) return received;
+  const placed = withHistory(context, received.placed, item.history);
+  return placed === undefined ? { name, answer: again, orphans: [] } : { ...received, placed };
 }
 
 function receiveDocument(

@@ -5,8 +5,10 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Keyring, ValueHome } from "../../crypto/keyring.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { keyRefOf } from "../../crypto/sealed-blob.ts";
+import type { HistoryReader } from "../../machine/history.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
 import { isSameVersion, offerOf } from "../offered-secret.ts";
+import { packHistory } from "../shared-history.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import { labelledVersions } from "../../secrets/labels.ts";
 import {
@@ -51,6 +53,7 @@ export interface PendingSecret {
   readonly secret: SecretRecord;
   readonly policy: string | undefined;
   readonly wanted: readonly VersionId[];
+  readonly history?: Fields<"HistoryUpdate"> | undefined;
 }
 
 /**
@@ -59,7 +62,7 @@ export interface PendingSecret {
  */
 export function packedItem(
   deps: PackingDeps,
-  { secret, policy, wanted }: PendingSecret,
+  { secret, policy, wanted, history }: PendingSecret,
   maxBytes: number,
 ): PackedItem | undefined {
   const { placement } = secret;
@@ -70,6 +73,7 @@ export function packedItem(
     suffix: arnSuffix(secret.arn),
     family: placement.family,
     mark: markTo(placement),
+    history,
   };
   const packed = { secret, copy, mark: markOf(placement) };
   const nothing = { lacksUnreadable: false, bytes: 100, [Symbol.dispose]: () => undefined };
@@ -210,6 +214,7 @@ const maxBatchSecrets = 256;
 
 export interface OfferedSecret extends Pick<PendingSecret, "secret" | "policy"> {
   readonly place: IndexPlace;
+  readonly history: HistoryReader;
   readonly offered: Fields<"OfferedSecret">;
 }
 
@@ -244,11 +249,13 @@ export async function packBatch(
   let hasOutdated = false;
   let bytes = 0;
   try {
-    for (const { secret, policy } of secrets.slice(after, after + maxBatchSecrets)) {
+    for (const { secret, policy, history: read } of secrets.slice(after, after + maxBatchSecrets)) {
       if (bytes > maxBatchBytes) break;
       if (slices.isOver()) await slices.rest();
+      const { versionIds, historyAfter } = wanted[through] ?? {};
+      const history = await packHistory(services.group.view, { secret, read }, historyAfter);
       const packing = { services, keyring: requireKeyring(services.keys), to };
-      const pending = { secret, policy, wanted: wanted[through]?.versionIds ?? [] };
+      const pending = { secret, policy, wanted: versionIds ?? [], history: history.update };
       through += 1;
       const packed = packedItem(packing, pending, maxBatchBytes - bytes);
       if (packed === undefined) {
@@ -256,7 +263,7 @@ export async function packBatch(
         continue;
       }
       items.push(packed);
-      bytes += packed.bytes;
+      bytes += packed.bytes + history.bytes;
     }
   } catch (error) {
     wipe();

@@ -3,6 +3,7 @@
 import type { ClusterId } from "../../base/ids.ts";
 import type { LinkKeys } from "../../crypto/curve-keys.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
+import { historyReader } from "../../machine/history.ts";
 import type { IndexedName, IndexPlace } from "../../machine/state-view.ts";
 import { owedTerm } from "../../secrets/queries/index-entries.ts";
 import { replicaKeyId } from "../../secrets/placement.ts";
@@ -211,7 +212,8 @@ async function offeredSecrets(
     if (secret === undefined) continue;
     const copy = secret.placement?.copies.find(({ region }) => region === to);
     const offered = { kmsKeyId: (copy && replicaKeyId(secret, copy)) ?? "", ...offerOf(secret) };
-    secrets.push({ place, secret, policy: view.resourcePolicy(place.name), offered });
+    const history = historyReader(view, secret);
+    secrets.push({ place, secret, policy: view.resourcePolicy(place.name), history, offered });
     bytes += offerBytes(offered);
   }
   return secrets;

@@ -4,6 +4,7 @@ import type { SecretArn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { without, withMembers } from "../../base/objects.ts";
 import { changeTo, removed } from "../change.ts";
+import type { HistoryUpdate } from "../history-entry.ts";
 import { hasSamePlacement, type Placement } from "../placement.ts";
 import type { SealedValue, SecretChange, SecretRecord, VersionId } from "../secret.ts";
 
@@ -12,6 +13,8 @@ export interface PlacedSecret {
   /** What was found under the name when this was planned; absent: nothing. */
   readonly found: FoundPlacement | undefined;
   readonly change: PlacementChange;
+  /** From the region that sent the change. From feature level 14. */
+  readonly history?: HistoryUpdate;
 }
 
 export interface FoundPlacement {

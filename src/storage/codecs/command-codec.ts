@@ -51,8 +51,13 @@ export class UnknownCommandError extends Error {
 }
 
 export function encodeEnvelope(envelope: Envelope): Uint8Array {
-  const { at, command, author } = envelope;
-  const body = encodeAs(internal.Envelope, { atMs: at, author, ...commandTo(command) });
+  const { at, command, author, clockAt } = envelope;
+  const body = encodeAs(internal.Envelope, {
+    atMs: at,
+    author,
+    clockMs: clockAt,
+    ...commandTo(command),
+  });
   const payload = shortLivedBytes(1 + body.length);
   payload[0] = commandFormat;
   payload.set(body, 1);
@@ -70,7 +75,9 @@ export function decodeEnvelope(payload: Uint8Array): Envelope {
   const command = commandFrom(message);
   const at = epochMs(counterOf(message.atMs, "a command's time"));
   const author = optionalText(message.author);
-  return author === undefined ? { at, command } : { at, command, author };
+  if (author === undefined) return { at, command };
+  const clockAt = epochMs(counterOf(message.clockMs, "a command's clock"));
+  return clockAt === 0 ? { at, command, author } : { at, command, author, clockAt };
 }
 
 function commandTo(command: Command): Fields<"Envelope"> {

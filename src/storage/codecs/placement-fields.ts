@@ -2,6 +2,7 @@
 import { storedSecretArn } from "../../base/arn.ts";
 import type { PlaceSecrets } from "../../machine/place-secrets.ts";
 import type { FoundPlacement, PlacedSecret } from "../../secrets/commands/place-secret.ts";
+import { historyFrom, historyTo } from "./history-fields.ts";
 import { present, type Fields } from "./internal-codec.ts";
 import { optionalText, sealedValueFrom, sealedValueTo, textOr } from "./message-fields.ts";
 import { placementFrom, placementTo } from "./placement-row.ts";
@@ -10,8 +11,9 @@ import { decodeSecret, encodeSecret } from "./row-codec.ts";
 type Maybe<Field> = Field | null | undefined;
 
 export function placedTo(secrets: PlaceSecrets["secrets"]): Fields<"PlacedSecret">[] {
-  return secrets.map(({ name, found, change }) => ({
+  return secrets.map(({ name, found, change, history }) => ({
     name,
+    history: history && historyTo(history),
     found: found && { arn: found.arn, placement: placementTo(found.placement) },
     ...(change.kind === "placed" && { placed: placementTo(change.placement) }),
     ...(change.kind === "removed" && { removed: true }),
@@ -35,6 +37,7 @@ export function placedFrom(
     name: textOr(field.name),
     found: foundFrom(field.found),
     change: changeFrom(field),
+    ...(field.history && { history: historyFrom(field.history) }),
   }));
 }
 

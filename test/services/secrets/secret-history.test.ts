@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { nodeId } from "../../../src/base/ids.ts";
 import { votersOnly } from "../../../src/raft/configuration.ts";
-import { ProtectedFleet } from "../../replication/protected-fleet.ts";
 import { addUser } from "../access/known-user.ts";
 import {
   administrator,
@@ -155,24 +154,77 @@ describe("the history of a secret", () => {
     assert.deepEqual((await node.call("ListPurgedSecrets", { prefix: "e" })).purgedSecrets, []);
   });
 
-  it("is recorded for a replica too, as the work of a node", async () => {
-    const fleet = await ProtectedFleet.open();
-    await fleet.protect();
-    await fleet.create("db");
-    await fleet.settle();
-    await fleet.america.call("PutSecretValue", {
-      secretId: "db",
-      clientRequestToken: token(2),
-      secretString: "2",
+  describe("after a clock was wrong", () => {
+    const dayMs = 86_400_000;
+    const currentAt = async (at: number) => {
+      const { stateAt } = await history(at);
+      return stateAt?.unknownReason ?? stateAt?.labels?.get("AWSCURRENT");
+    };
+    const unknown = "a clock was wrong when it was changed";
+
+    beforeEach(() => announce(14));
+
+    it("dates later changes by the clock, although the region's time is still ahead", async () => {
+      node.clock.leap(100 * dayMs);
+      await node.call("CreateSecret", { name: "other", clientRequestToken: token(9) });
+      node.clock.leap(-100 * dayMs);
+      const start = node.clock.now();
+      await withSecret(node);
+      const [first, second] = [await put(2), await put(3)];
+      await node.call("DeleteSecret", { secretId: "db" });
+
+      assert.deepEqual([await currentAt(first), await currentAt(second)], [token(1), token(2)]);
+      const states = await Promise.all([start - 1, first, second + 1].map(history));
+      assert.deepEqual(
+        states.map(({ stateAt }) => stateAt?.existed),
+        [false, true, false],
+      );
+      await node.call("DeleteSecret", { secretId: "db", forceDeleteWithoutRecovery: true });
+      const { purgedSecrets: [purged] = [] } = await node.call("ListPurgedSecrets", {});
+      assert.deepEqual([purged?.createdDate, purged?.deletedDate], [start, second + 1]);
     });
-    await fleet.settle();
 
-    const { entries = [] } = await fleet.europe.call("GetSecretHistory", { secretId: "db" });
+    it("knows every time but those around a change that the fast clock dated", async () => {
+      await withSecret(node);
+      const before = await put(2);
+      node.clock.leap(100 * dayMs);
+      await put(3);
+      node.clock.leap(-100 * dayMs);
+      const [around, after] = [await put(4), await put(5)];
 
-    assert.deepEqual(
-      entries.map(({ changes }) => changes),
-      [["value"], ["created"]],
-    );
-    assert.match(entries[0]?.principal ?? "", /:node\//);
+      assert.deepEqual(await Promise.all([before, around, after].map(currentAt)), [
+        token(1),
+        unknown,
+        token(4),
+      ]);
+      const { entries = [] } = await history();
+      assert.deepEqual(
+        entries.flatMap(({ versionIds }) => versionIds),
+        [5, 4, 3, 2, 1].map(token),
+      );
+    });
+
+    it("does not take a secret that the fast clock created for a new one", async () => {
+      node.clock.leap(100 * dayMs);
+      await withSecret(node);
+      node.clock.leap(-100 * dayMs);
+
+      assert.equal(await currentAt(node.clock.now()), unknown);
+    });
+
+    it("does not believe the date that a slow clock gave", async () => {
+      await withSecret(node);
+      node.clock.advance(dayMs);
+      await node.call("CreateSecret", { name: "other", clientRequestToken: token(9) });
+      const before = node.clock.now() - 60_000;
+      node.clock.leap(-3_600_000);
+      await put(2);
+      node.clock.leap(3_600_000);
+
+      assert.deepEqual(
+        [await currentAt(before), await currentAt(node.clock.now())],
+        [unknown, token(2)],
+      );
+    });
   });
 });

@@ -1,0 +1,88 @@
+// The values that a secret had before its current one. A rollback writes an old value as a new
+// version, and so may a repeated deployment, so only the values tell what differs.
+import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
+import { isSameValue, readProblem, readValue, type Value } from "./read-secrets.ts";
+
+type History = ReplyFrom<"GetSecretHistory">;
+
+const [current, previous] = ["AWSCURRENT", "AWSPREVIOUS"];
+
+export class EarlierValues {
+  readonly #client: HoldfastClient;
+  readonly #history: History;
+  /** The versions that had AWSCURRENT, newest first. */
+  readonly #holders: readonly string[];
+  readonly #values = new Map<string, Promise<Value>>();
+
+  constructor(client: HoldfastClient, history: History, labels: ReadonlyMap<string, string>) {
+    this.#client = client;
+    this.#history = history;
+    this.#holders = holdersOf(history, labels);
+  }
+
+  /** Reads each version once, since every read is audited. */
+  read(versionId: string): Promise<Value> {
+    const value =
+      this.#values.get(versionId) ?? readValue(this.#client, this.#history.arn ?? "", versionId);
+    this.#values.set(versionId, value);
+    return value;
+  }
+
+  /** The last version with another value than the current one. It may have been pruned. */
+  async lastDifferent(): Promise<string | undefined> {
+    return this.#holders[await this.#nextDifferent(0)];
+  }
+
+  /** A warning if the last change returned to an earlier value, and this version reverses that. */
+  async repeatWarning(versionId: string): Promise<string | undefined> {
+    const { name = "" } = this.#history;
+    try {
+      const replaced = await this.#nextDifferent(0);
+      const isRepeat =
+        replaced + 1 < this.#holders.length &&
+        (await this.#hasValueOf(replaced, versionId)) &&
+        (await this.#hasValueOf(await this.#nextDifferent(replaced), this.#holders[0] ?? ""));
+      if (!isRepeat) return undefined;
+      return `${name} was already rolled back. This undoes that rollback, and brings back the value that it replaced.`;
+    } catch (error) {
+      // The caller needs no right to older values than the one that it restores.
+      readProblem(error);
+      return undefined;
+    }
+  }
+
+  async #nextDifferent(from: number): Promise<number> {
+    let next = from + 1;
+    while (await this.#hasValueOf(next, this.#holders[from] ?? "")) next += 1;
+    return next;
+  }
+
+  async #hasValueOf(holder: number, versionId: string): Promise<boolean> {
+    const id = this.#holders[holder];
+    if (id === undefined || !this.#history.versionIds.includes(id)) return false;
+    return isSameValue(await this.read(id), await this.read(versionId));
+  }
+}
+
+/** As far back as the history is certain. Where it begins, AWSPREVIOUS names one more. */
+function holdersOf({ entries }: History, labels: ReadonlyMap<string, string>): readonly string[] {
+  const holders = [labels.get(current)];
+  let former = labels.get(previous);
+  for (const { labels: moves, isMerged } of entries) {
+    const [move, shift] = [current, previous].map((name) =>
+      moves.find(({ label }) => label === name),
+    );
+    if (move !== undefined) {
+      if (move.toVersionId !== holders.at(-1) || move.fromVersionId === undefined) break;
+      // Other versions may have been current in between.
+      if (isMerged === true && move.fromVersionId !== former) return defined(holders);
+      holders.push(move.fromVersionId);
+    }
+    if (shift !== undefined) former = shift.fromVersionId;
+  }
+  return defined([...holders, former]);
+}
+
+function defined(ids: readonly (string | undefined)[]): readonly string[] {
+  return ids.filter((id) => id !== undefined);
+}

@@ -1,0 +1,64 @@
+// What a secret's history consists of. machine/history.ts records and stores it.
+
+/** The empty string stands for no version. */
+export type LabelChange = readonly [label: string, from: string, to: string];
+
+export interface HistoryEntry {
+  /** By the clock of the region that applied the change. */
+  readonly at: number;
+  /** An ARN, then the person if that is not the caller; empty if unknown. */
+  readonly by: string;
+  /** The words that changes.proto lists for `HistoryEntry.changes`. */
+  readonly changes: readonly string[];
+  readonly versions?: readonly string[] | undefined;
+  readonly labels?: readonly LabelChange[] | undefined;
+  readonly tagKeys?: readonly string[] | undefined;
+  /** Of the document that it made, so that equal changes in one millisecond differ. */
+  readonly generation?: number | undefined;
+  /** The entry merges the changes from this time until `at`. */
+  readonly earliest?: number | undefined;
+  /** The state's time, if it was ahead of the clock. One of the two was wrong. */
+  readonly latest?: number | undefined;
+}
+
+export interface History {
+  /** No change after this time is missing from `entries`. */
+  readonly since: number;
+  /** Oldest first. */
+  readonly entries: readonly HistoryEntry[];
+}
+
+/** What is remembered of a secret that was deleted permanently. */
+export interface PurgedSecret {
+  readonly name: string;
+  readonly arn: string;
+  readonly createdAt: number;
+  readonly deletedAt: number;
+  readonly by: string;
+}
+
+/** The part of a history that a replica lacks. */
+export interface HistoryUpdate extends History {
+  /** The digest of the entry that `entries` follow. Empty: they replace the history. */
+  readonly after: string;
+  /** Earlier secrets of the name, with the IDs of their records. */
+  readonly purged: readonly (Omit<PurgedSecret, "name"> & { readonly id: string })[];
+}
+
+/** Whether a node made the change: a rotation, or a document that came without its history. */
+export function isByNode({ by }: HistoryEntry): boolean {
+  return /^[^ /]*:node\//.test(by);
+}
+
+/** `labels` with the changes of `later` undone. */
+export function labelsBefore(
+  labels: ReadonlyMap<string, string>,
+  later: readonly HistoryEntry[],
+): ReadonlyMap<string, string> {
+  const before = new Map(labels);
+  for (const [label, from] of later.toReversed().flatMap((entry) => entry.labels ?? [])) {
+    if (from === "") before.delete(label);
+    else before.set(label, from);
+  }
+  return before;
+}

@@ -1,0 +1,74 @@
+// The history that travels with a document, between regions and in a command.
+import type { HistoryEntry, HistoryUpdate } from "../../secrets/history-entry.ts";
+import { counterOf, type Fields } from "./internal-codec.ts";
+import { textOr } from "./message-fields.ts";
+
+export function historyTo({
+  after,
+  since,
+  entries,
+  purged,
+}: HistoryUpdate): Fields<"HistoryUpdate"> {
+  return {
+    after,
+    sinceMs: since,
+    entries: entries.map((entry) => ({
+      atMs: entry.at,
+      by: entry.by,
+      changes: [...entry.changes],
+      versions: [...(entry.versions ?? [])],
+      labels: entry.labels?.map(([label, from, to]) => ({ label, from, to })),
+      tagKeys: [...(entry.tagKeys ?? [])],
+      generation: entry.generation,
+      earliestMs: entry.earliest,
+      latestMs: entry.latest,
+    })),
+    purged: purged.map(({ id, arn, createdAt, deletedAt, by }) => ({
+      id,
+      arn,
+      createdAtMs: createdAt,
+      deletedAtMs: deletedAt,
+      by,
+    })),
+  };
+}
+
+/** Throws `MalformedBytesError`. */
+export function historyFrom(field: Fields<"HistoryUpdate">): HistoryUpdate {
+  return {
+    after: textOr(field.after),
+    since: numberOf(field.sinceMs),
+    entries: (field.entries ?? []).map(entryFrom),
+    purged: (field.purged ?? []).map(({ id, arn, createdAtMs, deletedAtMs, by }) => ({
+      id: textOr(id),
+      arn: textOr(arn),
+      createdAt: numberOf(createdAtMs),
+      deletedAt: numberOf(deletedAtMs),
+      by: textOr(by),
+    })),
+  };
+}
+
+function entryFrom(field: Fields<"HistoryItem">): HistoryEntry {
+  return {
+    at: numberOf(field.atMs),
+    by: textOr(field.by),
+    changes: field.changes ?? [],
+    versions: unlessEmpty(field.versions),
+    labels: unlessEmpty(field.labels)?.map(
+      ({ label, from, to }) => [textOr(label), textOr(from), textOr(to)] as const,
+    ),
+    tagKeys: unlessEmpty(field.tagKeys),
+    generation: numberOf(field.generation) || undefined,
+    earliest: numberOf(field.earliestMs) || undefined,
+    latest: numberOf(field.latestMs) || undefined,
+  };
+}
+
+function numberOf(field: Fields<"HistoryItem">["atMs"]): number {
+  return counterOf(field, "a number of a secret's history");
+}
+
+function unlessEmpty<Item>(items: readonly Item[] | null | undefined): readonly Item[] | undefined {
+  return items?.length ? items : undefined;
+}
