@@ -21,6 +21,7 @@ import { webhookFigures, type WebhookDelivery } from "../../src/webhooks/deliver
 import { wireStatus } from "../../src/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
+import { storedState, type StateRow } from "../../src/storage/stored-state.ts";
 import { code, table } from "./pages.ts";
 
 export function errorReference(): string {
@@ -100,6 +101,27 @@ export function alertReference(): string {
       return [code(alert), labels.severity, after, meaning, runbook];
     });
   return table(["Alert", "Severity", "After", "Meaning", "What to do"], rows);
+}
+
+const scopes: Readonly<Record<StateRow["scope"], string>> = {
+  secret: "With the secret",
+  identities: "With shared identities",
+  copied: "Regional, with a copy",
+  regional: "Regional",
+};
+
+export function stateReference(): string {
+  const rows = Object.values(storedState).map((row) => [
+    row.title,
+    scopes[row.scope],
+    row.failover,
+    row.failback,
+    row.restore,
+    row.emptyRegion,
+    row.olderRelease,
+  ]);
+  const events = ["Failover", "Failback", "Restore", "Rebuilt empty", "Beside an older release"];
+  return table(["State", "Replicated", ...events], rows);
 }
 
 export function rateReference(): string {

@@ -11,6 +11,7 @@ import {
   limitReference,
   metricReference,
   rateReference,
+  stateReference,
 } from "./references.ts";
 
 export const sections: Sections = {
@@ -26,4 +27,5 @@ export const sections: Sections = {
   metrics: metricReference,
   quotas: () => limitReference("quotas"),
   "rate-limits": rateReference,
+  "stored-state": stateReference,
 };

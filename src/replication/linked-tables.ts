@@ -10,6 +10,7 @@ import { mayDo } from "../keys/key-states.ts";
 import type { PlannedRecords } from "../services/change-records.ts";
 import { putKey } from "../services/keys/change-key.ts";
 import { recordTables, type RecordTable } from "../storage/codecs/record-table.ts";
+import { sharedTableNames, type SharedTableName } from "../storage/stored-state.ts";
 
 /**
  * When it rises, a follower receives every record again. It rises when a table is linked, and is 2
@@ -129,21 +130,26 @@ const rotationFunctions: LinkedTable = {
   isRemovable: (_taking, content) => rotationFunction.decode(content).scope === "shared",
 };
 
-export const linkedTables: readonly LinkedTable[] = [
-  identical(recordTables.policy),
-  identical(recordTables.group),
-  identical(recordTables.principal),
-  identical(recordTables.identityProvider),
-  identical(recordTables.identityIssuer),
-  accessTokens,
-  accessKeys,
-  firstStarts,
-  keys,
-  keyAliases,
-  rotationFunctions,
-  { ...identical(recordTables.managingService), since: 1 },
-  { ...identical(recordTables.revocation), since: 1 },
-];
+/** A table that stored-state.ts shares does not compile without an entry here. */
+const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
+  policy: identical(recordTables.policy),
+  group: identical(recordTables.group),
+  principal: identical(recordTables.principal),
+  identityProvider: identical(recordTables.identityProvider),
+  identityIssuer: identical(recordTables.identityIssuer),
+  accessToken: accessTokens,
+  accessKey: accessKeys,
+  firstStart: firstStarts,
+  key: keys,
+  keyAlias: keyAliases,
+  rotationFunction: rotationFunctions,
+  managingService: { ...identical(recordTables.managingService), since: 1 },
+  revocation: { ...identical(recordTables.revocation), since: 1 },
+};
+
+export const linkedTables: readonly LinkedTable[] = sharedTableNames.map(
+  (name) => replicated[name],
+);
 
 /** A table whose records are identical in every region. */
 function identical<Content>(table: RecordTable<Content>): LinkedTable {
