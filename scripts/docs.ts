@@ -1,12 +1,17 @@
 // `npm run docs`: rewrites the generated sections of the manual and reports what it cannot fix.
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { packageFolder } from "../src/base/package-folder.ts";
 import { undescribedKeys } from "./docs/configuration.ts";
+import { alertFile, withHealthAlerts } from "./docs/health.ts";
 import { brokenLinks, readPages, regenerate } from "./docs/pages.ts";
 import { sections } from "./docs/sections.ts";
 
 const root = packageFolder();
+
+// First, because the manual lists the rules.
+const alerts = join(root, alertFile);
+writeFileSync(alerts, withHealthAlerts(readFileSync(alerts, "utf8")));
 
 for (const [path, text] of readPages(root)) {
   const fresh = regenerate(text, sections);

@@ -1,5 +1,6 @@
 # Prometheus alert rules for Holdfast. Adjust the thresholds to your traffic and disks.
 # HoldfastNodeDown expects "holdfast" in the name of the scrape job.
+# The last group follows the health checks. The others watch rates, latencies and thresholds.
 groups:
   - name: holdfast-availability
     rules:
@@ -10,15 +11,6 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
           runbook: "Start the node and read its log. If it runs, check the scrape's token and CA."
-      - alert: HoldfastMemberUnreachable
-        expr: >-
-          holdfast_member_reachable == 0
-          and on (job, instance) holdfast_raft_role{role="leader"} == 1
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: "The leader has no contact with member {{ $labels.member }}."
-          runbook: "Run `holdfast status`. Restart the member or repair its network; replace it if its disk is lost."
       - alert: HoldfastMetricsAbsent
         expr: absent(holdfast_raft_has_leader)
         for: 2m
@@ -26,13 +18,6 @@ groups:
         annotations:
           summary: "No Holdfast node reports metrics."
           runbook: "Run `holdfast status`. If the region is up, check the scrape's targets, token and CA."
-      - alert: HoldfastNoLeader
-        expr: holdfast_raft_has_leader == 0
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }} knows no leader, and serves no requests."
-          runbook: "Bring back a majority of the voters. If only this node is affected, check its peer port and certificate."
       - alert: HoldfastFrequentElections
         expr: changes(holdfast_raft_term[15m]) > 5
         for: 5m
@@ -40,20 +25,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has seen more than five elections in 15 minutes."
           runbook: "Look for restarts, a slow disk, a saturated CPU or packet loss between the nodes."
-      - alert: HoldfastSealed
-        expr: holdfast_sealed == 1
-        for: 5m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }} is sealed."
-          runbook: "Run `holdfast unseal` on the node, or repair the key source that its log names."
-      - alert: HoldfastOnHold
-        expr: holdfast_on_hold == 1
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: "A recovered cluster is on hold, so it runs no rotations, backups or webhooks."
-          runbook: "Make sure that the original cluster is stopped, then run `holdfast cluster resume`."
   - name: holdfast-requests
     rules:
       - alert: HoldfastServerErrors
@@ -93,13 +64,6 @@ groups:
           runbook: "Find the client in the audit log, and make it cache; or raise the limit."
   - name: holdfast-nodes
     rules:
-      - alert: HoldfastDiskLow
-        expr: holdfast_disk_low == 1
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "The disk of {{ $labels.instance }} is nearly full, and writes are about to be rejected."
-          runbook: "Enlarge the volume, or lower `audit.keptMiB`. Delete nothing in the data directory."
       - alert: HoldfastSlowDisk
         expr: >-
           histogram_quantile(0.99,
@@ -109,20 +73,6 @@ groups:
         annotations:
           summary: "Over 1% of the disk syncs on {{ $labels.instance }} take longer than 500 ms."
           runbook: "Move other workloads off the disk, or the data directory to a faster one."
-      - alert: HoldfastClockSkew
-        expr: abs(holdfast_clock_skew_seconds) > 10
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The clock of {{ $labels.member }} is more than 10 s off."
-          runbook: "Repair that machine's time synchronization."
-      - alert: HoldfastAuditUnwritable
-        expr: holdfast_audit_writable == 0
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }} cannot write its audit log, so it returns no values."
-          runbook: "Free space in the audit directory, or repair its permissions. The node's log has the cause."
       - alert: HoldfastAuditRecordsLost
         expr: >-
           increase(holdfast_audit_missed_total[15m])
@@ -140,27 +90,6 @@ groups:
           runbook: "Replace its files; no restart is needed. If Holdfast manages it, the node's log says why renewal fails."
   - name: holdfast-jobs
     rules:
-      - alert: HoldfastRotationFailed
-        expr: holdfast_rotations_failed > 0
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: "The latest rotation of {{ $value }} secrets failed."
-          runbook: "Run `holdfast rotation list --failed`, fix the cause that `rotation show` names, then `rotation retry`."
-      - alert: HoldfastRotationOverdue
-        expr: holdfast_rotations_overdue > 0
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $value }} rotations are overdue."
-          runbook: "Run `holdfast rotation list`, then `holdfast rotation check` on the overdue secrets."
-      - alert: HoldfastBackupFailing
-        expr: holdfast_backup_failing == 1
-        for: 30m
-        labels: { severity: warning }
-        annotations:
-          summary: "Scheduled backups fail."
-          runbook: "`holdfast status` has the cause. Check the destination's space and credentials."
       - alert: HoldfastBackupTooOld
         expr: holdfast_backup_age_seconds > 2 * holdfast_backup_interval_seconds
         for: 15m
@@ -168,13 +97,6 @@ groups:
         annotations:
           summary: "There is no verified backup from the last two intervals."
           runbook: "Take one with `holdfast backup create`, then read the cause in `holdfast status`."
-      - alert: HoldfastWebhookFailing
-        expr: holdfast_webhooks_failing > 0
-        for: 30m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $value }} webhooks cannot deliver."
-          runbook: "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one."
       - alert: HoldfastWebhookEventsDropped
         expr: increase(holdfast_webhook_events_total{outcome="dropped"}[15m]) > 0
         labels: { severity: warning }
@@ -197,10 +119,132 @@ groups:
         annotations:
           summary: "{{ $value }} replicas in {{ $labels.region }} have failed."
           runbook: "`holdfast region status` names the secrets, and `holdfast secret describe` the cause."
+  # Generated by `npm run docs`, from here to the end: one rule for each check.
+  - name: holdfast-health
+    rules:
+      - alert: HoldfastNoLeader
+        expr: holdfast_health_findings{check="quorum",status="error"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader, and serves no requests."
+          runbook: "Bring back a majority of the voters. If only this node is affected, check its peer port and certificate."
+      - alert: HoldfastMemberUnreachable
+        expr: holdfast_health_findings{check="members"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "There is no contact with member {{ $labels.member }}."
+          runbook: "Restart the member or repair its network; replace it if its disk is lost."
+      - alert: HoldfastSealed
+        expr: holdfast_health_findings{check="seal"} > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.member }} is sealed."
+          runbook: "Run `holdfast unseal` on the node, or repair the key source that its log names."
+      - alert: HoldfastClockSkew
+        expr: holdfast_health_findings{check="clocks"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A member's clock, or the region's stored time, is more than 10 s off."
+          runbook: "Repair the time synchronization of the machine that `holdfast doctor` names."
+      - alert: HoldfastDiskLow
+        expr: holdfast_health_findings{check="disk"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.member }} is nearly full, and writes are about to be rejected."
+          runbook: "Enlarge the volume, or lower `audit.keptMiB`. Delete nothing in the data directory."
+      - alert: HoldfastCertificateExpired
+        expr: holdfast_health_findings{check="certificates",status="error"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate of {{ $labels.member }} has expired."
+          runbook: "Replace its files; no restart is needed."
+      - alert: HoldfastVersionsDiffer
+        expr: holdfast_health_findings{check="versions"} > 0
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "The members run different releases."
+          runbook: "Finish the upgrade."
+      - alert: HoldfastBackupFailing
+        expr: holdfast_health_findings{check="backups",status="error"} > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Scheduled backups fail."
+          runbook: "`holdfast status` has the cause. Check the destination's space and credentials."
+      - alert: HoldfastOnHold
+        expr: holdfast_health_findings{check="hold"} > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "A recovered cluster is on hold, so it runs no rotations, backups or webhooks."
+          runbook: "Make sure that the original cluster is stopped, then run `holdfast cluster resume`."
+      - alert: HoldfastWouldStaySealed
+        expr: holdfast_health_findings{check="unsealing"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.member }} would stay sealed after a restart."
+          runbook: "Give the node the current unseal key, as `holdfast doctor` says."
+      - alert: HoldfastAuditUnwritable
+        expr: holdfast_health_findings{check="audit"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.member }} cannot write its audit log, so it returns no values."
+          runbook: "Free space in the audit directory, or repair its permissions. The node's log has the cause."
+      - alert: HoldfastRotationFailed
+        expr: holdfast_health_findings{check="rotations",status="error"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The latest rotation of a secret failed."
+          runbook: "Run `holdfast rotation list --failed`, fix the cause that `rotation show` names, then `rotation retry`."
+      - alert: HoldfastRotationOverdue
+        expr: holdfast_health_findings{check="deadlines"} > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "A rotation is overdue."
+          runbook: "Run `holdfast rotation list`, then `holdfast rotation check` on the overdue secrets."
+      - alert: HoldfastWebhookFailing
+        expr: holdfast_health_findings{check="webhooks"} > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "A webhook cannot deliver."
+          runbook: "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one."
+      - alert: HoldfastReplicationFailing
+        expr: holdfast_health_findings{check="replication",status="error"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replication to {{ $labels.region }} fails."
+          runbook: "`holdfast region status` has the cause and the fix."
+      - alert: HoldfastOrphansRetained
+        expr: holdfast_health_findings{check="orphans"} > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.region }} retains writes that a failover or a restore replaced."
+          runbook: "Run `holdfast region orphans list` there, then adopt or discard each."
       - alert: HoldfastRegionNotReady
-        expr: holdfast_region_ready == 0
+        expr: holdfast_health_findings{check="failover"} > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "A failover to {{ $labels.region }} would break something."
           runbook: "Run `holdfast region readiness`. Silence this alert for a region that is not a failover target."
+      - alert: HoldfastStandbyIncomplete
+        expr: holdfast_health_findings{check="standby"} > 0
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.region }} has warnings of its own, or lacks something that this region has."
+          runbook: "Run `holdfast region readiness`, and follow its warnings."

@@ -22,6 +22,7 @@ import { wireStatus } from "../../src/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
 import { storedState, type StateRow } from "../../src/storage/stored-state.ts";
+import { alertFile } from "./health.ts";
 import { code, table } from "./pages.ts";
 
 export function errorReference(): string {
@@ -90,7 +91,7 @@ interface AlertRule {
 }
 
 export function alertReference(): string {
-  const text = readFileSync(join(packageFolder(), "cluster/monitoring/alerts.yml"), "utf8");
+  const text = readFileSync(join(packageFolder(), alertFile), "utf8");
   const { groups } = parse(text) as { groups: { rules: AlertRule[] }[] };
   const rows = groups
     .flatMap(({ rules }) => rules)

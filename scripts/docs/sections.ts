@@ -2,6 +2,7 @@
 import { serviceSchema } from "../../src/agent/config.ts";
 import { commandReference } from "./commands.ts";
 import { configurationReference } from "./configuration.ts";
+import { localCheckReference, readinessReference, regionCheckReference } from "./health.ts";
 import type { Sections } from "./pages.ts";
 import {
   actionReference,
@@ -24,8 +25,11 @@ export const sections: Sections = {
   connections: () => limitReference("connections"),
   errors: errorReference,
   "failed-sign-ins": () => limitReference("failedSignIns"),
+  "local-checks": localCheckReference,
   metrics: metricReference,
   quotas: () => limitReference("quotas"),
   "rate-limits": rateReference,
+  "readiness-checks": readinessReference,
+  "region-checks": regionCheckReference,
   "stored-state": stateReference,
 };

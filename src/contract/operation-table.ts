@@ -296,6 +296,7 @@ export const publicRows: {
 
   // Cluster
   Status: { kind: "local", on: "anyone", rate: "status", audit: [] },
+  CheckHealth: { kind: "lead", on: "anyone", audit: [] },
   ListMembers: { kind: "lead", on: "*", audit: [] },
   InviteMember: { kind: "write", on: "*", audit: ["nodeId", "lifetimeSeconds", "learner"] },
   ListJoinTokens: { kind: "read", on: "*", audit: [] },

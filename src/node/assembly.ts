@@ -29,6 +29,8 @@ import {
 } from "./certificates/live-certificates.ts";
 import { administratorCredentials } from "../api/auth/credentials.ts";
 import { addNodeFigures } from "./metrics.ts";
+import { nodeHealth } from "./node-health.ts";
+import type { RegionHealth } from "../health/region-health.ts";
 import { handlersOf, servicesOn } from "./node-services.ts";
 import { nodeRegions, type NodeRegions, type RegionsDeps } from "./open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
@@ -72,6 +74,7 @@ export interface Components {
   readonly rotations: RotationUpkeep;
   readonly audit: NodeAudit;
   readonly regions: NodeRegions;
+  readonly health: RegionHealth;
   /** Calls back, now and whenever it changes, with whether the node can serve callers. */
   readonly onServing: (callback: (serving: boolean) => void) => void;
 }
@@ -199,9 +202,11 @@ async function startComponents(context: NodeContext): Promise<Components> {
     },
   });
   const services = servicesOn({ configuration, clock: node.regionClock, node, keys, trail: audit });
-  const regions = nodeRegions({ ...context, certificates: context.certificates.peer, services });
+  const health = nodeHealth(() => ({ ...context, ...started(running) }));
+  const certificates = context.certificates.peer;
+  const regions = nodeRegions({ ...context, certificates, services, health });
   const consoleCredentials = consoleCredentialsOf(configuration, services);
-  const dispatcher = dispatcherOf(services, regions, consoleCredentials);
+  const dispatcher = dispatcherOf({ services, regions, health, consoleCredentials });
   running = {
     node,
     keys,
@@ -212,6 +217,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     consoleCredentials,
     ...backupsOf(context, { node, services }),
     regions,
+    health,
     audit,
     upkeep: startUpkeep({
       services,
@@ -235,14 +241,13 @@ async function startComponents(context: NodeContext): Promise<Components> {
 }
 
 function dispatcherOf(
-  services: ServiceDeps,
-  regions: NodeRegions,
-  credentials: ConsoleCredentials,
+  deps: Pick<Components, "services" | "regions" | "health" | "consoleCredentials">,
 ): Dispatcher {
-  return new Dispatcher(services, {
-    ...handlersOf(services),
-    ...regions.handlers,
-    ...consoleHandlers(credentials),
+  return new Dispatcher(deps.services, {
+    ...handlersOf(deps.services),
+    ...deps.regions.handlers,
+    ...deps.health.handlers,
+    ...consoleHandlers(deps.consoleCredentials),
   });
 }
 
@@ -261,6 +266,7 @@ function answerForwarded(
   return isSealProposal(request)
     ? answerSealProposal(running.node, request)
     : (running.queries.serve(request) ??
+        running.health.serve(request) ??
         serveDecision(running.services.access.decisions, request) ??
         running.dispatcher.serveForwarded(request));
 }

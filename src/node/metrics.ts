@@ -2,9 +2,10 @@
 import { createHistogram } from "node:perf_hooks";
 import type { Clock } from "../base/clock.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
+import type { RegionHealth } from "../health/region-health.ts";
 import type { Figure, NodeMetrics, Sample } from "../observability/node-metrics.ts";
 import type { RotationCounts } from "../services/rotation/rotation-counts.ts";
-import type { KeyringHolder } from "../services/deps.ts";
+import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import type { LinkFigures, NodeRegions } from "./open-regions.ts";
@@ -17,6 +18,8 @@ export interface FiguredNode {
   readonly certificates: Pick<NodeCertificates, "states">;
   readonly rotations: { readonly counts: RotationCounts | undefined };
   readonly regions: Pick<NodeRegions, "figures">;
+  readonly health: RegionHealth;
+  readonly services: ServiceDeps;
   readonly clock: Pick<Clock, "now">;
 }
 
@@ -32,6 +35,14 @@ export function addNodeFigures(
     ...certificateFigures(parts),
     ...rotationFigures(parts),
     ...regionFigures(parts),
+    gauge(
+      "holdfast_health_findings",
+      "Findings of the health checks, from the leader and from any node that knows no leader.",
+      {
+        labels: ["check", "status", "member", "region"],
+        read: () => parts.health.samples(parts.services),
+      },
+    ),
     loopDelay,
   ];
   for (const figure of figures) metrics.add(figure);
@@ -190,7 +201,7 @@ function regionFigures({ regions, clock }: FiguredNode): readonly Figure[] {
     ),
     gauge(
       "holdfast_region_ready",
-      "Whether another region is ready for failover, with no findings.",
+      "Whether another region is ready for failover. Warnings do not count.",
       {
         labels,
         read: read(({ findings }) => findings && Number(findings.length === 0)),

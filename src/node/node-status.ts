@@ -63,6 +63,7 @@ export function statusOf(deps: StandingDeps & BackupStatusDeps): StatusResponse 
   const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(deps);
   const { clusterId, members } = deps.node.membership.members();
   const [backup, hold] = [backupStatusOf(deps), holdOf(deps.node.view)];
+  const storedTimeAheadMs = deps.node.stateTime() - deps.node.regionClock.now();
   return {
     nodeId,
     region,
@@ -77,6 +78,7 @@ export function statusOf(deps: StandingDeps & BackupStatusDeps): StatusResponse 
     certificateExpiresAt: epochMs(earliestExpiry(deps.certificates)),
     ...(backup && { backup }),
     ...(hold && { hold }),
+    ...(storedTimeAheadMs > 0 && { storedTimeAheadMs }),
   };
 }
 

@@ -4,6 +4,7 @@ import { parseAddress, type Configuration } from "./config/config.ts";
 import { later } from "../base/clock.ts";
 import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
 import type { ReportedFinding } from "../generated/record-types.ts";
+import type { LinkedRegions } from "../health/leader-checks.ts";
 import type { Log } from "../observability/log.ts";
 import type { NodeMetrics } from "../observability/node-metrics.ts";
 import {
@@ -14,9 +15,10 @@ import { answerLink, type LinkCallReceived } from "../replication/receiving/answ
 import { type RegionServiceDeps, knownRegions } from "../replication/known-regions.ts";
 import { identityHandlers } from "../replication/operations/identity-handlers.ts";
 import { protectionHandlers } from "../replication/operations/protection-handlers.ts";
+import { isBlocking } from "../replication/protection/findings.ts";
 import { RegionProtection } from "../replication/protection/region-protection.ts";
 import { lagOf, type RegionLag } from "../replication/sending/failed-replicas.ts";
-import { regionHandlers } from "../replication/operations/region-handlers.ts";
+import { listRegions, regionHandlers } from "../replication/operations/region-handlers.ts";
 import { RegionLinks } from "../replication/sending/region-links.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";
@@ -31,6 +33,7 @@ export interface RegionsDeps {
   readonly configuration: Configuration;
   readonly certificates: PeerCertificates;
   readonly services: ServiceDeps;
+  readonly health: RegionServiceDeps["health"];
   readonly log: Log;
   readonly metrics: Pick<NodeMetrics, "countLimit">;
   readonly onFatal: (error: unknown) => void;
@@ -44,11 +47,11 @@ export interface LinkFigures extends RegionLag {
   readonly region: string;
   /** On the wall clock: when it last answered or asked, as far as this node knows. */
   readonly heardAt: number | undefined;
-  /** Of the last readiness assessment; absent before the first. */
+  /** Of the last readiness assessment, without its warnings; absent before the first. */
   readonly findings?: readonly ReportedFinding[] | undefined;
 }
 
-export interface NodeRegions {
+export interface NodeRegions extends LinkedRegions {
   readonly handlers: Handlers;
   /** How the links to other regions fare; only the leader's tell anything. */
   figures(): Promise<readonly LinkFigures[]>;
@@ -83,6 +86,8 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
       ...identityHandlers,
       ...listenerHandlers,
     },
+    list: listRegions({ service, links }),
+    protection,
     figures: () => linkFigures(services, links, protection),
     open: async (dispatcher) => {
       const address = listen.region === undefined ? undefined : parseAddress(listen.region);
@@ -139,7 +144,7 @@ async function linkFigures(
   const { view } = services.group;
   const figures = (await knownRegions(view)).map(async ({ region }) => {
     const { heardAt } = links.stateOf(region);
-    const findings = protection.lastAssessment(region)?.findings;
+    const findings = protection.lastAssessment(region)?.findings.filter(isBlocking);
     return { region, heardAt, findings, ...(await lagOf(region, view)) };
   });
   return Promise.all(figures);
@@ -159,9 +164,11 @@ function regionService({
   configuration: { clusterId, nodeId },
   certificates,
   services,
+  health,
 }: RegionsDeps): Omit<RegionServiceDeps, "onHeard"> {
   return {
     services,
+    health,
     clusterId,
     caller: (options) => nodeCaller(services, nodeId, options),
     // A new region's CA replaces a temporary one while the node runs.

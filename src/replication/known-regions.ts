@@ -100,7 +100,29 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
   return known;
 }
 
+/** What a region has set up for itself. Replication does not carry it to another. */
+export interface RegionSetup {
+  readonly webhooks: readonly string[];
+  readonly hostNames: readonly string[];
+  readonly ssoProviders: readonly string[];
+  readonly hasBackups: boolean;
+}
+
+/** A region's own findings, each a message with its remedy, and its setup. */
+export interface TargetHealth extends RegionSetup {
+  readonly failing: readonly string[];
+  readonly atRisk: readonly string[];
+}
+
+/** What readiness needs from the health checks, at either end of a link. */
+export interface HealthSource {
+  /** What another region needs too, in order to take over from this one. */
+  neededSetup(call: Omit<OperationCall, "keyring">): Promise<RegionSetup>;
+  asTarget(call: Omit<OperationCall, "keyring">): Promise<TargetHealth>;
+}
+
 export interface RegionServiceDeps {
+  readonly health: HealthSource;
   readonly services: ServiceDeps;
   readonly clusterId: ClusterId;
   /** The CA of this region's nodes, as PEM. */

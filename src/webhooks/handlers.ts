@@ -172,7 +172,7 @@ function progressOf({ group }: ServiceDeps, name: string): WebhookProgress {
   return readRecord(group.view, webhookProgress, name) ?? noProgress;
 }
 
-function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
+export function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
   const { name, origin, format, eventTypes: types, secretPrefixes } = webhook;
   const progress = progressOf(deps, name);
   const { delivered, lastEventType, consecutiveFailures, dropped, gaps } = progress;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs } from "../../src/base/ids.ts";
-import { checkRegion, surveyFrom } from "../../src/contract/local/region-health.ts";
+import { checkStatus, surveyFrom } from "../../src/contract/health/status-checks.ts";
 import type { ClusterMember, StatusResponse } from "../../src/generated/public-contract.ts";
 
 const now = Date.UTC(2026, 0, 1);
@@ -33,7 +33,7 @@ function problemsWith({ status, third, silent = [], ids = ["n1", "n2", "n3"] }: 
     status: silent.includes(member.nodeId) ? undefined : first,
     failure: "Cannot reach it",
   }));
-  return checkRegion({ first, members: surveyed }, now)
+  return checkStatus({ first, members: surveyed }, now)
     .filter((finding) => finding.status !== "ok")
     .map((finding) => `${finding.status} ${finding.check}: ${finding.message}`)
     .join("\n");
@@ -88,7 +88,7 @@ describe("the checks of a region from one node's status", () => {
       { ...up, nodeId: "n2" },
       { ...third, nodeId: "n3" },
     ];
-    return checkRegion(surveyFrom({ nodeId: "n1", leader: "n1", members, backup }), now)
+    return checkStatus(surveyFrom({ nodeId: "n1", leader: "n1", members, backup }), now)
       .filter(({ status }) => status !== "ok")
       .map(({ status, check, message }) => `${status} ${check}: ${message}`)
       .join("\n");

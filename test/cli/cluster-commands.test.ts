@@ -124,11 +124,9 @@ describe("holdfast cluster", function () {
   it("shows the node that answers on its own word", async () => {
     const { stdout } = await holdfast("cluster status --output json");
 
-    assert.deepEqual(JSON.parse(stdout), {
-      NodeId: "n1",
-      Region: "eu-west-1",
-      Members: [{ NodeId: "n1" }],
-    });
+    const { Findings, ...status } = JSON.parse(stdout) as { Findings: { Message: string }[] };
+    assert.deepEqual(status, { NodeId: "n1", Region: "eu-west-1", Members: [{ NodeId: "n1" }] });
+    assert.match(Findings[0]?.Message ?? "", /^n1 knows no leader/);
     assert.deepEqual(requests, []);
   });
 

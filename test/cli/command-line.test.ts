@@ -166,7 +166,9 @@ describe("holdfast, the command", function () {
   it("shows the node that answers and the members of its region", async () => {
     const { stdout } = await bench.holdfast(["status", "--output", "json"]);
 
-    assert.deepEqual(JSON.parse(stdout), {
+    const { Findings, ...status } = JSON.parse(stdout) as { Findings: { Check: string }[] };
+    assert.equal(Findings[0]?.Check, "quorum");
+    assert.deepEqual(status, {
       NodeId: "n1",
       Role: "leader",
       Term: 7,

@@ -93,7 +93,7 @@ describeConsole("the access and key screens", (harness) => {
     assert.equal(await page.getByRole("button", { name: /Delete|Create|Attach|Add/ }).count(), 0);
     await page.getByRole("link", { name: "Overview" }).click();
     await shown(page, "Not checked: you lack the permission holdfast:ListRotations.");
-    await shown(page, "3 checks could not run.");
+    await shown(page, "7 checks could not run.");
 
     await page.goto(await harness.url("/keys"));
     await page.getByRole("link", { name: "Why was this denied?" }).click();

@@ -1,8 +1,11 @@
 // The manual agrees with the code, and the checks that say so can fail.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it } from "mocha";
 import { z } from "zod";
 import { configurationReference, undescribedKeys } from "../../scripts/docs/configuration.ts";
+import { alertFile, withHealthAlerts } from "../../scripts/docs/health.ts";
 import { brokenLinks, readPages, regenerate } from "../../scripts/docs/pages.ts";
 import { sections } from "../../scripts/docs/sections.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
@@ -21,6 +24,12 @@ describe("the manual", () => {
     const paths = stale.map(([path]) => path);
 
     assert.deepEqual(paths, [], `Run "npm run docs" to update ${paths.join(", ")}.`);
+  });
+
+  it("ships an alert rule for each health check", () => {
+    const rules = readFileSync(join(root, alertFile), "utf8");
+
+    assert.equal(rules, withHealthAlerts(rules), 'Run "npm run docs".');
   });
 
   it("shows every generated section", () => {

@@ -31,7 +31,7 @@ import {
   type PushDeps,
   type PushRound,
 } from "../../src/replication/sending/push-documents.ts";
-import { regionHandlers } from "../../src/replication/operations/region-handlers.ts";
+import { listRegions, regionHandlers } from "../../src/replication/operations/region-handlers.ts";
 import { RegionLinks } from "../../src/replication/sending/region-links.ts";
 import {
   linkHandlers,
@@ -55,6 +55,9 @@ import { numberedEntropy } from "../support/numbered-entropy.ts";
 import { SetClock } from "../support/set-clock.ts";
 import { SoloRaftGroup } from "../support/solo-raft-group.ts";
 import { servicePartsOf, type ServedParts } from "../support/service-parts.ts";
+import { RegionHealth } from "../../src/health/region-health.ts";
+import { webhookHandlers } from "../../src/webhooks/handlers.ts";
+import { RegionMachine } from "./region-machine.ts";
 
 const account = "000000000000";
 const administrator: Principal = {
@@ -118,6 +121,8 @@ export class RegionInProcess {
   readonly links: RegionLinks;
   readonly time: RegionTime;
   readonly protection: RegionProtection;
+  readonly machine: RegionMachine;
+  readonly health: RegionHealth;
   readonly #keys: KeyringService;
   readonly #dispatcher: Dispatcher;
   readonly #wire: RegionWire;
@@ -144,8 +149,12 @@ export class RegionInProcess {
       membership: new ListedMembership(this.group, clock),
       identity: { region: name, account },
     });
+    this.machine = new RegionMachine(this.parts);
+    const regions = () => ({ list: listRegions(this), protection: this.protection });
+    this.health = new RegionHealth({ ...this.machine.healthDeps, regions });
     const service = {
       services: this.parts,
+      health: this.health,
       clusterId: home.clusterId,
       authority: `the authority of ${name}`,
       caller: (options: { readonly deadlineMs: number }) =>
@@ -172,6 +181,8 @@ export class RegionInProcess {
       ...serviceHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
       ...protectionHandlers(this.protection),
+      ...this.health.handlers,
+      ...webhookHandlers,
       ...identityHandlers,
       ...listenerHandlers,
       ResumeCluster: resumeCluster,

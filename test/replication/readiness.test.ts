@@ -28,6 +28,11 @@ async function findings(maxLagSeconds?: number): Promise<Readonly<Record<string,
 
 const addReplicaRegions = [{ region: to }];
 
+async function protectAndStandIn(): Promise<void> {
+  await regions.protect();
+  await europe.call("SetStandIn", { region: from, enabled: true });
+}
+
 describe("readiness for the loss of a region", () => {
   beforeEach(() => open());
 
@@ -39,7 +44,7 @@ describe("readiness for the loss of a region", () => {
     const [found] = (await america.call("CheckReadiness", { to })).findings ?? [];
     assert.deepEqual([found?.kind, found?.count, found?.examples?.length], ["no_replica", 25, 20]);
 
-    await regions.protect();
+    await protectAndStandIn();
     const { ready, secrets, inSync, ruleInSync } = await america.call("CheckReadiness", { to });
     assert.deepEqual([ready, secrets, inSync, ruleInSync], [true, 25, 25, 25]);
   });
@@ -61,7 +66,7 @@ describe("readiness for the loss of a region", () => {
     await europe.call("CreateSecret", { name: "taken", clientRequestToken: versionToken(1) });
     await regions.create("taken");
     await regions.create("db");
-    await regions.protect();
+    await protectAndStandIn();
     const write = { secretId: "db", clientRequestToken: versionToken(2), secretString: "new" };
     await america.call("PutSecretValue", write);
     const reason = `taken: Replication failed: Secret name taken already exists in region ${to}.`;
@@ -75,7 +80,7 @@ describe("readiness for the loss of a region", () => {
   it("names a key that is disabled only in the other region", async () => {
     const keyId = await regions.createKey();
     await regions.create("db", { kmsKeyId: keyId });
-    await regions.protect();
+    await protectAndStandIn();
 
     await europe.call("DisableKey", { keyId });
 

@@ -136,6 +136,9 @@ function prometheusTests(): void {
     await follower.followIdentities({ region });
     await client.createSecret({ name: "db", secretString: "one" });
     await client.protectRegion({ to: other });
+    await until("the other region has the identities, and stands in", () =>
+      follower.setStandIn({ region, enabled: true }).then(Boolean, () => false),
+    );
 
     const hurried = groups.map((group) => ({
       ...group,
@@ -235,7 +238,7 @@ function prometheusTests(): void {
       const firing = (await alerts()).filter(({ state }) => state === "firing");
       return [
         `Prometheus cannot scrape ${targetOf(victim.https)}.`,
-        `The leader has no contact with member ${victim.id}.`,
+        `There is no contact with member ${victim.id}.`,
       ].filter((summary) => !firing.some(({ annotations }) => annotations["summary"] === summary));
     });
   });

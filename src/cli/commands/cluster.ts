@@ -19,7 +19,7 @@ import { isCallError } from "../core/errors.ts";
 import { confirm, confirmPlan, planOptions, yesOption, type PlanOptions } from "../core/input.ts";
 import { isoDate, reply, type Output } from "../core/output.ts";
 import { runOffline } from "../local/subprocess.ts";
-import type { MemberSurvey, RegionSurvey } from "../../contract/local/region-health.ts";
+import type { MemberSurvey, RegionSurvey } from "../../contract/health/status-checks.ts";
 import { surveyRegion } from "./doctor-region.ts";
 import { statusCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";

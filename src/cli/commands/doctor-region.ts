@@ -1,8 +1,15 @@
-// The status of a region from each member directly. What one node knows of the others is a second
-// old, and a restart takes less.
+// The health of a region as the command line sees it: the leader's findings, and the status from
+// each member directly, because what one node knows of the others can predate a restart.
+import { oneLine } from "../../base/terminal.ts";
 import type { ClientOptions } from "../../client/client.ts";
-import type { MemberSurvey, RegionSurvey } from "../../contract/local/region-health.ts";
-import type { StatusResponse } from "../../generated/public-contract.ts";
+import type { Finding } from "../../contract/health/finding.ts";
+import {
+  healthObstacle,
+  regionFindings,
+  type MemberSurvey,
+  type RegionSurvey,
+} from "../../contract/health/status-checks.ts";
+import type { HealthFinding, StatusResponse } from "../../generated/public-contract.ts";
 import { connect } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 
@@ -31,11 +38,48 @@ async function statusAt(
   options: ClientOptions,
   endpoints: readonly string[],
 ): Promise<StatusResponse> {
-  using client = await connect({
-    ...options,
-    endpoints,
-    otherRegions: [],
-    deadlineMs: deadlineMs * endpoints.length,
-  });
+  using client = await connect(briefly({ ...options, endpoints }));
   return await client.clusterStatus();
+}
+
+function briefly(options: ClientOptions): ClientOptions {
+  return { ...options, otherRegions: [], deadlineMs: deadlineMs * options.endpoints.length };
+}
+
+export async function checkRegion(
+  options: ClientOptions,
+  survey: RegionSurvey,
+): Promise<Finding[]> {
+  const served = healthObstacle(survey.first) ?? (await leaderFindings(options));
+  return regionFindings(survey, served, Date.now());
+}
+
+/** Or why there are none. */
+async function leaderFindings(options: ClientOptions): Promise<readonly HealthFinding[] | string> {
+  try {
+    using client = await connect(briefly(options));
+    return (await client.checkHealth()).findings;
+  } catch (error) {
+    if (!isCallError(error)) throw error;
+    return error.code === "unknown_operation" ? "a node runs an older release" : error.message;
+  }
+}
+
+export function findingsJson(findings: readonly Finding[]): readonly object[] {
+  return findings.map(({ check, status, message, remedy }) => ({
+    Check: check,
+    Status: status,
+    Message: message,
+    Remedy: remedy,
+  }));
+}
+
+export function findingLines(findings: readonly Finding[]): string {
+  const line = (status: string, check: string, words: string): string =>
+    `${status.padEnd(9)}${check.padEnd(15)}${oneLine(words)}\n`;
+  const lines = findings.flatMap(({ check, status, message, remedy }) => [
+    line(status, check, message),
+    ...(remedy === undefined ? [] : [line("", "", `-> ${remedy}`)]),
+  ]);
+  return lines.join("");
 }

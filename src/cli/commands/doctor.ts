@@ -10,11 +10,9 @@ import {
   findingsOf,
   type Finding,
   type NodeDiagnosis,
-} from "../../contract/local/doctor-finding.ts";
-import { checkRegion } from "../../contract/local/region-health.ts";
+} from "../../contract/health/finding.ts";
 import { variablesIn } from "../../base/env-file.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
-import { oneLine } from "../../base/terminal.ts";
 import { isOutage } from "../../client/call-errors.ts";
 import { readSetting } from "../../client/environment.ts";
 import type { ClientOptions } from "../../client/client.ts";
@@ -24,7 +22,7 @@ import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/err
 import { print } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
 import { askNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
-import { surveyRegion } from "./doctor-region.ts";
+import { checkRegion, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
 
 interface DoctorOptions {
   readonly config?: string;
@@ -53,7 +51,8 @@ export const commands = [
         : diagnoseNode(file, self));
       const failing = strict === true ? ["error", "warning"] : ["error"];
       const failed = findings.filter(({ status }) => failing.includes(status));
-      await print({ json: jsonOf(findings, failed), text: textOf(findings) }, self);
+      const json = { Healthy: failed.length === 0, Findings: findingsJson(findings) };
+      await print({ json, text: textOf(findings) }, self);
       if (failed.length === 0) return;
       const isUnreachable = failed.every(({ check }) => check === "connection");
       throw new SilentExit(isUnreachable ? exitCodes.unreachable : exitCodes.failure);
@@ -85,7 +84,7 @@ function skipped(why: string): Finding {
 /** Needs no credential, which a node that joined does not have. */
 async function checkRunningNode(config: string): Promise<Finding[]> {
   try {
-    const { seal } = await askNode(requireNode({ config }), { kind: "status" });
+    const { seal, restartProblem } = await askNode(requireNode({ config }), { kind: "status" });
     const problems = [
       seal.isOpen
         ? undefined
@@ -96,6 +95,7 @@ async function checkRunningNode(config: string): Promise<Finding[]> {
       seal.leader === undefined
         ? errorOf("The node knows no leader.", "Check that it reaches a majority of the voters.")
         : undefined,
+      restartProblem,
     ];
     return findingsOf("node", problems, "The node is running, is unsealed and knows the leader.");
   } catch (error) {
@@ -118,7 +118,7 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
     const survey = await surveyRegion(options);
     const isOther = clusterId !== undefined && survey.first.clusterId !== clusterId;
     if (isOther) return [skipped("HOLDFAST_ENDPOINT names another cluster")];
-    return checkRegion(survey, Date.now());
+    return await checkRegion(options, survey);
   } catch (error) {
     if (!isCallError(error)) throw error;
     if (!isOutage(error.code)) {
@@ -131,26 +131,10 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
   }
 }
 
-function jsonOf(findings: readonly Finding[], failed: readonly Finding[]): Record<string, unknown> {
-  const Findings = findings.map(({ check, status, message, remedy }) => ({
-    Check: check,
-    Status: status,
-    Message: message,
-    Remedy: remedy,
-  }));
-  return { Healthy: failed.length === 0, Findings };
-}
-
 function textOf(findings: readonly Finding[]): string {
-  const line = (status: string, check: string, words: string): string =>
-    `${status.padEnd(9)}${check.padEnd(15)}${oneLine(words)}`;
-  const lines = findings.flatMap(({ check, status, message, remedy }) => [
-    line(status, check, message),
-    ...(remedy === undefined ? [] : [line("", "", `-> ${remedy}`)]),
-  ]);
   const count = (status: Finding["status"]): string => {
     const { length } = findings.filter((finding) => finding.status === status);
     return `${length} ${status}${length === 1 ? "" : "s"}`;
   };
-  return `${lines.join("\n")}\n\n${count("error")}, ${count("warning")}.`;
+  return `${findingLines(findings)}\n${count("error")}, ${count("warning")}.`;
 }

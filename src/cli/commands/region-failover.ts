@@ -96,7 +96,7 @@ async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<O
     "FailOverResponse",
     flags,
     moved,
-    movedText(flags, moved, to) + lossText(moved),
+    movedText(flags, moved, to) + lossText(moved) + standInText(moved),
   );
 }
 
@@ -150,6 +150,14 @@ function lossText({ announced, from = "" }: FailOverResponse): string {
   return (
     `${names}When ${from} is back, \`holdfast region orphans list\` there lists the writes that were not ` +
     "replicated.\n"
+  );
+}
+
+function standInText({ region = "", from = "", standsIn }: FailOverResponse): string {
+  if (standsIn !== false) return "";
+  return (
+    `${region} rejects requests that are signed for ${from} or use its ARNs. To serve unchanged ` +
+    `applications, run \`holdfast region stand-in enable ${from}\` in ${region}.\n`
   );
 }
 

@@ -59,7 +59,7 @@ export const protectionCommands = [
 
   command(
     "region readiness",
-    "show what would break if this region were lost; exits with 1 if anything",
+    "show what would break if this region were lost; exits with 1 if not ready",
     "--to eu-west-1",
   )
     .requiredOption("--to <region>", "the region that would take over")
@@ -67,8 +67,11 @@ export const protectionCommands = [
     .call(async (client, { to, maxLag }: { to: string; maxLag?: number }) => {
       const message = await client.checkReadiness({ to, maxLagSeconds: maxLag });
       const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;
+      const warnings = findingsText(message.warnings);
       const verdict = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
-      const text = `${verdict} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}`;
+      const text =
+        `${verdict} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}` +
+        (warnings && `Warnings, which stop no application:\n${warnings}`);
       return reply("CheckReadinessResponse", message, { text, isFailure: !ready });
     }, scanTimeout),
 

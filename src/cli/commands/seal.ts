@@ -4,12 +4,22 @@ import { resolve } from "node:path";
 import { Option, type Command } from "commander";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
 import { linesIn } from "../../base/text-file.ts";
+import { isProblem } from "../../contract/health/finding.ts";
+import { surveyFrom } from "../../contract/health/status-checks.ts";
 import type { KeyProof, NextSeal, SealKind, SealState } from "../../contract/local/node-order.ts";
 import { command, wholeNumber, type CliCommand } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { confirm, readText, yesOption } from "../core/input.ts";
-import { isStructured, print, printLine, reply, type Output } from "../core/output.ts";
+import {
+  formatOf,
+  isStructured,
+  print,
+  printLine,
+  printWarning,
+  reply,
+  type Output,
+} from "../core/output.ts";
 import {
   askNode,
   findNode,
@@ -18,6 +28,7 @@ import {
   type FoundNode,
   type NodeOptions,
 } from "../local/operator-socket.ts";
+import { checkRegion, findingLines, findingsJson } from "./doctor-region.ts";
 
 export interface NextOptions extends NodeOptions {
   readonly file?: string;
@@ -97,17 +108,34 @@ export const commands = [
 ];
 
 export function statusCommand(path: string): CliCommand {
-  return command(path, "show the cluster's status and members, or one node's seal", "", example)
+  return command(path, "show the cluster's members and findings, or one node's seal", "", example)
     .addOptions(nodeOptions)
     .run(async (options: NodeOptions, self: Command) => {
       const node = findNode(options);
       if (node !== undefined) return sealOutput((await askNode(node, { kind: "status" })).seal);
-      using client = await connect(clientOptionsOf(self));
-      const state = ["NodeId", "Standing", "Reachable", "Sealed", "Version", "FeatureLevel"];
-      return reply("StatusResponse", await client.clusterStatus(), {
-        columns: ["Members", ...state, "PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"],
-      });
+      return regionStatus(self);
     });
+}
+
+/** Findings do not change the exit code: that is what `doctor` is for. */
+async function regionStatus(self: Command): Promise<Output> {
+  const options = clientOptionsOf(self);
+  using client = await connect(options);
+  const status = await client.clusterStatus();
+  const findings = await checkRegion(options, surveyFrom(status));
+  const state = ["NodeId", "Standing", "Reachable", "Sealed", "Version", "FeatureLevel"];
+  const output = reply("StatusResponse", status, {
+    columns: ["Members", ...state, "PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"],
+  });
+  const shown = findings.filter((finding) => finding.status !== "ok");
+  if (isStructured(self)) return { json: { ...output.json, Findings: findingsJson(shown) } };
+  await print(output, self);
+  const skipped = new Set(shown.filter((each) => !isProblem(each)).map(({ check }) => check));
+  const note = `Not checked: ${[...skipped].join(", ")}. "holdfast doctor" says why.`;
+  const text = findingLines(shown.filter(isProblem)) + (skipped.size > 0 ? note : "");
+  // Scripts split the lines of the text format.
+  await print({ text }, self, formatOf(self) === "text" ? "stderr" : "stdout");
+  return { text: "" };
 }
 
 const sealedWith: Readonly<Record<SealKind, string>> = {
@@ -155,7 +183,10 @@ async function changeSeal(
     "yes",
     `${what} Store the new key safely: without it, every secret is lost.`,
   );
-  const { seal } = await askNode(node, { kind: "confirm_seal", sealId });
+  const { seal, restartProblem } = await askNode(node, { kind: "confirm_seal", sealId });
+  if (restartProblem !== undefined) {
+    printWarning(`${restartProblem.message} ${restartProblem.remedy ?? ""}`, self);
+  }
   return isJsonLine ? { text: "" } : sealOutput(seal);
 }
 

@@ -12,7 +12,7 @@ import { namedProfile, readProfiles, requireProfile, type Profile } from "./prof
 export type Settings = Readonly<Record<string, string | undefined>>;
 
 const warnedOfHold = new WeakSet<Command>();
-const unaffectedByHold = ["Status", "ListMembers", "InviteMember", "ResumeCluster"];
+const unaffectedByHold = ["Status", "CheckHealth", "ListMembers", "InviteMember", "ResumeCluster"];
 
 export async function connect(options: ClientOptions): Promise<HoldfastClient> {
   const client = await import("../../client/client.ts");

@@ -20,7 +20,6 @@ const looks = {
   skipped: ["stopped", "Not checked"],
   loading: ["loading", "Checking"],
   ok: ["success", "Passed"],
-  unused: ["info", "Not in use"],
 } as const;
 
 export function Screen(): ReactNode {
@@ -47,7 +46,7 @@ export function Screen(): ReactNode {
       )}
       <Grid gridDefinition={columns.map((span) => ({ colspan: { default: 12, s: span } }))}>
         <Panel title="Checks">
-          <Checks checks={withStatus("skipped", "loading", "ok", "unused")} />
+          <Checks checks={withStatus("skipped", "loading", "ok")} />
         </Panel>
         {scheduled && <Upcoming rotations={scheduled} />}
       </Grid>

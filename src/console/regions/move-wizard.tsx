@@ -187,7 +187,7 @@ function LostRegion({
   readonly report: FailOverResponse;
   readonly link: RegionLink | undefined;
 }): ReactNode {
-  const { region, from = "", findings, findingsAt } = report;
+  const { region, from = "", findings, findingsAt, standsIn } = report;
   const reported = (
     <>
       Unchanged since <Time at={findingsAt} format="exact" />. It covers all of that region's
@@ -203,6 +203,12 @@ function LostRegion({
       {link !== undefined && linkState(link).type === "success" && (
         <Alert type="warning" header={`${from} still responds`}>
           A switchover, started in the console of {from}, loses nothing.
+        </Alert>
+      )}
+      {standsIn === false && (
+        <Alert type="warning" header={`This region rejects requests addressed to ${from}`}>
+          To serve unchanged applications, run{" "}
+          <code className="mono">holdfast region stand-in enable {from}</code>.
         </Alert>
       )}
       <Missing {...report} />

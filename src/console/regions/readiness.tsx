@@ -28,7 +28,7 @@ export function Readiness({ to, assessed }: ReadinessProps): ReactNode {
       description="What would break if this region were lost now. DNS, certificates and the network are not tested."
     >
       <Loaded query={query}>
-        {({ ready, inSync = 0, secrets = 0, ageSeconds = 0, findings }) => (
+        {({ ready, inSync = 0, secrets = 0, ageSeconds = 0, findings, warnings }) => (
           <SpaceBetween size="m">
             <div>
               <StatusIndicator type={ready === true ? "success" : "warning"}>
@@ -41,6 +41,12 @@ export function Readiness({ to, assessed }: ReadinessProps): ReactNode {
               {ageSeconds >= 30 && ` Assessed ${formatDuration(ageSeconds * 1000)} ago.`}
             </div>
             {findings.length > 0 && <Findings findings={findings} />}
+            {warnings.length > 0 && (
+              <>
+                <StatusIndicator type="info">Warnings, which stop no application:</StatusIndicator>
+                <Findings findings={warnings} />
+              </>
+            )}
           </SpaceBetween>
         )}
       </Loaded>

@@ -5,9 +5,13 @@ import Header from "@cloudscape-design/components/header";
 import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
+import type { RotationSummary } from "../../generated/public-contract.ts";
+import { RotationState } from "../rotation/summary.tsx";
+import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { href, secretPath } from "../ui/links.ts";
 import { Actions } from "../ui/page.tsx";
+import { Secondary } from "../ui/panels.tsx";
 import { Empty } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import type { SecretProps } from "./secret.ts";
@@ -17,6 +21,7 @@ export function RotationTab({ secret }: SecretProps): ReactNode {
   const isConfigured = rotationEnabled !== undefined;
   const mayDescribe = useCan("DescribeRotation", name) && isConfigured;
   const mayConfigure = useCan("RotateSecret", name) && secret.isWritable;
+  const latest = useCall("DescribeRotation", { secretId: name }, { enabled: mayDescribe === true });
   const actions = (
     <Actions>
       {mayDescribe && <Button href={href(secretPath(name, "/rotation/secret"))}>Show runs</Button>}
@@ -30,7 +35,7 @@ export function RotationTab({ secret }: SecretProps): ReactNode {
   return (
     <Container header={<Header actions={actions}>Rotation</Header>}>
       {isConfigured ? (
-        <Settings secret={secret} />
+        <Settings secret={secret} latest={latest.data?.rotation} />
       ) : (
         <Empty title="This secret is not rotated">
           Rotation replaces a credential on a schedule, both here and where it is used.
@@ -40,7 +45,12 @@ export function RotationTab({ secret }: SecretProps): ReactNode {
   );
 }
 
-function Settings({ secret }: SecretProps): ReactNode {
+interface SettingsProps extends SecretProps {
+  /** Absent for a user who may not describe the rotation. */
+  readonly latest: RotationSummary | undefined;
+}
+
+function Settings({ secret, latest }: SettingsProps): ReactNode {
   const { scheduleExpression, automaticallyAfterDays: days } = secret.rotationRules ?? {};
   const status = (
     <StatusIndicator type={secret.rotationEnabled ? "success" : "stopped"}>
@@ -53,11 +63,21 @@ function Settings({ secret }: SecretProps): ReactNode {
       columns={3}
       items={[
         { label: "Status", value: status },
+        ...(latest ? [{ label: "Latest run", value: <LatestRun of={latest} /> }] : []),
         { label: "Schedule", value: scheduleExpression ?? interval },
         { label: "Function", value: secret.rotationLambdaArn?.replace(/.*:function:/, "") },
         { label: "Last rotated", value: <Time at={secret.lastRotatedDate} /> },
         { label: "Next rotation", value: <Time at={secret.nextRotationDate} /> },
       ]}
     />
+  );
+}
+
+function LatestRun({ of }: { readonly of: RotationSummary }): ReactNode {
+  return (
+    <div className="wrap">
+      <RotationState of={of} />
+      {of.problem !== undefined && <Secondary>{of.problem}</Secondary>}
+    </div>
   );
 }

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Problem } from "../health/finding.ts";
 
 export type NodeOrder =
   | { readonly kind: "status" }
@@ -41,7 +42,7 @@ export type NextSeal =
 export type SealKind = NextSeal["kind"];
 
 export type NodeAnswer =
-  | { readonly kind: "seal"; readonly seal: SealState }
+  | { readonly kind: "seal"; readonly seal: SealState; readonly restartProblem?: Problem }
   | {
       readonly kind: "prepared";
       readonly sealId: string;

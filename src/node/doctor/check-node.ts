@@ -12,7 +12,8 @@ import {
   type Finding,
   type NodeDiagnosis,
   type Problem,
-} from "../../contract/local/doctor-finding.ts";
+} from "../../contract/health/finding.ts";
+import type { CheckOf } from "../../contract/health/checks.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { nodeSocketOf } from "../../contract/local/node-order.ts";
@@ -45,15 +46,20 @@ export async function checkNode(
 ): Promise<NodeDiagnosis> {
   const { clusterId, nodeId, region, dataDir, operatorSocket } = configuration;
   const isRunning = await isListening(operatorSocket ?? nodeSocketOf(dataDir));
-  const findings = [
-    ...findingsOf("configuration", [], `${file} configures node ${nodeId} of ${region}.`),
-    ...checkCertificates(configuration, now),
-    ...checkFileModes(file, configuration),
-    ...(await checkKeyPrograms(configuration)),
-    ...(await checkDisks(configuration)),
-    ...(isRunning ? [] : await checkPorts(configuration)),
-  ];
-  return { findings, node: { clusterId, isRunning } };
+  // `node` is left to the command line, which calls the running node.
+  const findings: Readonly<Record<Exclude<CheckOf<"node">, "node">, readonly Finding[]>> = {
+    configuration: findingsOf(
+      "configuration",
+      [],
+      `${file} configures node ${nodeId} of ${region}.`,
+    ),
+    certificates: checkCertificates(configuration, now),
+    "file-modes": checkFileModes(file, configuration),
+    "key-program": await checkKeyPrograms(configuration),
+    disk: await checkDisks(configuration),
+    ports: isRunning ? [] : await checkPorts(configuration),
+  };
+  return { findings: Object.values(findings).flat(), node: { clusterId, isRunning } };
 }
 
 function auditDirectoryOf({ audit, dataDir }: Configuration): string[] {

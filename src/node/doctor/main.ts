@@ -3,7 +3,7 @@ import { ConfigurationError } from "../../base/configuration-error.ts";
 import { lstatSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { systemClock } from "../../base/clock.ts";
-import { errorOf, type NodeDiagnosis } from "../../contract/local/doctor-finding.ts";
+import { errorOf, type NodeDiagnosis } from "../../contract/health/finding.ts";
 import { loadConfiguration } from "../config/config.ts";
 import { checkNode } from "./check-node.ts";
 

@@ -91,7 +91,7 @@ function failOver({ links }: MovingDeps): Handler<"FailOver"> {
     const { names, heardAt } = lastContact(group.view, from, links.stateOf(from).heardAt);
     const announced = names.filter((name) => isInScope(options, name));
     const { region } = identity;
-    const report = reportedFindings(group.view, { from, to: region });
+    const report = reportedFindings(call, from);
     return { region, from, secrets, complete: isComplete, heardAt, announced, ...report };
   };
 }

@@ -2,7 +2,6 @@
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
-import type { QueryView } from "../../machine/state-view.ts";
 import { standInId } from "../../services/authorization/known-principals.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
@@ -11,7 +10,7 @@ import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { requireDistinctKeys } from "../../services/request-tags.ts";
 import { shareIdentities } from "./identity-handlers.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
-import { explained } from "../protection/findings.ts";
+import { explained, isBlocking } from "../protection/findings.ts";
 import type { RegionProtection } from "../protection/region-protection.ts";
 import { rulesFor, type RuleFilter } from "../protection/rules.ts";
 import { isSharedWith } from "../protection/target-status.ts";
@@ -78,8 +77,9 @@ function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness">
     const isCached = cached === true && maxLagSeconds === undefined;
     const recent = isCached ? protection.recentAssessment(to) : undefined;
     const readiness = recent ?? (await protection.assess(call, known, maxLagSeconds));
-    const findings = explained(readiness.findings, { from: region, to });
-    return { ...readiness, region, to, ready: findings.length === 0, findings };
+    const all = explained(call, readiness.findings, { from: region, to });
+    const [findings, warnings] = [all.filter(isBlocking), all.filter((each) => !isBlocking(each))];
+    return { ...readiness, region, to, ready: findings.length === 0, findings, warnings };
   };
 }
 
@@ -111,14 +111,18 @@ export function forgetProtection(records: PlannedRecords, region: string): void 
   writeStandIn(records, region, []);
 }
 
-/** What `from` last reported would break, for a failover to `to`. */
+/** What `from` last reported would break, and whether this region stands in for it now. */
 export function reportedFindings(
-  view: QueryView,
-  regions: { readonly from: string; readonly to: string },
-): Pick<ResponseOf<"FailOver">, "findings" | "findingsAt"> {
-  const report = readRecord(view, readinessReport, regions.from);
-  if (report === undefined) return {};
-  return { findings: explained(report.findings, regions), findingsAt: epochMs(report.reportedAt) };
+  call: OperationCall,
+  from: string,
+): Pick<ResponseOf<"FailOver">, "findings" | "findingsAt" | "standsIn"> {
+  const { group, access, identity } = call.deps;
+  const standsIn = access.known.standsInFor().includes(from);
+  const report = readRecord(group.view, readinessReport, from);
+  if (report === undefined) return { standsIn };
+  const current = report.findings.filter(({ kind }) => !standsIn || kind !== "stand_in_missing");
+  const findings = explained(call, current, { from, to: identity.region });
+  return { standsIn, findings, findingsAt: epochMs(report.reportedAt) };
 }
 
 function requireUpgraded({ deps }: OperationCall): void {

@@ -30,7 +30,8 @@ import { withoutOrigin } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { decidingRegion } from "../../services/identity-home.ts";
-import type { Handler, Handlers } from "../../services/operation-call.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
+import type { Handler, Handlers, OperationCall } from "../../services/operation-call.ts";
 import { isOnHold } from "../../services/recovery-hold.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -61,8 +62,12 @@ export function regionHandlers(deps: RegionHandlerDeps): Handlers {
   };
 }
 
-function listRegions({ service, links }: RegionHandlerDeps): Handler<"ListRegions"> {
-  return async (call, { history }) => {
+/** The health checks call it too. */
+export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service" | "links">) {
+  return async (
+    call: Pick<OperationCall, "deps">,
+    { history }: RequestOf<"ListRegions">,
+  ): Promise<ResponseOf<"ListRegions">> => {
     const { view } = call.deps.group;
     const regions = (await knownRegions(view)).map(async (known) => {
       const { heardAt, trouble, remote } = links.stateOf(known.region);

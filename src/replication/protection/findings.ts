@@ -1,78 +1,15 @@
-// The kinds of problem that would show if a region were lost: what each means, and what fixes it.
+// The findings of a readiness assessment: counting them, and what a caller is shown of them.
+import {
+  checksOf,
+  readinessChecks,
+  type CheckOf,
+  type RegionPair,
+} from "../../contract/health/checks.ts";
 import type { ReportedFinding } from "../../generated/record-types.ts";
+import { isMet, own, type CallerInState } from "../../services/requirements.ts";
 
-interface Regions {
-  /** The region that might be lost. */
-  readonly from: string;
-  readonly to: string;
-}
-
-interface Explanation {
-  readonly summary: string;
-  readonly fixes: readonly { readonly region: string; readonly command: string }[];
-}
-
-const run = (region: string, command: string) => ({ region, command: `holdfast ${command}` });
-
-/** In the order in which they are best fixed. The names are public: JSON output and a metric. */
-const explanations = {
-  unreachable: ({ from, to }) => ({
-    summary: `Errors on the link to ${to}, which could not be checked`,
-    fixes: [run(from, "region status")],
-  }),
-  upgrade_needed: ({ to }) => ({
-    summary: "Regions that accept no replicas from rules until all of their nodes are upgraded",
-    fixes: [run(to, "cluster status")],
-  }),
-  identities_not_shared: ({ from, to }) => ({
-    summary: `Regions that lack the principals, policies and keys of ${from}`,
-    fixes: [
-      run(from, `region identities share ${to}`),
-      run(to, `region identities follow ${from}`),
-    ],
-  }),
-  no_replica: ({ from, to }) => ({
-    summary: `Secrets with no replica in ${to}`,
-    fixes: [run(from, `region protect --to ${to}`)],
-  }),
-  failed_replica: ({ from, to }) => ({
-    summary: `Secrets whose replication to ${to} failed (remove the cause, then retry)`,
-    fixes: [run(from, `region compare ${to}`)],
-  }),
-  lagging_replica: ({ from, to }) => ({
-    summary: `Secrets whose replica in ${to} is behind`,
-    fixes: [run(from, "region status")],
-  }),
-  key_unusable: ({ to }) => ({
-    summary: `Keys of replicas that are disabled or missing in ${to}`,
-    fixes: [run(to, "key enable KEY")],
-  }),
-  rotation_function_missing: ({ to }) => ({
-    summary: `Rotations whose function is not registered, or not allowed, in ${to}`,
-    fixes: [run(to, "rotation function register NAME --url URL")],
-  }),
-  rotation_superuser_missing: ({ from, to }) => ({
-    summary: `Rotations whose superuser secret (masterarn) has no replica in ${to}`,
-    fixes: [run(from, `region protect --to ${to} --prefix SUPERUSER`)],
-  }),
-  rotation_principal_missing: ({ from, to }) => ({
-    summary:
-      "Rotations that read a superuser secret as the configuration file's administrator, who " +
-      `does not exist in ${to} (configure them again as a user or role)`,
-    fixes: [run(from, "secret rotate SECRET --function FUNCTION")],
-  }),
-  regional_policy: ({ from, to }) => ({
-    summary: `Policies that name ${from} and not ${to}`,
-    fixes: [run(to, `region stand-in enable ${from}`)],
-  }),
-  replica_key_differs: ({ from, to }) => ({
-    summary: `Replicas under another key, to which policies that name only ${from} grant nothing`,
-    fixes: [run(from, `secret replicate SECRET ${to}=KEY`)],
-  }),
-} as const satisfies Readonly<Record<string, (regions: Regions) => Explanation>>;
-
-export type FindingKind = keyof typeof explanations;
-const findingKinds = Object.keys(explanations) as readonly FindingKind[];
+export type FindingKind = CheckOf<"readiness">;
+const findingKinds = checksOf("readiness");
 
 const maxExamples = 20;
 const maxExampleLength = 1_024;
@@ -85,7 +22,8 @@ export class Findings {
     const found = this.#byKind.get(kind) ?? { count: 0, examples: [] };
     this.#byKind.set(kind, found);
     found.count += 1;
-    if (found.examples.length < maxExamples) found.examples.push(example);
+    if (found.examples.length >= maxExamples) return;
+    found.examples.push(example.slice(0, maxExampleLength));
   }
 
   /** Adds what `other` has of one kind. */
@@ -111,14 +49,36 @@ export function boundedFindings(findings: readonly ReportedFinding[]): readonly 
   }));
 }
 
+export function isBlocking({ kind }: Pick<ReportedFinding, "kind">): boolean {
+  return readinessChecks.get(kind)?.isWarning !== true;
+}
+
+export interface Explanation {
+  readonly summary: string;
+  readonly fixes: readonly { readonly region: string; readonly command: string }[];
+}
+
 /** A kind that only a newer release knows is shown by its name. */
+export function explanationOf(kind: string, regions: RegionPair): Explanation {
+  const { summary, fixes } = readinessChecks.get(kind) ?? { summary: kind, fixes: [] };
+  const filled = (text: string): string =>
+    text.replace(/\b(?:FROM|TO)\b/g, (word) => (word === "TO" ? regions.to : regions.from));
+  return {
+    summary: filled(summary),
+    fixes: fixes.map(([where, what]) => ({ region: regions[where], command: filled(what) })),
+  };
+}
+
+/** With their explanations, and without the examples that the caller may not see. */
 export function explained(
+  call: CallerInState,
   findings: readonly ReportedFinding[],
-  regions: Regions,
+  regions: RegionPair,
 ): readonly (ReportedFinding & Explanation)[] {
-  return findings.map((finding) => {
-    const kind = findingKinds.find((each) => each === finding.kind);
-    const unknown = { summary: finding.kind, fixes: [] };
-    return { ...finding, ...(kind === undefined ? unknown : explanations[kind](regions)) };
+  return findings.map(({ kind, count, examples }) => {
+    const check = readinessChecks.get(kind);
+    const needed = (check?.names ?? []).map((operation) => own({ operation, context: {} }));
+    const isVisible = check !== undefined && isMet(call, needed);
+    return { kind, count, examples: isVisible ? examples : [], ...explanationOf(kind, regions) };
   });
 }

@@ -2,6 +2,7 @@
 // secrets, one over the policies, and one question to the other region.
 import { isCovered, patternOf } from "../../access/policy-pattern.ts";
 import { arnIn } from "../../base/arn.ts";
+import type { RegionPair } from "../../contract/health/checks.ts";
 import type {
   KnownRegion,
   ReportedFinding,
@@ -10,10 +11,12 @@ import type {
 } from "../../generated/record-types.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { sharedSecrets } from "../document-digests.ts";
+import type { RegionSetup } from "../known-regions.ts";
 import { Findings } from "./findings.ts";
+import { addSetupFindings } from "./regional-setup.ts";
 import { isLivePrimary, isMatched, rulesFor, dependenciesOf, superuserOf } from "./rules.ts";
 import { fetchTargetStatus, isSharedWith, type TargetStatus } from "./target-status.ts";
-import { isLinkError, type RegionWire } from "../region-wire.ts";
+import { isLinkError, type LinkRequest, type RegionWire } from "../region-wire.ts";
 import {
   copyRegions,
   isOwed,
@@ -43,20 +46,22 @@ export interface ReadinessRequest {
   readonly maxLagSeconds: number;
   /** The link's last error. While there is one, the other region is not asked. */
   readonly trouble: string | undefined;
+  /** What the other region needs to have set up. */
+  readonly setup: RegionSetup;
 }
 
 /** Throws `timed_out` when the caller has hung up. */
 export async function assessReadiness(
   call: OperationCall,
   wire: RegionWire,
-  { to, maxLagSeconds, trouble }: ReadinessRequest,
+  { to, maxLagSeconds, trouble, setup }: ReadinessRequest,
 ): Promise<Readiness> {
   const { view } = call.deps.group;
   const survey = new Survey(call, to.region, maxLagSeconds);
   for await (const secret of sharedSecrets(view, isLivePrimary, call.caller)) survey.visit(secret);
   for await (const policy of regionalPolicies(view, survey.regions)) survey.addPolicy(policy);
   const status = trouble ?? (await orTrouble(fetchTargetStatus(wire, to, survey.question())));
-  return survey.result(status);
+  return survey.result(status, setup);
 }
 
 /**
@@ -71,7 +76,10 @@ export async function reportFindings(
   if (findings.some(({ kind }) => kind === "unreachable")) return;
   const isTrusted = isSharedWith(deps.group.view, to.region);
   const report = recordTables.readinessReport.encode({
-    findings: findings.map((each) => (isTrusted ? each : { ...each, examples: [] })),
+    findings: findings
+      // That region knows its own health better.
+      .filter(({ kind }) => !kind.startsWith("target_"))
+      .map((each) => (isTrusted ? each : { ...each, examples: [] })),
     reportedAt: deps.clock.now(),
   });
   await orTrouble(fetchTargetStatus(wire, to, { report }));
@@ -141,12 +149,12 @@ class Survey {
     this.#conditional.add("regional_policy", name);
   }
 
-  question(): { functions: string[]; keys: string[] } {
-    return { functions: [...this.#functions.keys()], keys: [...this.#keys] };
+  question(): LinkRequest<"readiness"> {
+    return { functions: [...this.#functions.keys()], keys: [...this.#keys], wantsHealth: true };
   }
 
   /** `status`: the other region's response, or why there is none. */
-  result(status: TargetStatus | string): Readiness {
+  result(status: TargetStatus | string, setup: RegionSetup): Readiness {
     for (const name of this.#dependencies) {
       const secret = this.#call.deps.group.view.secret(name);
       if (secret === undefined || isMatched(this.#rules, secret)) continue;
@@ -154,7 +162,10 @@ class Survey {
       this.#countForRule(stateOf(secret, this.#copyOf(secret)));
     }
     if (typeof status === "string") this.#findings.add("unreachable", status);
-    else this.#addFindingsOf(status);
+    else {
+      this.#addFindingsOf(status);
+      this.#addHealthOf(status, setup);
+    }
     return { ...this.#counts, findings: this.#findings.list() };
   }
 
@@ -171,6 +182,23 @@ class Survey {
     }
     if (!this.#hasRegionalPolicy) return;
     findings.adopt(this.#conditional, status.standsIn ? "replica_key_differs" : "regional_policy");
+  }
+
+  #addHealthOf({ health, standsIn, sharesIdentities }: TargetStatus, setup: RegionSetup): void {
+    const findings = this.#findings;
+    const { to } = this.regions;
+    // A rule promises a failover that applications do not notice. Clients of explicit replicas
+    // address the replica's own region, as on AWS.
+    const isTransparent = this.#rules.length > 0;
+    if (isTransparent && !standsIn) findings.add("stand_in_missing", to);
+    if (health === undefined) {
+      if (sharesIdentities) findings.add("target_not_checked", to);
+      return;
+    }
+    for (const each of health.failing) findings.add("target_failing", each);
+    for (const each of health.atRisk) findings.add("target_at_risk", each);
+    const needed = isTransparent ? setup : { ...setup, hostNames: [] };
+    addSetupFindings(findings, { to, needed, found: health });
   }
 
   #countForRule(state: ReplicaState): void {
@@ -231,11 +259,6 @@ function isSharedPrincipal(encoded: Uint8Array): boolean {
 
 // Policies that would decide differently in another region, because they name this one and not
 // that.
-
-export interface RegionPair {
-  readonly from: string;
-  readonly to: string;
-}
 
 /** The region of an ARN, of a `kms:ViaService` value, or a whole string such as a condition's. */
 const regionMention =

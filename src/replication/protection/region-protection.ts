@@ -78,10 +78,11 @@ export class RegionProtection {
     to: KnownRegion,
     maxLagSeconds = defaultMaxLagSeconds,
   ): Promise<Readiness> {
-    const { wire, troubleWith } = this.#deps;
+    const { wire, troubleWith, service } = this.#deps;
     const state = this.#stateFor(to.region);
     const trouble = troubleWith(to.region);
-    const readiness = await assessReadiness(call, wire, { to, maxLagSeconds, trouble });
+    const setup = await service.health.neededSetup(call);
+    const readiness = await assessReadiness(call, wire, { to, maxLagSeconds, trouble, setup });
     if (maxLagSeconds !== defaultMaxLagSeconds) return readiness;
     const atMs = call.deps.clock.monotonicMs();
     this.#targetFor(to.region).assessment = { readiness, atMs, state };

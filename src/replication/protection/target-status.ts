@@ -16,8 +16,10 @@ import {
   findRotationFunction,
   rotationFunctionArn,
 } from "../../services/rotation/rotation-functions.ts";
+import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome } from "../identity-source.ts";
+import type { HealthSource, TargetHealth } from "../known-regions.ts";
 import type { LinkAnswer, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
 
@@ -31,6 +33,8 @@ export interface TargetStatus {
   readonly standsIn: boolean;
   readonly missingFunctions: readonly string[];
   readonly unusableKeys: readonly string[];
+  /** Absent unless it was requested, and the region shares identities and has it. */
+  readonly health: TargetHealth | undefined;
 }
 
 /** Throws `RegionUnreachable` and `RefusedError`. */
@@ -49,14 +53,28 @@ export async function fetchTargetStatus(
     standsIn: response.standsIn === true,
     missingFunctions: response.missingFunctions ?? [],
     unusableKeys: response.unusableKeys ?? [],
+    health: response.health ? healthFrom(response.health) : undefined,
+  };
+}
+
+function healthFrom(health: Fields<"RegionHealth">): TargetHealth {
+  const list = (texts: readonly string[] | null | undefined): readonly string[] => texts ?? [];
+  return {
+    failing: list(health.failing),
+    atRisk: list(health.atRisk),
+    webhooks: list(health.webhooks),
+    hostNames: list(health.hostNames),
+    ssoProviders: list(health.ssoProviders),
+    hasBackups: health.hasBackups === true,
   };
 }
 
 /** Throws `MalformedBytesError` for a report that cannot be read. */
 export async function answerReadiness(
   call: Pick<OperationCall, "deps" | "caller">,
+  health: HealthSource,
   from: string,
-  { functions, keys, report }: LinkRequest<"readiness">,
+  { functions, keys, report, wantsHealth }: LinkRequest<"readiness">,
 ): Promise<LinkAnswer<"readiness">> {
   const { deps } = call;
   const { view } = deps.group;
@@ -65,6 +83,7 @@ export async function answerReadiness(
   // A region that does not share identities is not told which functions and keys there are.
   const requested = (names: readonly string[] | null | undefined): readonly string[] =>
     sharesIdentities ? (names ?? []).slice(0, maxNames) : [];
+  const own = sharesIdentities && wantsHealth === true ? await health.asTarget(call) : null;
   return {
     featureLevel: featureLevel(view),
     sharesIdentities,
@@ -74,6 +93,14 @@ export async function answerReadiness(
       const key = findKey(keySearch(deps), keyId);
       return key === undefined || !mayDo(key, "use");
     }),
+    health: own && {
+      hasBackups: own.hasBackups,
+      failing: [...own.failing],
+      atRisk: [...own.atRisk],
+      webhooks: [...own.webhooks],
+      hostNames: [...own.hostNames],
+      ssoProviders: [...own.ssoProviders],
+    },
   };
 }
 

@@ -135,7 +135,7 @@ export const linkHandlers: {
 
   readiness: async (deps, request, from) => {
     const { call } = await prepareLeaderCall(deps);
-    return answerReadiness(call, from.region, request);
+    return answerReadiness(call, deps.health, from.region, request);
   },
 };
 

@@ -40,6 +40,8 @@ type Name =
 
 export const clusterRequirements: RequirementTable<Name> = {
   Status: nothing,
+  // Each check is skipped for a caller who may not see its findings.
+  CheckHealth: nothing,
   ListMembers: onRegion,
   // A member receives the region's keys.
   InviteMember: unlimited,

@@ -5,11 +5,13 @@ import { textOf, utf8 } from "../../base/bytes.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { ForwardedAnswer, ReceivedRequest } from "../../consensus/raft-group.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
+import type { NodeReport } from "../../contract/health/finding.ts";
 import type { CallBatch, CallCounts } from "../access-notes.ts";
 import type { OperationCall } from "../operation-call.ts";
 import type { Decisions, StoredDecision } from "../authorization/decisions.ts";
 
 interface Queries {
+  readonly NodeReport: { readonly query: object; readonly result: NodeReport };
   readonly FindDecision: { readonly query: string; readonly result: StoredDecision | null };
   readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };
   readonly PendingCalls: { readonly query: object; readonly result: readonly CallBatch[] };
@@ -45,13 +47,13 @@ export function memberIds({ deps }: OperationCall): readonly NodeId[] {
 const maxWaitMs = 4_000;
 
 /** How long a member may take. The rest of the caller's time is for a response without it. */
-export function memberWaitMs({ deps, caller }: OperationCall): number {
+export function memberWaitMs({ deps, caller }: Omit<OperationCall, "keyring">): number {
   return Math.min(maxWaitMs, 0.75 * (caller.deadlineMs - deps.clock.monotonicMs()));
 }
 
 /** The result, or why there is none. `node` may be this node. */
 export async function queryMember<Name extends keyof Queries>(
-  call: OperationCall,
+  call: Omit<OperationCall, "keyring">,
   node: NodeId,
   operation: Name,
   query: Queries[Name]["query"],
@@ -122,6 +124,6 @@ export function serveDecision(
   return Promise.resolve(responseOf(decisions.find(id) ?? null));
 }
 
-function responseOf(result: unknown): ForwardedAnswer {
+export function responseOf(result: unknown): ForwardedAnswer {
   return { ok: true, body: utf8(JSON.stringify(result)) };
 }

@@ -15,6 +15,8 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import { createKeyring, openKeyring } from "../../crypto/open-keyring.ts";
 import type { SecretKey } from "../../crypto/secret-key.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
+import type { Problem } from "../../contract/health/finding.ts";
+import { restartProblem } from "./restart-check.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
 import type { KeyringHolder, KeyStatus } from "../deps.ts";
 
@@ -92,6 +94,13 @@ export class KeyringService implements KeyringHolder, Disposable {
       this.#working = undefined;
     });
     await this.#working;
+  }
+
+  /** Why this node's own sources would not unseal it after a restart, if they would not. */
+  async restartProblem(): Promise<Problem | undefined> {
+    const { group, sources } = this.#parts;
+    const record = group.view.keyring();
+    return record && restartProblem(record, this.homeOf(record), sources);
   }
 
   /** Drops the keys at once. The node stays locked until somebody unlocks it, or it starts anew. */

@@ -54,7 +54,8 @@ export class OperatorService implements Disposable {
       }
       if (order.kind === "unlock") await this.#unlock(order.proof);
       if (order.kind === "confirm_seal") await this.#change.confirm(order.sealId);
-      return { kind: "seal", seal: this.#state() };
+      const restartProblem = await this.#parts.keys.restartProblem();
+      return { kind: "seal", seal: this.#state(), ...(restartProblem && { restartProblem }) };
     } catch (error) {
       if (error instanceof OperatorRefusal) return { kind: "refused", sentence: error.message };
       throw error;

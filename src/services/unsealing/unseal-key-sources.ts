@@ -10,6 +10,8 @@ import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 
 export interface UnsealKeySource {
   readonly kind: "key_file" | "command";
+  /** The path of a key file. */
+  readonly file?: string;
   /** The key of a seal of this kind; the caller's from then on. Throws `isKeySourceError`s. */
   readonly fetch: (source: SealSource | undefined, sealedIn?: ClusterId) => Promise<SecretKey>;
   /** A key for a new seal. Throws the same. */
@@ -32,6 +34,7 @@ export function isKeySourceError(error: unknown): error is Error {
 export function keyFileSource(path: string): UnsealKeySource {
   return {
     kind: "key_file",
+    file: path,
     fetch: async () => loadUnsealKeyFile(path),
     draw: async () => ({ unsealKey: loadUnsealKeyFile(path), source: undefined }),
   };

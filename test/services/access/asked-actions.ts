@@ -30,6 +30,7 @@ const exceptions: Partial<Record<CallName, Row>> = {
   SetDefaultPolicyVersion: ["holdfast:PutPolicy", "nothing"],
   TagPolicy: ["holdfast:PutPolicy", "nothing"],
   DescribeAccessKey: ["holdfast:ListCredentials", "nothing"],
+  CheckHealth: ["holdfast:CheckHealth", "anybody"],
   CheckPermissions: ["holdfast:CheckPermissions", "anybody"],
   CreateConsoleLink: ["holdfast:CreateConsoleLink", "unless denied"],
   EndConsoleSession: ["holdfast:EndConsoleSession", "anybody"],

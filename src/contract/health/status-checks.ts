@@ -1,10 +1,22 @@
-// What `holdfast doctor` and the console's overview conclude from the status of a region.
+// The checks that need only a region's status, and how a client merges them with the leader's.
 import type {
   BackupStatus,
   ClusterMember,
+  HealthFinding,
   StatusResponse,
 } from "../../generated/public-contract.ts";
-import { errorOf, findingsOf, warningOf, type Finding, type Problem } from "./doctor-finding.ts";
+import { checksOf, type CheckOf } from "./checks.ts";
+import {
+  durationOf,
+  errorOf,
+  findingsOf,
+  notChecked,
+  warningOf,
+  withoutPeriod,
+  type Finding,
+  type Problem,
+  type Verdict,
+} from "./finding.ts";
 
 export interface MemberSurvey {
   /** As the first node lists it. */
@@ -36,23 +48,87 @@ const toleratedSkewMs = 10_000;
 /** A managed certificate is renewed 45 days before it expires. */
 const expiryWarningMs = 14 * 86_400_000;
 
-export function checkRegion(survey: RegionSurvey, now: number): Finding[] {
-  const { first, members } = survey;
-  const up = members.filter(isUp);
-  const voters = members.filter(({ member }) => member.standing !== "learner");
-  const quorum = `${first.leader ?? ""} leads, and ${voters.length} of ${voters.length} voters are up.`;
-  const expiries = [...members.map((each) => expiryProblem(each, now)), unknownExpiries(members)];
-  return [
-    ...findingsOf("quorum", [quorumProblem(first, voters)], quorum),
-    ...findingsOf("members", members.map(memberProblem), "Every member responds."),
-    ...findingsOf("seal", up.map(sealProblem), "No running member is sealed."),
-    ...findingsOf("clocks", up.map(clockProblem), "No running member's clock is over 10 s off."),
-    ...findingsOf("disk", up.map(diskProblem), "No running member is low on disk space."),
-    ...findingsOf("certificates", expiries, "None in use expires within 14 days."),
-    ...findingsOf("versions", [versionProblem(up)], `Running members: ${versionsOf(up)}.`),
-    ...checkBackups(survey),
-    ...(first.hold === undefined ? [] : [{ check: "hold", ...onHold } as const]),
-  ];
+const evaluators: Readonly<
+  Record<CheckOf<"status">, (survey: RegionSurvey, now: number) => Verdict>
+> = {
+  quorum: ({ first, members }) => {
+    const voters = members.filter(({ member }) => member.standing !== "learner");
+    const count = `${voters.length} of ${voters.length} voters are up`;
+    return [[quorumProblem(first, voters)], `${first.leader ?? ""} leads, and ${count}.`];
+  },
+  members: ({ members }) => [ofEach(members, memberProblem), "Every member responds."],
+  seal: ({ members }) => [
+    ofEach(members.filter(isUp), sealProblem),
+    "No running member is sealed.",
+  ],
+  clocks: ({ first, members }) => [
+    [...ofEach(members.filter(isUp), clockProblem), storedTimeProblem(first)],
+    "No running member's clock is over 10 s off.",
+  ],
+  disk: ({ members }) => [
+    ofEach(members.filter(isUp), diskProblem),
+    "No running member is low on disk space.",
+  ],
+  certificates: ({ members }, now) => [
+    [...ofEach(members, (each) => expiryProblem(each, now)), unknownExpiries(members)],
+    "None in use expires within 14 days.",
+  ],
+  versions: ({ members }) => {
+    const up = members.filter(isUp);
+    return [[versionProblem(up)], `Running members: ${versionsOf(up)}.`];
+  },
+  // The leader takes the backups, by its own configuration.
+  backups: ({ first, members }) => {
+    const { backup } = members.find((each) => idOf(each) === first.leader)?.status ?? first;
+    const age = `The last verified backup is ${durationOf(backup?.ageSeconds ?? 0)} old`;
+    return [[backupProblem(backup, age)], `${age}.`];
+  },
+  hold: ({ first }) => [[first.hold && onHold], "The region is not on hold."],
+};
+
+export function checkStatus(survey: RegionSurvey, now: number): Finding[] {
+  return checksOf("status").flatMap((check) =>
+    findingsOf(check, ...evaluators[check](survey, now)),
+  );
+}
+
+/** Why `CheckHealth` would fail at the node that gave this status, if it would. */
+export function healthObstacle({ locked, leader }: StatusResponse): string | undefined {
+  if (locked === true) return "the node is sealed";
+  return leader === undefined ? "there is no leader" : undefined;
+}
+
+/**
+ * The leader's findings, and the problems that only the client sees, such as a member that it
+ * cannot reach. `served`: a string says why the leader gave none.
+ */
+export function regionFindings(
+  survey: RegionSurvey,
+  served: readonly HealthFinding[] | string,
+  now: number,
+): Finding[] {
+  const own = checkStatus(survey, now);
+  if (typeof served === "string") {
+    return [...own, ...checksOf("leader").map((check) => ({ check, ...notChecked(served) }))];
+  }
+  const known = served as readonly Finding[];
+  const keyOf = ({ check, status, member = "" }: Finding): string => `${check} ${status} ${member}`;
+  const keys = new Set(known.map(keyOf));
+  const all = [...known, ...own.filter((each) => each.status !== "ok" && !keys.has(keyOf(each)))];
+  return [...new Set(all.map(({ check }) => check))].flatMap((name) => {
+    const found = all.filter(({ check }) => check === name);
+    return found.length > 1 ? found.filter(({ status }) => status !== "ok") : found;
+  });
+}
+
+function ofEach(
+  members: readonly MemberSurvey[],
+  problemOf: (each: MemberSurvey) => Problem | undefined,
+): Problem[] {
+  return members.flatMap((each) => {
+    const problem = problemOf(each);
+    return problem ? [{ ...problem, member: idOf(each) }] : [];
+  });
 }
 
 const onHold = warningOf(
@@ -98,7 +174,7 @@ function quorumProblem(
 
 function memberProblem(each: MemberSurvey): Problem | undefined {
   if (each.status !== undefined || each.failure === undefined) return undefined;
-  const cause = each.failure.replace(/\.$/, "");
+  const cause = withoutPeriod(each.failure);
   return isUp(each)
     ? warningOf(
         `${idOf(each)} is up, but gives no status from here. ${cause}.`,
@@ -125,6 +201,16 @@ function clockProblem(each: MemberSurvey): Problem | undefined {
   return errorOf(
     `The clock of ${idOf(each)} is ${seconds} s ${clockSkewMs > 0 ? "ahead of" : "behind"} the majority's.`,
     "Correct it, and run NTP on every machine.",
+  );
+}
+
+/** Stored time never goes back. It advances at half speed until the clocks have caught up. */
+function storedTimeProblem({ storedTimeAheadMs = 0 }: StatusResponse): Problem | undefined {
+  if (storedTimeAheadMs <= toleratedSkewMs) return undefined;
+  const seconds = Math.round(storedTimeAheadMs / 1_000);
+  return warningOf(
+    `The region's stored time is ${durationOf(seconds)} ahead of the clocks, because a clock was or is wrong. Changes get dates in the future.`,
+    `Correct any clock that is wrong now. The difference then ends within ${durationOf(2 * seconds)}.`,
   );
 }
 
@@ -177,13 +263,6 @@ function versionProblem(up: readonly MemberSurvey[]): Problem | undefined {
   );
 }
 
-/** The leader takes the backups, by its own configuration. */
-function checkBackups({ first, members }: RegionSurvey): Finding[] {
-  const { backup } = members.find((each) => idOf(each) === first.leader)?.status ?? first;
-  const age = `The last verified backup is ${durationOf(backup?.ageSeconds ?? 0)} old`;
-  return findingsOf("backups", [backupProblem(backup, age)], `${age}.`);
-}
-
 function backupProblem(backup: BackupStatus | undefined, age: string): Problem | undefined {
   if (backup?.intervalSeconds === undefined) {
     return warningOf(
@@ -194,7 +273,7 @@ function backupProblem(backup: BackupStatus | undefined, age: string): Problem |
   const { failing, lastFailure = "", ageSeconds, intervalSeconds, destination = "" } = backup;
   if (failing === true) {
     return errorOf(
-      `The last backup failed: ${lastFailure.replace(/\.$/, "")}.`,
+      `The last backup failed: ${withoutPeriod(lastFailure)}.`,
       `Check that every node can write to ${destination}.`,
     );
   }
@@ -206,9 +285,4 @@ function backupProblem(backup: BackupStatus | undefined, age: string): Problem |
     `${age}, and one is due every ${durationOf(intervalSeconds)}.`,
     "Look for the cause in the leader's log. A sealed or held region takes none.",
   );
-}
-
-function durationOf(seconds: number): string {
-  if (seconds < 120) return `${seconds} s`;
-  return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
 }

@@ -1,0 +1,75 @@
+// What a health check reports.
+import type { CheckGroup, CheckOf } from "./checks.ts";
+
+export interface Problem {
+  /** `error`: something fails now, or would at the next start. `warning`: it is at risk. */
+  readonly status: "ok" | "skipped" | "warning" | "error";
+  readonly message: string;
+  /** What to do about it, unless the message says so. */
+  readonly remedy?: string | undefined;
+  /** What it is about. The first two are metric labels. */
+  readonly member?: string | undefined;
+  readonly region?: string | undefined;
+  readonly secret?: string | undefined;
+}
+
+export interface Finding extends Problem {
+  /** A row of checks.ts, or a check that only a newer server has. */
+  readonly check: string;
+}
+
+/** The result of one check: its problems, and what to say if there is none. */
+export type Verdict = readonly [problems: readonly (Problem | undefined)[], allIsWell: string];
+
+/** The output of node/doctor/main.ts. */
+export interface NodeDiagnosis {
+  readonly findings: readonly Finding[];
+  /** Absent when the configuration cannot be loaded. */
+  readonly node?: { readonly clusterId: string; readonly isRunning: boolean };
+}
+
+/** What only a member itself knows. The leader collects it. */
+export interface NodeReport {
+  /** Why its configured key would not unseal it after a restart. */
+  readonly unsealing?: Problem | undefined;
+  readonly isAuditWritable: boolean;
+  readonly hostNames: readonly string[];
+  readonly ssoProviders: readonly string[];
+  readonly hasBackups: boolean;
+}
+
+export function errorOf(message: string, remedy?: string): Problem {
+  return { status: "error", message, remedy };
+}
+
+export function warningOf(message: string, remedy?: string): Problem {
+  return { status: "warning", message, remedy };
+}
+
+export function notChecked(why: string): Problem {
+  return { status: "skipped", message: `Not checked: ${withoutPeriod(why)}.` };
+}
+
+export function isProblem({ status }: Problem): boolean {
+  return status === "error" || status === "warning";
+}
+
+/** The problems that a check found, or that all is well. */
+export function findingsOf(
+  check: CheckOf<Exclude<CheckGroup, "readiness">>,
+  ...[problems, allIsWell]: Verdict
+): Finding[] {
+  const found = problems.flatMap((problem) => (problem ? [{ check, ...problem }] : []));
+  return found.length > 0 ? found : [{ check, status: "ok", message: allIsWell }];
+}
+
+export function withoutPeriod(text: string): string {
+  return text.replace(/\.$/, "");
+}
+
+export function durationOf(seconds: number): string {
+  if (seconds < 120) return `${seconds} s`;
+  if (seconds < 7_200) return `${Math.round(seconds / 60)} min`;
+  const hours = Math.round(seconds / 3_600);
+  return hours < 72 ? `${hours} h` : `${Math.round(hours / 24)} days`;
+}

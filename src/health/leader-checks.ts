@@ -1,0 +1,189 @@
+// The health checks that only the leader can evaluate. Each reads a bounded number of rows.
+import type { CheckOf } from "../contract/health/checks.ts";
+import {
+  durationOf,
+  errorOf,
+  notChecked,
+  warningOf,
+  withoutPeriod,
+  type NodeReport,
+  type Problem,
+  type Verdict,
+} from "../contract/health/finding.ts";
+import { defaultMaxLagSeconds } from "../contract/limits.ts";
+import type { ResponseOf } from "../contract/operations.ts";
+import type { listRegions } from "../replication/operations/region-handlers.ts";
+import { explanationOf, isBlocking } from "../replication/protection/findings.ts";
+import type { RegionProtection } from "../replication/protection/region-protection.ts";
+import type { ServiceDeps } from "../services/deps.ts";
+import { troubledRotations } from "../services/rotation/rotation-counts.ts";
+import { summaryOf } from "../webhooks/handlers.ts";
+import { allWebhooks } from "../webhooks/registry.ts";
+
+export interface LinkedRegions {
+  readonly list: ReturnType<typeof listRegions>;
+  readonly protection: Pick<RegionProtection, "recentAssessment">;
+}
+
+/** What one evaluation reads. */
+export interface Evidence extends Pick<LinkedRegions, "protection"> {
+  readonly deps: ServiceDeps;
+  /** By member. Undefined for one that gave no report. */
+  readonly reports: ReadonlyMap<string, NodeReport | undefined>;
+  readonly links: ResponseOf<"ListRegions">;
+}
+
+type Link = NonNullable<Evidence["links"]["regions"]>[number];
+
+/** Rotations that get a finding of their own; the rest share one. */
+const maxNamed = 5;
+const maxExamined = 1_000;
+const noLinks = "No other region is linked.";
+
+export const leaderChecks: Readonly<
+  Record<CheckOf<"leader">, (evidence: Evidence) => Verdict | Promise<Verdict>>
+> = {
+  unsealing: ({ reports }) => [
+    ofMembers(reports, ({ unsealing }) => unsealing),
+    "No member has a configured key that is out of date.",
+  ],
+  audit: ({ reports }) => [
+    ofMembers(reports, ({ isAuditWritable }) => (isAuditWritable ? undefined : auditUnwritable)),
+    "No member fails to write its audit log.",
+  ],
+  rotations: async ({ deps }) => [await failedRotations(deps), "No rotation has failed."],
+  deadlines: async ({ deps }) => [await overdueRotations(deps), "No rotation is overdue."],
+  webhooks: ({ deps }) => [failingWebhooks(deps), "No webhook is failing."],
+  replication: ({ links: { regions = [] } }) => [regions.map(linkProblem), noLinks],
+  orphans: ({ links }) => [retainedOrphans(links), "No region retains an unreplicated write."],
+  failover: (evidence) => [readinessProblems(evidence, "blocking"), noLinks],
+  standby: (evidence) => [readinessProblems(evidence, "warnings"), noLinks],
+};
+
+const auditUnwritable = errorOf(
+  "The node cannot write its audit log, so it returns no values.",
+  "Free space in its audit directory, or repair its permissions. Its log has the cause.",
+);
+
+function ofMembers(
+  reports: Evidence["reports"],
+  problemOf: (report: NodeReport) => Problem | undefined,
+): Problem[] {
+  return [...reports].flatMap(([member, report]) => {
+    const problem = report ? problemOf(report) : notChecked("it is down, or runs an older release");
+    return problem ? [{ ...problem, member, message: `${member}: ${problem.message}` }] : [];
+  });
+}
+
+const indexIncomplete = notChecked("the index is being rebuilt");
+
+async function failedRotations({ group: { view } }: ServiceDeps): Promise<Problem[]> {
+  if (!view.isIndexComplete()) return [indexIncomplete];
+  const range = { prefix: "", direction: "ascending", after: undefined } as const;
+  const failed = await view.indexed({ ...range, index: "rotation-failed", limit: maxExamined });
+  // Rotations in progress are due first.
+  const due = await view.indexed({ ...range, index: "rotation", limit: 5 * maxNamed });
+  const runOf = (name: string) => view.secret(name, "once")?.rotation?.run;
+  const retried = due.filter(({ name }) => {
+    const run = runOf(name);
+    return run?.state === "running" && run.problem !== undefined;
+  });
+  const describe = (problemOf: typeof errorOf, state: string) => (name: string) =>
+    problemOf(
+      `The rotation of ${name} ${state}. ${runOf(name)?.problem ?? ""}`.trim(),
+      `Fix the cause, then run "holdfast rotation retry ${name}".`,
+    );
+  return [
+    ...firstOf(failed, describe(errorOf, "failed"), "have failed"),
+    ...firstOf(retried, describe(warningOf, "is being retried"), "are being retried"),
+  ];
+}
+
+async function overdueRotations({ group: { view }, clock }: ServiceDeps): Promise<Problem[]> {
+  if (!view.isIndexComplete()) return [indexIncomplete];
+  const { overdue } = await troubledRotations(view, clock.now());
+  const describe = (name: string): Problem => {
+    const dueBy = new Date(view.secret(name, "once")?.rotation?.dueBy ?? 0).toISOString();
+    return warningOf(
+      `The rotation of ${name} was due by ${dueBy}.`,
+      `Fix what "holdfast rotation show ${name}" reports, then run "holdfast rotation run ${name}".`,
+    );
+  };
+  return firstOf(overdue, describe, "are overdue");
+}
+
+function firstOf(
+  secrets: readonly { readonly name: string }[],
+  describe: (name: string) => Problem,
+  state: string,
+): Problem[] {
+  const named = secrets.slice(0, maxNamed).map(({ name }) => ({ ...describe(name), secret: name }));
+  const [first] = named;
+  if (first === undefined || secrets.length === named.length) return named;
+  const message = `At least ${secrets.length - named.length} more rotations ${state}.`;
+  return [...named, { status: first.status, message, remedy: 'See "holdfast rotation list".' }];
+}
+
+function failingWebhooks(deps: ServiceDeps): Problem[] {
+  return allWebhooks(deps.group.view)
+    .map((webhook) => summaryOf(deps, webhook))
+    .filter(({ state }) => state === "failing")
+    .map(({ name = "", lastFailure = "" }) =>
+      warningOf(
+        `The webhook ${name} cannot deliver. ${withoutPeriod(lastFailure)}.`,
+        `Fix the cause until "holdfast webhook test ${name}" succeeds. Delivery is retried within 5 minutes.`,
+      ),
+    );
+}
+
+function linkProblem({ region = "", trouble, heardAt, behindSeconds = 0 }: Link): Problem {
+  const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
+  if (trouble !== undefined) {
+    const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports.`;
+    return { region, ...errorOf(message, remedy) };
+  }
+  if (behindSeconds > defaultMaxLagSeconds) {
+    const remedy = `If "holdfast region status" shows no progress, check the load and the disks of both leaders.`;
+    return { region, ...warningOf(lag, remedy) };
+  }
+  if (heardAt === undefined) return notChecked(`there has been no contact with ${region} yet`);
+  return { status: "ok", region, message: `Replication to ${region} is up to date.` };
+}
+
+function retainedOrphans({ region: own, orphans = 0, regions = [] }: Evidence["links"]): Problem[] {
+  const others = regions.filter(({ hasOrphans }) => hasOrphans === true);
+  return [...(orphans > 0 ? [own] : []), ...others.map(({ region }) => region)].map(
+    (region = "") => ({
+      region,
+      ...warningOf(
+        `${region} retains unreplicated writes that a failover or a restore replaced.`,
+        `In ${region}, run "holdfast region orphans list", then "holdfast region orphans adopt ID" or "holdfast region orphans discard ID" for each.`,
+      ),
+    }),
+  );
+}
+
+/** From the background assessment, because a new one would read every secret. */
+function readinessProblems(
+  { deps, links: { regions = [] }, protection }: Evidence,
+  which: "blocking" | "warnings",
+): Problem[] {
+  const isWanted = which === "blocking";
+  return regions.flatMap(({ region = "" }): Problem[] => {
+    const all = protection.recentAssessment(region)?.findings;
+    if (all === undefined) return [notChecked(`the leader has not assessed ${region} yet`)];
+    const found = all.filter((each) => isBlocking(each) === isWanted);
+    if (found.length === 0) {
+      const state = isWanted ? "is ready to take over" : "has no warnings from readiness";
+      return [{ status: "ok", region, message: `${region} ${state}.` }];
+    }
+    const verdict = isWanted ? `${region} is not ready to take over. ` : "";
+    return found.map(({ kind, count }) => {
+      const { summary, fixes } = explanationOf(kind, { from: deps.identity.region, to: region });
+      const steps = fixes.map((fix) => `In ${fix.region}: ${fix.command}.`).join(" ");
+      const remedy = `${steps} For details, run "holdfast region readiness --to ${region}".`;
+      return { region, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };
+    });
+  });
+}

@@ -1,0 +1,156 @@
+// Evaluates the health checks of a running region: for callers, for the metrics, and for another
+// region's readiness. It keeps no state, and runs only on request.
+import { nodeId } from "../base/ids.ts";
+import type { ForwardedAnswer, ReceivedRequest } from "../consensus/raft-group.ts";
+import { checksOf, regionChecks, type RegionCheck } from "../contract/health/checks.ts";
+import {
+  findingsOf,
+  isProblem,
+  notChecked,
+  type Finding,
+  type NodeReport,
+} from "../contract/health/finding.ts";
+import { checkStatus, surveyFrom } from "../contract/health/status-checks.ts";
+import type { StatusResponse } from "../generated/public-contract.ts";
+import type { Sample } from "../observability/node-metrics.ts";
+import type { HealthSource, RegionSetup, TargetHealth } from "../replication/known-regions.ts";
+import type { ServiceDeps } from "../services/deps.ts";
+import { requirements } from "../services/dispatch/requirements.ts";
+import { nodeCaller } from "../services/node-caller.ts";
+import type { Handlers, OperationCall } from "../services/operation-call.ts";
+import { queryMember, responseOf } from "../services/reports/member-queries.ts";
+import { isMet, required, type RequirementTable } from "../services/requirements.ts";
+import { webhookNames } from "../webhooks/registry.ts";
+import { leaderChecks, type Evidence, type LinkedRegions } from "./leader-checks.ts";
+
+export interface HealthDeps {
+  readonly status: () => StatusResponse;
+  /** This node's own. */
+  readonly report: () => Promise<NodeReport>;
+  readonly regions: () => LinkedRegions;
+}
+
+type Call = Omit<OperationCall, "keyring">;
+type Needed = NonNullable<RegionCheck["needs"]>;
+
+/** A member that does not report within most of this is not checked. */
+const reportTimeoutMs = 1_500;
+
+export class RegionHealth implements HealthSource {
+  readonly #deps: HealthDeps;
+
+  readonly handlers: Handlers = {
+    CheckHealth: async (call) => {
+      const all = await this.#evaluate(call, await this.#reports(call));
+      const findings = [...regionChecks].flatMap(([check, { needs }]) => {
+        const denial = needs && denialOf(call, needs);
+        if (denial !== undefined) return [{ check, ...notChecked(denial) }];
+        return all.filter((each) => each.check === check);
+      });
+      return { findings };
+    },
+  };
+
+  constructor(deps: HealthDeps) {
+    this.#deps = deps;
+  }
+
+  /** Nothing if the request is not the leader's query for this node's report. */
+  serve({ operation }: ReceivedRequest): Promise<ForwardedAnswer> | undefined {
+    return operation === "NodeReport" ? this.#deps.report().then(responseOf) : undefined;
+  }
+
+  /** A follower leaves the findings to its leader, so that each raises one alert. */
+  async samples(deps: ServiceDeps): Promise<readonly Sample[]> {
+    const status = this.#deps.status();
+    const isLeader = deps.group.leadership().kind === "leader";
+    if (!isLeader && status.leader !== undefined) return [];
+    const caller = nodeCaller(deps, nodeId(status.nodeId ?? ""), { deadlineMs: Infinity });
+    const findings = isLeader
+      ? await this.#evaluate({ deps, caller }, await this.#reports({ deps, caller }))
+      : checkStatus(surveyFrom(status), deps.clock.now());
+    const samples = new Map<string, Sample>();
+    const count = (labels: Sample[0], more: number): void => {
+      const key = JSON.stringify(labels);
+      samples.set(key, [labels, (samples.get(key)?.[1] ?? 0) + more]);
+    };
+    for (const { check } of findings) {
+      for (const severity of ["error", "warning"]) count({ check, status: severity }, 0);
+    }
+    for (const { check, status: severity, member, region } of findings.filter(isProblem)) {
+      count({ check, status: severity, ...(member && { member }), ...(region && { region }) }, 1);
+    }
+    return [...samples.values()];
+  }
+
+  async neededSetup(call: Call): Promise<RegionSetup> {
+    const setup = setupOf(call, await this.#reports(call));
+    // A member's own address cannot move to another region.
+    const own = this.#deps
+      .status()
+      .members.flatMap(({ grpcAddress = "", httpsAddress = "" }) => [grpcAddress, httpsAddress])
+      .map((address) => address.replace(/^https:\/\/|:\d+\/?$/g, "").toLowerCase());
+    const fixed = new Set([...own, "localhost", "127.0.0.1", "[::1]"]);
+    return { ...setup, hostNames: setup.hostNames.filter((name) => !fixed.has(name)) };
+  }
+
+  /** This region cannot authorize the other's caller, so restricted findings are only counted. */
+  async asTarget(call: Call): Promise<TargetHealth> {
+    const reports = await this.#reports(call);
+    const problems = (await this.#evaluate(call, reports)).filter(isProblem);
+    const [failing, atRisk]: [string[], string[]] = [[], []];
+    for (const [check, { needs, stopsApplications, finds }] of regionChecks) {
+      const found = problems.filter((each) => each.check === check);
+      // Its readiness for a failover in the other direction says nothing about this one.
+      if (found.length === 0 || needs === "CheckReadiness") continue;
+      if (needs !== undefined) atRisk.push(`${check}: ${finds}.`);
+      for (const { status, message, remedy = "" } of needs === undefined ? found : []) {
+        const list = stopsApplications && status === "error" ? failing : atRisk;
+        list.push(`${check}: ${message} ${remedy}`.trim());
+      }
+    }
+    return { ...setupOf(call, reports), failing, atRisk };
+  }
+
+  async #evaluate({ deps }: Call, reports: Evidence["reports"]): Promise<Finding[]> {
+    const { list, protection } = this.#deps.regions();
+    const evidence = { deps, reports, protection, links: await list({ deps }, {}) };
+    const ofLeader = checksOf("leader").map(async (check) =>
+      findingsOf(check, ...(await leaderChecks[check](evidence))),
+    );
+    const found = (await Promise.all(ofLeader)).flat();
+    return [...checkStatus(surveyFrom(this.#deps.status()), deps.clock.now()), ...found];
+  }
+
+  async #reports({ deps, caller }: Call): Promise<Evidence["reports"]> {
+    const { nodeId: self, members } = this.#deps.status();
+    const deadlineMs = Math.min(caller.deadlineMs, deps.clock.monotonicMs() + reportTimeoutMs);
+    const call = { deps, caller: { ...caller, deadlineMs } };
+    const reports = members.map(async ({ nodeId: member = "", reachable }) => {
+      if (member === self) return [member, await this.#deps.report()] as const;
+      const report = reachable && (await queryMember(call, nodeId(member), "NodeReport", {}));
+      return [member, typeof report === "object" ? report : undefined] as const;
+    });
+    return new Map(await Promise.all(reports));
+  }
+}
+
+/** The first permission of `operation` that the caller lacks, in words. */
+function denialOf(call: Call, operation: Needed): string | undefined {
+  const table = requirements as RequirementTable<Needed>;
+  const lacking = [...required(table, call, operation, {})].find((each) => !isMet(call, [each]));
+  return lacking && "action" in lacking ? `you lack the permission ${lacking.action}` : undefined;
+}
+
+/** Any member may receive a request or become the leader, so only what all of them have counts. */
+function setupOf({ deps }: Call, byMember: Evidence["reports"]): RegionSetup {
+  const reports = [...byMember.values()].filter((report) => report !== undefined);
+  const common = (list: "hostNames" | "ssoProviders"): readonly string[] =>
+    (reports[0]?.[list] ?? []).filter((name) => reports.every((each) => each[list].includes(name)));
+  return {
+    webhooks: webhookNames(deps.group.view),
+    hostNames: common("hostNames"),
+    ssoProviders: common("ssoProviders"),
+    hasBackups: reports.every(({ hasBackups }) => hasBackups),
+  };
+}

@@ -1,0 +1,52 @@
+// What each region must set up for itself, and another region lacks to take over from this one.
+import type { StateKind, storedState } from "../../storage/stored-state.ts";
+import type { RegionSetup } from "../known-regions.ts";
+import type { FindingKind, Findings } from "./findings.ts";
+
+interface Setups {
+  readonly to: string;
+  readonly needed: RegionSetup;
+  readonly found: RegionSetup;
+}
+
+type Comparison = (setups: Setups) => readonly [kind: FindingKind, examples: readonly string[]];
+
+function missing(
+  { needed, found }: Setups,
+  list: Exclude<keyof RegionSetup, "hasBackups">,
+): readonly string[] {
+  return needed[list].filter((name) => !found[list].includes(name));
+}
+
+type NeededKind = {
+  [Kind in StateKind]: (typeof storedState)[Kind] extends { isNeededInEachRegion: true }
+    ? Kind
+    : never;
+}[StateKind];
+
+/** A kind of state that each region needs does not compile without a comparison. */
+const comparisons: Readonly<Record<NeededKind, readonly [Comparison, ...Comparison[]]>> = {
+  webhooks: [(setups) => ["webhook_missing", missing(setups, "webhooks")]],
+  backups: [
+    ({ to, needed, found }) => [
+      "backups_missing",
+      needed.hasBackups && !found.hasBackups ? [to] : [],
+    ],
+  ],
+  settings: [
+    (setups) => ["sso_missing", missing(setups, "ssoProviders")],
+    // If the regions share a name, the others may be meant for this region alone.
+    (setups) => {
+      const names = missing(setups, "hostNames");
+      const isAnyShared = names.length < setups.needed.hostNames.length;
+      return [isAnyShared ? "host_name_missing" : "no_shared_host_name", names];
+    },
+  ],
+};
+
+export function addSetupFindings(findings: Findings, setups: Setups): void {
+  for (const compare of Object.values(comparisons).flat()) {
+    const [kind, examples] = compare(setups);
+    for (const example of examples) findings.add(kind, example);
+  }
+}

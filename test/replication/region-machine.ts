@@ -1,0 +1,38 @@
+// What a region in process would learn from its machine and its configuration. A test changes it.
+import { epochMs } from "../../src/base/ids.ts";
+import type { NodeReport } from "../../src/contract/health/finding.ts";
+import type { BackupStatus, ClusterMember } from "../../src/generated/public-contract.ts";
+import type { HealthDeps } from "../../src/health/region-health.ts";
+import type { ServiceDeps } from "../../src/services/deps.ts";
+import { holdOf } from "../../src/services/recovery-hold.ts";
+
+export class RegionMachine {
+  /** Of the one node that runs. */
+  member: ClusterMember = {};
+  /** Further members, which give no report. */
+  others: readonly ClusterMember[] = [];
+  backup: BackupStatus = {};
+  report: Partial<NodeReport> = {};
+  readonly healthDeps: Omit<HealthDeps, "regions">;
+
+  constructor({ identity: { region }, group, clock }: ServiceDeps) {
+    const nodeId = `${region}-n1`;
+    const usual = { isAuditWritable: true, hostNames: [], ssoProviders: [], hasBackups: false };
+    this.healthDeps = {
+      report: () => Promise.resolve({ ...usual, ...this.report }),
+      status: () => {
+        const certificateExpiresAt = epochMs(clock.now() + 90 * 86_400_000);
+        const up = { standing: "voter", reachable: true, certificateExpiresAt };
+        const members = [{ nodeId, ...this.member }, ...this.others];
+        const hold = holdOf(group.view);
+        return {
+          nodeId,
+          leader: nodeId,
+          members: members.map((each) => ({ ...up, ...each })),
+          backup: this.backup,
+          ...(hold && { hold }),
+        };
+      },
+    };
+  }
+}
