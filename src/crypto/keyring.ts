@@ -256,6 +256,22 @@ export class Keyring implements Disposable {
     );
   }
 
+  /** Wraps the key that regions share for their sessions (shared-session.ts). */
+  sealSessionKey(boundTo: string, key: SecretKey): Uint8Array {
+    const { keyRef, material } = this.#newest();
+    const context = this.#accessKeyContext(boundTo, keyRef, purposes.sessionKey);
+    return seal({ key: material, keyRef, context, plaintext: key.reveal() }, this.#entropy);
+  }
+
+  /** Throws `OpenError` unless `sealSessionKey` of this region made it for `boundTo`. */
+  openSessionKey(boundTo: string, sealed: Uint8Array): SecretKey {
+    const keyRef = keyRefOf(sealed);
+    const context = this.#accessKeyContext(boundTo, keyRef, purposes.sessionKey);
+    return this.#withMaterial({ keyRef, stored: undefined }, (key) =>
+      openKey(key, context, sealed),
+    );
+  }
+
   /** Encrypts a cookie or link of the web console. Base64url. */
   sealConsoleToken(kind: string, content: Plaintext): string {
     const { keyRef, material: key } = this.#newest();
@@ -445,7 +461,7 @@ export function openKey(key: SecretKey, context: Uint8Array, blob: Uint8Array): 
 }
 
 /** Buffer skips what it cannot read: two texts for one token would be one too many. */
-function blobOf(text: string): Uint8Array {
+export function blobOf(text: string): Uint8Array {
   const blob = Buffer.from(text, "base64url");
   if (blob.toString("base64url") !== text) throw new OpenError("malformed");
   return blob;

@@ -35,6 +35,10 @@ export const purposes = {
   webhook: "webhook",
   /** Key material seals what a session is, for whoever is in it to show. */
   sessionToken: "session-token",
+  /** Key material wraps the key that regions share for their sessions. */
+  sessionKey: "session-key",
+  /** That key encrypts a session. */
+  sharedSession: "shared-session",
   /** Key material encrypts a cookie, link or sign-on state of the web console. */
   consoleToken: "console-token",
   /** A data key seals one value. */

@@ -44,6 +44,28 @@ export function moved(
   return accept({ ...key, state, deletion: undefined }, undefined);
 }
 
+/** Whether the region that manages the key has disabled it for all that share its identities. */
+export function isDisabledEverywhere({ stateCount = 0 }: Pick<Key, "stateCount">): boolean {
+  return stateCount % 2 === 1;
+}
+
+/** The count that passes the key's state on to other regions. */
+export function nextStateCount(key: Key): number {
+  return (key.stateCount ?? 0) + (isDisabledEverywhere(key) === mayDo(key, "use") ? 1 : 2);
+}
+
+/**
+ * Applies another region's count, if it is higher. It enables only a key that a count had disabled,
+ * and never cancels a deletion.
+ */
+export function withStateCount(key: Key, stateCount = 0): Key {
+  if (stateCount <= (key.stateCount ?? 0)) return key;
+  const counted = { ...key, stateCount };
+  if (!mayDo(key, "change")) return counted;
+  if (isDisabledEverywhere(counted)) return { ...counted, state: "Disabled" };
+  return isDisabledEverywhere(key) ? { ...counted, state: "Enabled" } : counted;
+}
+
 const dayMs = 24 * 3_600_000;
 
 /** Refuses `kms_key_state`. */

@@ -45,6 +45,9 @@ export const accountabilityFeatureLevel = 14;
 /** The first level whose nodes replicate history, and pass webhook events on with a secret. */
 export const sharedHistoryFeatureLevel = 14;
 
+/** The first level whose nodes share role sessions and the states of keys with other regions. */
+export const sharedSessionsFeatureLevel = 14;
+
 /** The level every member is known to have reached: the least that any has announced. */
 export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {
   const levels = [...members(view.configuration())].map(

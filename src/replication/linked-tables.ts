@@ -3,23 +3,25 @@
 import { Plaintext } from "../base/plaintext.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { Keyring } from "../crypto/keyring.ts";
+import { keyBytes, SecretKey } from "../crypto/secret-key.ts";
 import type { Key } from "../generated/record-types.ts";
-import type { StateView } from "../machine/state-view.ts";
+import type { QueryView } from "../machine/state-view.ts";
 import { defaultKeyAlias } from "../keys/keyring-record.ts";
-import { mayDo } from "../keys/key-states.ts";
+import { isDisabledEverywhere, mayDo, withStateCount } from "../keys/key-states.ts";
 import type { PlannedRecords } from "../services/change-records.ts";
 import { putKey } from "../services/keys/change-key.ts";
+import { MalformedBytesError } from "../storage/codecs/internal-codec.ts";
 import { recordTables, type RecordTable } from "../storage/codecs/record-table.ts";
 import { sharedTableNames, type SharedTableName } from "../storage/stored-state.ts";
 
 /**
- * When it rises, a follower receives every record again. It rises when a table is linked, and is 2
- * because a sender of format 1 could skip a change.
+ * When it rises, a follower receives every record again. It rises when a table is linked, and rose
+ * to 2 because a sender of format 1 could skip a change.
  */
-export const identityFormat = 2;
+export const identityFormat = 3;
 
 export interface RecordTarget {
-  readonly view: StateView;
+  readonly view: QueryView;
   readonly records: PlannedRecords;
   readonly keyring: Keyring;
   readonly now: EpochMs;
@@ -37,7 +39,8 @@ export interface LinkedTable {
   readonly isRemovable: (target: RecordTarget, content: Uint8Array) => boolean;
 }
 
-const { accessKey, accessToken, firstStart, key, keyAlias, rotationFunction } = recordTables;
+const { accessKey, accessToken, firstStart, key, keyAlias, rotationFunction, sessionKey } =
+  recordTables;
 /** Each region tracks last use separately. */
 const unused = { lastUsedDay: undefined };
 
@@ -67,6 +70,24 @@ const accessKeys: LinkedTable = {
   },
 };
 
+/** Each region wraps the key with its own, as it does access keys. */
+const sessionKeys: LinkedTable = {
+  ...identical(sessionKey),
+  since: 3,
+  pack: (content, keyring) => {
+    const record = sessionKey.decode(content);
+    using secret = keyring.openSessionKey(record.id, record.sealedKey);
+    return sessionKey.encode({ ...record, sealedKey: secret.reveal(), recoveries: 0 });
+  },
+  take: ({ view, records, keyring }, id, packed) => {
+    const record = sessionKey.decode(packed);
+    if (record.sealedKey.length !== keyBytes) throw new MalformedBytesError("a session key");
+    using secret = SecretKey.take(record.sealedKey);
+    const sealedKey = keyring.sealSessionKey(record.id, secret);
+    records.put(sessionKey, id, { ...record, sealedKey, recoveries: view.forgottenTimes().length });
+  },
+};
+
 /**
  * Unlike AWS's multi-Region keys, these share no material, so one region's disk decrypts nothing of
  * another's. A key has one ID, policy and set of aliases, and each region has its own material.
@@ -75,17 +96,23 @@ const keys: LinkedTable = {
   name: key.name,
   pack: (content) => {
     const known = key.decode(content);
-    if (known.aliases.includes(defaultKeyAlias) || !mayDo(known, "change")) return undefined;
+    // A key that is pending deletion is sent too, so that its last disabling arrives.
+    const isSent = mayDo(known, "cancel_deletion")
+      ? isDisabledEverywhere(known)
+      : mayDo(known, "change");
+    if (known.aliases.includes(defaultKeyAlias) || !isSent) return undefined;
     const bare: Key = { ...known, state: "Enabled", versions: [], linked: undefined };
     return key.encode({ ...bare, deletion: undefined });
   },
   take: ({ records, keyring, now }, id, packed) => {
     const received = key.decode(packed);
-    const { state, versions, deletion } = records.get(key, id) ?? {
+    const { state, stateCount, versions, deletion } = records.get(key, id) ?? {
       ...received,
+      stateCount: undefined,
       versions: [{ ...keyring.drawMaterial(id, 1), createdAt: now }],
     };
-    putKey(records, { ...received, state, versions, deletion, linked: true }, now);
+    const linked = { ...received, state, stateCount, versions, deletion, linked: true };
+    putKey(records, withStateCount(linked, received.stateCount), now);
   },
   // Values in this region may be encrypted under it.
   isRemovable: () => false,
@@ -145,6 +172,7 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   rotationFunction: rotationFunctions,
   managingService: { ...identical(recordTables.managingService), since: 1 },
   revocation: { ...identical(recordTables.revocation), since: 1 },
+  sessionKey: sessionKeys,
 };
 
 export const linkedTables: readonly LinkedTable[] = sharedTableNames.map(

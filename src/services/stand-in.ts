@@ -104,12 +104,18 @@ export function standInPlacement(
 
 /** The fields of the AWS API that hold an ARN which this region translates, or a list of such. */
 const arnFields: ReadonlySet<string> = new Set([
+  "aliasArn",
+  "aliases",
   "arn",
+  "keyId",
+  "keyMetadata",
+  "keys",
   "kmsKeyId",
   "kmsKeyIds",
   "rotationLambdaArn",
   "secretList",
   "secretValues",
+  "targetKeyId",
   "versions",
 ]);
 

@@ -175,6 +175,7 @@ export const kindOfTable = {
   rotationFunction: "services",
   managingService: "services",
   revocation: "sessions",
+  sessionKey: "sessions",
 
   protectionRules: "rules",
   standIn: "rules",

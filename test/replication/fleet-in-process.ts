@@ -234,6 +234,14 @@ export class RegionInProcess {
     return { call, clusterId: this.service.clusterId, keys, wire: this.#wire };
   }
 
+  /** Sets the feature level of its only node, even to a lower one. */
+  announceLevel(featureLevel: number): void {
+    const node = nodeId(`${this.name}-n1`);
+    const member = this.group.view.member(node);
+    assert.ok(member !== undefined);
+    this.group.view.absorb([{ row: "member", nodeId: node, record: { ...member, featureLevel } }]);
+  }
+
   /** Its node opens no value any more. */
   lock(): void {
     this.#keys.lock();

@@ -1,7 +1,6 @@
 // A secret's history is the same in every region, whatever happened to the regions.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { nodeId } from "../../src/base/ids.ts";
 import { withHistory } from "../../src/replication/shared-history.ts";
 import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 import { allow, from, ProtectedFleet, to } from "./protected-fleet.ts";
@@ -37,15 +36,6 @@ async function assertSameHistory(length: number): Promise<void> {
   const history = await historyIn(america);
   assert.deepEqual(await historyIn(europe), history);
   assert.equal(history.entries.length, length);
-}
-
-/** The level that a region's only node announces. */
-async function announce({ group, name }: RegionInProcess, featureLevel: number): Promise<void> {
-  const member = group.view.member(nodeId(`${name}-n1`));
-  assert.ok(member !== undefined);
-  group.view.absorb([
-    { row: "member", nodeId: nodeId(`${name}-n1`), record: { ...member, featureLevel } },
-  ]);
 }
 
 const failOver = () => europe.call("FailOver", { from });
@@ -155,14 +145,14 @@ describe("a replicated secret's history", () => {
   });
 
   it("says what it does not know of changes that an older release merged", async () => {
-    await announce(europe, 13);
+    europe.announceLevel(13);
     await regions.settle();
     const before = await put(america, 2);
     await regions.settle();
     const merged = await put(america, 3);
     await put(america, 4);
     await regions.settle();
-    await announce(europe, 14);
+    europe.announceLevel(14);
 
     assert.match(String(await currentAt(europe, merged)), /without its history/);
     assert.equal(await currentAt(europe, before + 500), 2);
@@ -173,11 +163,11 @@ describe("a replicated secret's history", () => {
   });
 
   it("stays in its first region when one that was a replica before the upgrade takes over", async () => {
-    await announce(europe, 13);
+    europe.announceLevel(13);
     const early = await put(america, 2);
     await put(america, 3);
     await regions.settle();
-    await announce(europe, 14);
+    europe.announceLevel(14);
     const { entries: own } = await historyIn(america);
     await put(america, 4);
     await failOver();
@@ -192,9 +182,9 @@ describe("a replicated secret's history", () => {
     await regions.settle();
     // A primary region on 0.2.0 ignores the request for the history.
     const withoutHistory = async (): Promise<void> => {
-      await announce(europe, 13);
+      europe.announceLevel(13);
       regions.fleet.network = async (sent, deliver) => {
-        if (sent.call === "deliver") await announce(europe, 14);
+        if (sent.call === "deliver") europe.announceLevel(14);
         return deliver(sent.body);
       };
       regions.fleet.clock.advance(60_000);

@@ -198,7 +198,7 @@ function inSession(
   shown: Omit<SessionKeys, "secretAccessKey">,
   { keys, known, clock, account }: RegionCredentialDeps,
 ): ShownSession | undefined {
-  const opened = openSession(requireKeyring(keys), shown);
+  const opened = openSession(requireKeyring(keys), shown, known.sessionKey());
   if (opened === undefined) return undefined;
   const { session, secretAccessKey } = opened;
   const end = sessionEndReason(session, known, clock.now());

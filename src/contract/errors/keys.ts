@@ -46,13 +46,20 @@ export const keyErrors = {
       "encryption keys whose material it generates. Omit the parameter.",
   ),
   /** `unnamed`: how many secrets there are besides those listed. */
-  kms_key_in_use: error<{ secrets: readonly string[]; unnamed: number }>(
+  kms_key_in_use: error<{
+    secrets: readonly string[];
+    unnamed: number;
+    replicas?: readonly string[];
+  }>(
     invalidKeyState,
-    ({ secrets, unnamed }) =>
+    ({ secrets, unnamed, replicas = [] }) =>
       (secrets.length === 0
         ? `The key still encrypts secrets that you may not list (${unnamed}). `
         : `The key still encrypts ${secrets.join(", ")}${unnamed === 0 ? "" : ` and ${unnamed} more`}. `) +
-      "Their values would be lost with it. Move them to another key, or force the deletion.",
+      "Their values would be lost with it. Move them to another key, or force the deletion." +
+      (replicas.length === 0
+        ? ""
+        : ` The replicas ${replicas.join(", ")} would remain, with the key disabled, until it is deleted in their regions too.`),
   ),
   kms_alias_exists: error<{ alias: string }>(
     ["ALREADY_EXISTS", "AlreadyExistsException"],

@@ -7,6 +7,7 @@ import {
   identityHomeId,
   requireDecidesHere,
 } from "../../services/identity-home.ts";
+import { sessionKeyId } from "../../services/authorization/session-key.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -38,6 +39,7 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
     // Following itself, a region stops sharing and keeps its records.
     if (other === region) {
       records.remove(table, identityHomeId);
+      records.remove(recordTables.sessionKey, sessionKeyId);
       return;
     }
     if (records.get(table, identityHomeId)?.region === other) return;
@@ -105,12 +107,15 @@ export async function handOverIdentities(
 }
 
 /** A region that later joins under the same name receives no identities. */
-export function forgetIdentities(records: PlannedRecords, region: string): void {
+export function forgetIdentities(records: PlannedRecords, region: string, here: string): void {
   const home = records.get(table, identityHomeId);
   if (home?.regions.includes(region) !== true) return;
   const left = withoutRegion(home, region);
   if (left === undefined) records.remove(table, identityHomeId);
   else records.put(table, identityHomeId, left);
+  // A follower keeps the record, without trusting it, until the source replaces it.
+  if (left !== undefined && left.region !== here) return;
+  records.remove(recordTables.sessionKey, sessionKeyId);
 }
 
 function changeIdentityHome(

@@ -212,7 +212,7 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
   if (dryRun === true) return { secrets };
   await changeRecords(call, (records) => {
     records.remove(recordTables.region, region);
-    forgetIdentities(records, region);
+    forgetIdentities(records, region, call.deps.identity.region);
     forgetProtection(records, region);
   });
   return { secrets };

@@ -140,7 +140,9 @@ async function takePiece(
   const revived = added.filter(
     (place) => isRestored || (home.deposed === true && !isIn(revocable, place)),
   );
-  return [...changed, ...revived].filter((place) => !isIn([revocation.name], place));
+  return [...changed, ...revived].filter(
+    (place) => !isIn([revocation.name, recordTables.sessionKey.name], place),
+  );
 }
 
 function isIn(tables: readonly string[], place: string): boolean {

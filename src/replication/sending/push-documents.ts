@@ -22,6 +22,7 @@ import {
   type OfferedSecrets,
   type PackedBatch,
 } from "./packed-item.ts";
+import { withdrawSessionKey } from "./session-key.ts";
 import { identitiesFor } from "./send-identities.ts";
 
 export interface PushDeps {
@@ -71,7 +72,8 @@ export async function pushRound(
 ): Promise<PushRound> {
   const offer = await offerSecrets(deps, to, after);
   const { position, remote } = offer;
-  const identities = await identitiesFor(deps, to.region, offer.identities);
+  if (!offer.identities) await withdrawSessionKey(deps, to);
+  const identities = await identitiesFor(deps, to, offer.identities);
   if (identities === undefined) return deliverSecrets(deps, to, offer);
   // Identities go first, because secrets refer to them.
   const isWhole = identities.isWhole === true;

@@ -2,7 +2,8 @@
 // reports its revision and receives the changes since.
 import { createHash } from "node:crypto";
 import { hasSameBytes } from "../../base/bytes.ts";
-import type { IdentityHome } from "../../generated/record-types.ts";
+import type { IdentityHome, KnownRegion } from "../../generated/record-types.ts";
+import { featureLevel } from "../../machine/feature-level.ts";
 import type { FoundRecord } from "../../machine/record-place.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { changeRecords } from "../../services/change-records.ts";
@@ -22,6 +23,7 @@ import {
 import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
+import { shareSessionKey } from "./session-key.ts";
 
 /** A batch exceeds this by one change at most. */
 const maxPieceBytes = 524_288;
@@ -36,10 +38,11 @@ const { revocation: revocations } = recordTables;
  * Throws `node_locked`.
  */
 export async function identitiesFor(
-  { call }: Pick<PushDeps, "call">,
-  to: string,
+  deps: PushDeps,
+  follower: KnownRegion,
   standing: Fields<"IdentityStanding"> | null | undefined,
 ): Promise<Fields<"IdentityPiece"> | undefined> {
+  const [{ call }, to] = [deps, follower.region];
   const { group, identity, keys } = call.deps;
   const home = identityHome(group.view);
   if (home?.regions.includes(to) !== true || !standing) return undefined;
@@ -51,6 +54,7 @@ export async function identitiesFor(
   if (home.region !== identity.region) return undefined;
   const term = termFor(home, to);
   await mergeRevocations(call, standing);
+  await shareSessionKey(deps, follower);
   const listing = await linkedRows(group.view);
   const theirDigest = bytesOr(standing.digest);
   if (isSameTerm(theirs, term) && hasSameBytes(listing.digest, theirDigest)) return undefined;
@@ -74,12 +78,13 @@ async function mergeRevocations(
   standing: Fields<"IdentityStanding">,
 ): Promise<void> {
   const reported = standing.revocations ?? [];
+  const level = featureLevel(call.deps.group.view);
   for (let at = 0; at < reported.length; at += revocationBatch) {
     const batch = reported
       .slice(at, at + revocationBatch)
       .map((bytes) => revocations.decode(bytes));
     await changeRecords(call, (records) => {
-      for (const revocation of batch) mergeRevocation(records, revocation);
+      for (const revocation of batch) mergeRevocation(records, revocation, level);
       const home = records.get(recordTables.identityHome, identityHomeId);
       // The fence, as for a revocation that is made here.
       if (home === undefined || records.writes.length === 0) return;

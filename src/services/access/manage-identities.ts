@@ -13,7 +13,7 @@ import { changeAccess } from "./change-access.ts";
 import { readPage } from "./list-records.ts";
 import { entityId, parseEntity } from "./names.ts";
 import { audiencesOf, issuerId, nodeNamePrefix } from "../authorization/outside-identity.ts";
-import { changedTags, needPrincipal } from "./plan-entities.ts";
+import { changedTags, needPrincipal, removeProvider } from "./plan-entities.ts";
 import {
   validatedProvider,
   invalid,
@@ -123,9 +123,7 @@ export const listIdentityProviders: Handler<"ListIdentityProviders"> = async (ca
 export const deleteIdentityProvider: Handler<"DeleteIdentityProvider"> = async (call, request) => {
   const target = providerNamed(call, request.provider);
   await changeAccess(call, (records) => {
-    const { name, issuer } = needProvider(records, target.name);
-    records.remove(recordTables.identityProvider, name);
-    records.remove(recordTables.identityIssuer, issuerId(issuer));
+    removeProvider(records, needProvider(records, target.name));
   });
   return {};
 };

@@ -14,10 +14,15 @@ import {
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { epochMs } from "../../base/ids.ts";
-import type { PrincipalRecord } from "../../generated/record-types.ts";
-import { featureLevel, federationFeatureLevel } from "../../machine/feature-level.ts";
+import type { PrincipalRecord, SessionKey } from "../../generated/record-types.ts";
+import {
+  featureLevel,
+  federationFeatureLevel,
+  sharedSessionsFeatureLevel,
+} from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
+import { isOnHold } from "../recovery-hold.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess } from "./change-access.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
@@ -67,7 +72,8 @@ async function beginSession(
 
   const session = newSession(call, role, request);
   requireUpgraded(call, session);
-  const credentials = sessionCredentials(session, { keyring: call.keyring, entropy });
+  const sharedKey = sharedKeyFor(call, session);
+  const credentials = sessionCredentials(session, { keyring: call.keyring, entropy, sharedKey });
   const assumed = sessionPrincipal(identity.account, session, credentials.accessKeyId);
   return {
     ...credentials,
@@ -76,6 +82,17 @@ async function beginSession(
     assumedRoleId: assumed.userId,
     sourceIdentity: session.sourceIdentity,
   };
+}
+
+/** Undefined for a session that only this region is to accept. */
+function sharedKeyFor({ deps }: OperationCall, { signIn }: Session): SessionKey | undefined {
+  const { view } = deps.group;
+  // Sign-outs are not replicated, so no other region could tell that the session has ended.
+  if (signIn?.console !== undefined) return undefined;
+  if (featureLevel(view) < sharedSessionsFeatureLevel || isOnHold(view)) return undefined;
+  const key = deps.access.known.sessionKey();
+  // Until it is linked again, a restored region admits callers that the others have revoked.
+  return key?.recoveries === view.forgottenTimes().length ? key : undefined;
 }
 
 function newSession(call: OperationCall, role: PrincipalRecord, request: SessionRequest): Session {

@@ -10,6 +10,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { mintId } from "../../crypto/credential-text.ts";
 import type {
+  IdentityProvider,
   AccessTag,
   Group,
   NamedPolicy,
@@ -19,6 +20,7 @@ import type {
   AccessTokenRecord,
 } from "../../generated/record-types.ts";
 import { entityArn, entityId, type EntityKind, type EntityName } from "./names.ts";
+import { issuerId } from "../authorization/outside-identity.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
@@ -338,4 +340,9 @@ export function removeCredential(
     accessKeys: holder.accessKeys.filter((each) => each !== id),
     tokens: holder.tokens.filter((each) => each !== id),
   });
+}
+
+export function removeProvider(records: PlannedRecords, { name, issuer }: IdentityProvider): void {
+  records.remove(recordTables.identityProvider, name);
+  records.remove(recordTables.identityIssuer, issuerId(issuer));
 }

@@ -1,19 +1,31 @@
 // When regions share identities, every revocation is recorded. A region whose identities are about
 // to replace another's first applies that region's records, so neither a failover nor a restore
 // brings back a principal, credential or session that any region knows to be revoked.
-import type { EpochMs } from "../../base/ids.ts";
-import type { PrincipalRecord, Revocation } from "../../generated/record-types.ts";
+import { epochMs, type EpochMs } from "../../base/ids.ts";
+import type {
+  IdentityProvider,
+  PrincipalRecord,
+  Revocation,
+} from "../../generated/record-types.ts";
+import { withStateCount } from "../../keys/key-states.ts";
+import {
+  accountabilityFeatureLevel,
+  featureLevel,
+  sharedSessionsFeatureLevel,
+} from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, type RecordTable, readRecord } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../identity-home.ts";
-import { removeCredential, removePrincipal } from "./plan-entities.ts";
+import { putKey } from "../keys/change-key.ts";
+import { removeCredential, removePrincipal, removeProvider } from "./plan-entities.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
-const { revocation: table } = recordTables;
+const { key: kmsKey, revocation: table } = recordTables;
 
-type Enforcement = (records: PlannedRecords, revocation: Revocation) => void;
+type RevokingView = Pick<StateView, "configuration" | "member" | "record">;
+type Enforcement = (records: PlannedRecords, revocation: Revocation, level: number) => void;
 
 /** How each kind takes effect. None of them ever grants anything. */
 const kinds = {
@@ -28,11 +40,11 @@ const kinds = {
   "key-deleted": deletion(accessKey),
   "key-disabled": deactivation(accessKey),
   "token-deleted": deletion(accessToken),
-  "token-disabled": (records, revocation) => {
-    deactivation(accessToken)(records, revocation);
+  "token-disabled": (records, revocation, level) => {
+    deactivation(accessToken)(records, revocation, level);
     // Its console sessions stay ended, even if it has been activated again.
     const found = records.get(accessToken, revocation.subject);
-    if (found === undefined) return;
+    if (found === undefined || level < accountabilityFeatureLevel) return;
     const deactivations = nextMark(found.deactivations, revocation.at);
     records.put(accessToken, revocation.subject, { ...found, deactivations });
   },
@@ -41,6 +53,16 @@ const kinds = {
     if (provider === undefined) return;
     const identities = provider.identities.filter(({ id }) => id !== subject);
     records.put(identityProvider, holder, { ...provider, identities });
+  },
+  "provider-deleted": (records, { holder, subject }) => {
+    const provider = records.get(identityProvider, holder);
+    if (provider === undefined || uniqueIdOf(provider) !== subject) return;
+    removeProvider(records, provider);
+  },
+  "kms-key-disabled": (records, { subject, count, at }, level) => {
+    const found = records.get(kmsKey, subject);
+    if (found === undefined || !isInForce(count) || level < sharedSessionsFeatureLevel) return;
+    putKey(records, withStateCount(found, count), epochMs(at));
   },
 } satisfies Readonly<Record<string, Enforcement>>;
 
@@ -61,6 +83,11 @@ export function nextMark(current: number | undefined, now: number): number {
   return Math.max((current ?? 0) + 1, now);
 }
 
+/** A later provider of the same name is another. */
+function uniqueIdOf({ name, createdAt }: IdentityProvider): string {
+  return `${name} ${createdAt}`;
+}
+
 function isInForce(count: number): boolean {
   return count % 2 === 1;
 }
@@ -70,11 +97,7 @@ function revocationId({ kind, subject }: Pick<Revocation, "kind" | "subject">): 
 }
 
 /** Adds a record to the plan for each revocation in it. `view` is the state before the plan. */
-export function recordRevocations(
-  records: PlannedRecords,
-  view: Pick<StateView, "record">,
-  at: EpochMs,
-): void {
+export function recordRevocations(records: PlannedRecords, view: RevokingView, at: EpochMs): void {
   const home = records.get(identityHome, identityHomeId);
   if (home === undefined) return;
   const changes = records.writes.flatMap(
@@ -99,19 +122,26 @@ export function endPersonSessions(records: PlannedRecords, person: string, at: E
   if (home !== undefined) records.put(identityHome, identityHomeId, home);
 }
 
-/** Applies another region's revocation, unless the local count is already as high. */
-export function mergeRevocation(records: PlannedRecords, revocation: Revocation): void {
+/**
+ * Applies another region's revocation, unless the local count is already as high. `level`: this
+ * region's feature level.
+ */
+export function mergeRevocation(
+  records: PlannedRecords,
+  revocation: Revocation,
+  level: number,
+): void {
   const id = revocationId(revocation);
   if (revocation.count <= (records.get(table, id)?.count ?? 0)) return;
   records.put(table, id, revocation);
   // A newer release may have more kinds.
   if (!Object.hasOwn(kinds, revocation.kind)) return;
-  kinds[revocation.kind as Change["kind"]](records, revocation);
+  kinds[revocation.kind as Change["kind"]](records, revocation, level);
 }
 
 interface Written {
   readonly records: PlannedRecords;
-  readonly view: Pick<StateView, "record">;
+  readonly view: RevokingView;
   readonly id: string;
 }
 
@@ -119,13 +149,27 @@ const changesIn: Readonly<Record<string, (written: Written) => readonly Change[]
   [principal.name]: principalChanges,
   [accessKey.name]: (written) => credentialChanges("key", accessKey, written),
   [accessToken.name]: (written) => credentialChanges("token", accessToken, written),
-  [identityProvider.name]: ({ records, view, id: holder }) => {
-    const left = new Set(records.get(identityProvider, holder)?.identities.map(({ id }) => id));
-    return (readRecord(view, identityProvider, holder)?.identities ?? [])
-      .filter(({ id }) => !left.has(id))
-      .map(({ id }) => ({ kind: "binding-deleted", holder, subject: id, count: revoked }));
+  [identityProvider.name]: providerChanges,
+  [kmsKey.name]: ({ records, id }) => {
+    const count = records.get(kmsKey, id)?.stateCount ?? 0;
+    return [{ kind: "kms-key-disabled", holder: "", subject: id, count: () => count }];
   },
 };
+
+function providerChanges({ records, view, id: holder }: Written): readonly Change[] {
+  const before = readRecord(view, identityProvider, holder);
+  const after = records.get(identityProvider, holder);
+  if (before === undefined) return [];
+  const left = new Set(after?.identities.map(({ id }) => id));
+  const unbound = before.identities
+    .filter(({ id }) => !left.has(id))
+    .map(({ id }): Change => ({ kind: "binding-deleted", holder, subject: id, count: revoked }));
+  if (after !== undefined || featureLevel(view) < sharedSessionsFeatureLevel) return unbound;
+  return [
+    ...unbound,
+    { kind: "provider-deleted", holder, subject: uniqueIdOf(before), count: revoked },
+  ];
+}
 
 function principalChanges({ records, view, id }: Written): readonly Change[] {
   const [before, after] = [readRecord(view, principal, id), records.get(principal, id)];

@@ -1,5 +1,6 @@
 // Credentials of a role session. The region stores nothing: the session token holds the whole
-// session, encrypted under the region's keys, so any unsealed node can verify it.
+// session, encrypted under the region's keys or a key that regions share, so any unsealed node can
+// verify it.
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
 import { type Principal, sessionCaller, type Session } from "../../access/principal.ts";
@@ -10,6 +11,12 @@ import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { bearerOf, mintSessionKey, type SessionKeys } from "../../crypto/credential-text.ts";
+import {
+  isSharedSession,
+  openSharedSession,
+  sealSharedSession,
+  type WrappedSessionKey,
+} from "../../crypto/shared-session.ts";
 
 export interface SessionCredentials extends SessionKeys {
   /** For gRPC: the access key ID, secret key and session token as one bearer token. */
@@ -18,7 +25,9 @@ export interface SessionCredentials extends SessionKeys {
 
 export interface SessionSetting {
   readonly keyring: Keyring;
-  readonly entropy: Pick<Entropy, "bytes">;
+  readonly entropy: Entropy;
+  /** Without it, only this region accepts the session. */
+  readonly sharedKey?: WrappedSessionKey | undefined;
 }
 
 /** The plaintext of a session token. */
@@ -38,7 +47,7 @@ const maxOriginBytes = 500;
  */
 export function sessionCredentials(
   session: Session,
-  { keyring, entropy }: SessionSetting,
+  { keyring, entropy, sharedKey }: SessionSetting,
 ): SessionCredentials {
   requireValidPolicy(session);
   const minted = mintSessionKey(entropy);
@@ -50,19 +59,28 @@ export function sessionCredentials(
   if (bytes.reveal().length > maxContentBytes + Math.min(originBytes, maxOriginBytes)) {
     throw refuseCall("access_limit", { what: "session_bytes", limit: maxContentBytes });
   }
-  const sessionToken = keyring.sealSession(minted.accessKeyId, bytes);
+  const sessionToken =
+    sharedKey === undefined
+      ? keyring.sealSession(minted.accessKeyId, bytes)
+      : sealSharedSession({ keyring, entropy }, sharedKey, minted.accessKeyId, bytes);
   const keys = { ...minted, sessionToken };
   return { ...keys, token: bearerOf(keys) };
 }
 
-/** Decrypts a session token. Undefined unless this region issued it for that access key. */
+/**
+ * Decrypts a session token. Undefined unless it was issued for that access key, by this region or
+ * under `sharedKey`.
+ */
 export function openSession(
   keyring: Keyring,
   { accessKeyId, sessionToken }: Omit<SessionKeys, "secretAccessKey">,
+  sharedKey?: WrappedSessionKey,
 ): TokenContent | undefined {
   try {
-    using content = keyring.openSession(accessKeyId, sessionToken);
-    // The cast is safe: only a node of this region can have encrypted the content.
+    using content = isSharedSession(sessionToken)
+      ? openSharedSession(keyring, sharedKey, accessKeyId, sessionToken)
+      : keyring.openSession(accessKeyId, sessionToken);
+    // The cast is safe: only a node of a trusted region can have encrypted the content.
     return JSON.parse(textOf(content.reveal()) ?? "") as TokenContent;
   } catch (error) {
     if (error instanceof OpenError) return undefined;

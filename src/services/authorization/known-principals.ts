@@ -13,6 +13,7 @@ import type {
   IdentityProvider,
   NamedPolicy,
   PrincipalRecord,
+  SessionKey,
   SharedPolicy,
 } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
@@ -20,6 +21,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { holdPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
+import { sessionKeyId, trustedSessionKey } from "./session-key.ts";
 import { personId, type FederatedPerson } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
 
@@ -55,6 +57,7 @@ export class KnownPrincipals {
   readonly #persons = new LruCache<string, number | "none">(maxCachedRecords);
   #standsInFor: readonly string[] | undefined;
   #isOnHold: boolean | undefined;
+  readonly #sessionKeys = new LruCache<string, SessionKey | "none">(2);
   readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
 
   constructor(view: () => RecordsView) {
@@ -127,6 +130,13 @@ export class KnownPrincipals {
     return this.#standsInFor;
   }
 
+  /** The key under which this region accepts the sessions of others, if there is one. */
+  sessionKey(): SessionKey | undefined {
+    return this.#cached(this.#sessionKeys, sessionKeyId, (view) =>
+      trustedSessionKey({ get: (table, id) => readRecord(view, table, id) }),
+    );
+  }
+
   /** Asked for every response, so it is cached with the other records. */
   isOnHold(): boolean {
     const view = this.#view();
@@ -194,7 +204,8 @@ export class KnownPrincipals {
     this.#standsInFor = undefined;
     this.#isOnHold = undefined;
     const caches = [this.#principals, this.#keys, this.#tokens, this.#providers, this.#policies];
-    for (const cache of [...caches, this.#revocations, this.#persons]) cache.clear();
+    const others = [this.#revocations, this.#persons, this.#sessionKeys];
+    for (const cache of [...caches, ...others]) cache.clear();
   }
 
   #known(view: RecordsView, record: PrincipalRecord): KnownPrincipal {

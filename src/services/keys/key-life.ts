@@ -1,16 +1,29 @@
 // Enabling, disabling and deleting keys. Each change holds on every node for all requests that
 // start after its response.
-import type { RegionIdentity } from "../../base/arn.ts";
+import { inRegion, type RegionIdentity } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { pendingWindowDays } from "../../contract/limits.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { keyArn, aliasArn } from "../../keys/key-name.ts";
-import { doomed, moved } from "../../keys/key-states.ts";
+import { doomed, moved, nextStateCount } from "../../keys/key-states.ts";
+import { featureLevel, sharedSessionsFeatureLevel } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
+import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { accepted, changeKey, requireChangeable, requireOwn, needKey } from "./change-key.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordRevocations } from "../access/revocations.ts";
+import { decidingRegion, identityHomeId } from "../identity-home.ts";
+import {
+  accepted,
+  changeKey,
+  requireChangeable,
+  requireOwn,
+  needKey,
+  putKey,
+  type KeyPlan,
+} from "./change-key.ts";
 import { keySearch } from "./find-key.ts";
 import { orphansUnder } from "./key-material-of.ts";
 import type { Handler } from "../operation-call.ts";
@@ -20,21 +33,40 @@ import { nameVisibleTo } from "../stand-in.ts";
 
 /** AWS: EnableKey. */
 export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {
-  await changeKey(call, { action: "EnableKey", keyId }, ({ key }) => {
-    requireOwn(key);
-    return accepted(moved(key, "enable"));
+  await changeKey(call, { action: "EnableKey", keyId }, (plan) => {
+    requireOwn(plan.key);
+    return withSharedState(call.deps, plan, accepted(moved(plan.key, "enable")));
   });
   return {};
 };
 
 /** AWS: DisableKey. */
 export const disableKey: Handler<"DisableKey"> = async (call, { keyId }) => {
-  await changeKey(call, { action: "DisableKey", keyId }, ({ key }) => {
-    requireOwn(key);
-    return accepted(moved(key, "disable"));
+  await changeKey(call, { action: "DisableKey", keyId }, (plan) => {
+    requireOwn(plan.key);
+    return withSharedState(call.deps, plan, accepted(moved(plan.key, "disable")));
   });
   return {};
 };
+
+/**
+ * Passes a key's new state on to the regions that share identities. In a region that follows the
+ * key's manager, the change stays local.
+ */
+function withSharedState(
+  { group, identity }: ServiceDeps,
+  { records, now }: KeyPlan,
+  key: Key,
+): Key {
+  if (featureLevel(group.view) < sharedSessionsFeatureLevel) return key;
+  const home = records.get(recordTables.identityHome, identityHomeId);
+  const isFollower = home !== undefined && decidingRegion(home) !== identity.region;
+  if (isFollower && key.linked === true) return key;
+  const counted = { ...key, stateCount: nextStateCount(key) };
+  putKey(records, counted, now);
+  recordRevocations(records, group.view, now);
+  return counted;
+}
 
 /** AWS: CancelKeyDeletion. */
 export const cancelKeyDeletion: Handler<"CancelKeyDeletion"> = async (call, { keyId }) => {
@@ -68,18 +100,25 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
   const slices = new WorkSlices(deps.clock, caller.deadlineMs);
   const names = await secretsUnder(deps, found, { slices, most: maxCounted });
   const secrets = names.filter(nameVisibleTo(call)).slice(0, maxNamed);
+  const replicas = secrets.flatMap((name) => ruleReplicasOf(deps, name));
   if (names.length > 0 && !force) {
-    throw refuseCall("kms_key_in_use", { secrets, unnamed: names.length - secrets.length });
+    const unnamed = names.length - secrets.length;
+    throw refuseCall("kms_key_in_use", {
+      secrets,
+      unnamed,
+      ...(replicas.length > 0 && { replicas }),
+    });
   }
 
   const { id, state, deletion } = await changeKey(
     call,
     { action: "ScheduleKeyDeletion", keyId },
-    ({ key, now }) => {
+    (plan) => {
+      const { key, now } = plan;
       // Its alias has moved since its secrets were counted.
       if (key.id !== found.id) throw refuseCall("records_changed", {});
       requireOwn(key);
-      return accepted(doomed(key, { now, windowDays }));
+      return withSharedState(deps, plan, accepted(doomed(key, { now, windowDays })));
     },
   );
   return {
@@ -87,8 +126,18 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
     deletionDate: deletion && epochMs(deletion.scheduledFor),
     keyState: state,
     secrets,
+    replicas,
   };
 };
+
+/** The ARNs of a secret's replicas that are under other regions' material of the same key. */
+function ruleReplicasOf({ group, identity }: ServiceDeps, name: string): readonly string[] {
+  const secret = group.view.secret(name, "once");
+  if (secret === undefined) return [];
+  return copyRegions(secret)
+    .filter(({ region }) => region !== identity.region && isLinkedByRule(secret, region))
+    .map(({ region }) => inRegion(secret.arn, region));
+}
 
 const pageSize = 200;
 

@@ -70,6 +70,7 @@ export const recordTables = {
   readinessReport: recordTable("region-readiness", "ReadinessReport"),
   standIn: recordTable("region-stand-in", "StandIn"),
   identityHome: recordTable("identity-home", "IdentityHome"),
+  sessionKey: recordTable("session-key", "SessionKey"),
   timeGaps: recordTable("time-gaps", "TimeGaps"),
   tokenCreator: recordTable("token-creator", "TokenCreator"),
   revocation: recordTable("revocation", "Revocation"),

@@ -1,0 +1,63 @@
+// The source of shared identities keeps the key with which regions accept each other's sessions.
+// The record names every region that was sent the key, and the key is replaced when one leaves.
+import { hasSameBytes } from "../../base/bytes.ts";
+import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
+import type { KnownRegion, SessionKey, SessionKeyHolder } from "../../generated/record-types.ts";
+import { featureLevel, sharedSessionsFeatureLevel } from "../../machine/feature-level.ts";
+import { sessionKeyId, trustedSessionKey } from "../../services/authorization/session-key.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { requireKeyring, type ServiceDeps } from "../../services/deps.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { identityHome } from "../identity-source.ts";
+import type { PushDeps } from "./push-documents.ts";
+
+const { sessionKey: table } = recordTables;
+
+/** Before identities are sent to `to`: makes sure that there is a key, and that it names `to`. */
+export async function shareSessionKey(
+  { call, clusterId, keys }: PushDeps,
+  to: KnownRegion,
+): Promise<void> {
+  const { group, identity } = call.deps;
+  if (featureLevel(group.view) < sharedSessionsFeatureLevel) return;
+  const known = trustedSessionKey({ get: (each, id) => readRecord(group.view, each, id) });
+  const recoveries = group.view.forgottenTimes().length;
+  if (known?.recoveries === recoveries && names(known, to)) return;
+  await changeRecords(call, (records) => {
+    const key = trustedSessionKey(records) ?? newSessionKey(call.deps);
+    const { region, signingKey } = to;
+    const self = { region: identity.region, clusterId, signingKey: keys.publicKeys.signing };
+    const holders = [...key.holders, self, { region, clusterId: to.clusterId, signingKey }];
+    // The last entry of a region is its current one.
+    const latest = new Map(holders.map((holder) => [holder.region, holder]));
+    records.put(table, sessionKeyId, { ...key, holders: [...latest.values()], recoveries });
+  });
+}
+
+/**
+ * `to` does not follow. If that same cluster was sent the key, it has stopped following. One that
+ * was rebuilt under its name has yet to begin, and the sessions of its predecessor go on.
+ */
+export async function withdrawSessionKey({ call }: PushDeps, to: KnownRegion): Promise<void> {
+  const { group, identity } = call.deps;
+  const key = readRecord(group.view, table, sessionKeyId);
+  if (key === undefined || !names(key, to)) return;
+  if (identityHome(group.view)?.region !== identity.region) return;
+  await changeRecords(call, (records) => {
+    records.remove(table, sessionKeyId);
+  });
+}
+
+function names(
+  { holders }: SessionKey,
+  { region, clusterId, signingKey }: SessionKeyHolder,
+): boolean {
+  const holder = holders.find((each) => each.region === region);
+  return holder?.clusterId === clusterId && hasSameBytes(holder.signingKey, signingKey);
+}
+
+function newSessionKey({ entropy, keys }: ServiceDeps): Omit<SessionKey, "recoveries"> {
+  const id = entropy.uuid();
+  using key = SecretKey.take(entropy.bytes(keyBytes));
+  return { id, sealedKey: requireKeyring(keys).sealSessionKey(id, key), holders: [] };
+}
