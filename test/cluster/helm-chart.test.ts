@@ -2,7 +2,15 @@
 // in order.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -179,6 +187,22 @@ describe("the Helm chart", function () {
     assert.equal(await helm("template", ...values), rendered);
     assert.doesNotMatch(rendered, /^kind: Secret$/m);
     assert.ok(rendered.includes(`image: "holdfast:${packageVersion()}"`));
+  });
+
+  it("renders as a dependency of a chart that switches it on and off", async () => {
+    const parent = join(folder.path, "parent");
+    cpSync(chart, join(parent, "charts/holdfast"), { recursive: true });
+    const dependencies = [{ name: "holdfast", version: "*", condition: "holdfast.enabled" }];
+    const description = { apiVersion: "v2", name: "parent", version: "1.0.0", dependencies };
+    writeFileSync(join(parent, "Chart.yaml"), JSON.stringify(description));
+    const rendered = async (enabled: string): Promise<string> => {
+      const values = ["image.repository=holdfast", "existingSecret=own", `enabled=${enabled}`];
+      const args = ["template", parent, ...values.map((value) => `--set=holdfast.${value}`)];
+      return (await run(programs.helm, args, { env: { HOME: folder.path } })).stdout;
+    };
+
+    assert.match(await rendered("true"), /^kind: StatefulSet$/m);
+    assert.equal((await rendered("false")).trim(), "");
   });
 
   it("forms a region of three voters, whose credentials the installer can fetch", async () => {
