@@ -1,6 +1,6 @@
 // Whether a certificate can be used together with its key and with the authorities beside it: asked
 // before a new one takes the place of one that works.
-import type { X509Certificate } from "node:crypto";
+import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { EpochMs } from "../../base/ids.ts";
@@ -41,6 +41,10 @@ export function objectionToTexts(texts: CertificateTexts): string | undefined {
       return "the CA bundle holds no certificate";
     }
     createSecureContext({ cert: texts.cert, key: texts.key, ca: texts.ca ?? [] });
+    // OpenSSL holds a certificate and a key for each key type, and compares only within a type.
+    if (!own.checkPrivateKey(createPrivateKey(texts.key))) {
+      return "its private key is of another type; supply the key that it was issued for";
+    }
     return missingUsage(
       own,
       texts.ca === undefined ? ["serverAuth"] : ["serverAuth", "clientAuth"],

@@ -1,5 +1,6 @@
 import { ConfigurationError } from "../../../src/base/configuration-error.ts";
 import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
 import { rmSync } from "node:fs";
 import { after, before, beforeEach, describe, it } from "mocha";
 import {
@@ -78,9 +79,12 @@ describe("LiveCertificates", () => {
       region: "us-east-1",
       nodeId: "n1",
     });
+    const { privateKey } = generateKeyPairSync("ed25519");
+    const ofOtherType = String(privateKey.export({ type: "pkcs8", format: "pem" }));
     const broken: readonly (readonly [CertificateTexts, RegExp])[] = [
       [{ ca, cert: "no certificate", key: first.key }, /there is no certificate in the file/],
       [{ ca, cert: second.cert, key: first.key }, /key values mismatch/],
+      [{ ca, cert: second.cert, key: ofOtherType }, /its private key is of another type/],
       [{ ca, cert: first.cert, key: "no key" }, /\w+/],
       [{ ca: "", ...second }, /the CA bundle holds no certificate/],
       [{ ca, ...(await issue("n2")) }, /it names another node/],
