@@ -19,6 +19,14 @@ export class StoreError extends Error {
   override readonly name = "StoreError";
 }
 
+/** The store has no space for a file, or its quota is used up. */
+export class StoreFullError extends StoreError {}
+
+export function isFull(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return error instanceof StoreFullError || code === "ENOSPC" || code === "EDQUOT";
+}
+
 export interface BackupName {
   /** UTC, as `20260131T120000Z`. */
   readonly time: string;
@@ -32,8 +40,11 @@ export function backupName(
   createdAt: number,
   { region, clusterId, sequence }: Omit<BackupName, "time">,
 ): string {
-  const time = new Date(createdAt).toISOString().replace(/[-:]|\.\d+/g, "");
-  return `${time}_${region}_${clusterId}_${sequence}.hfb`;
+  return `${backupTime(createdAt)}_${region}_${clusterId}_${sequence}.hfb`;
+}
+
+export function backupTime(epochMs: number): BackupName["time"] {
+  return new Date(epochMs).toISOString().replace(/[-:]|\.\d+/g, "");
 }
 
 /** Nothing for a name that `backupName` did not make. */

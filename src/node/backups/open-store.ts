@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, open, readdir, rename, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import { checkBackup } from "../../storage/backups/backup-reader.ts";
 import { parseS3Url } from "../../storage/backups/s3-url.ts";
@@ -49,13 +49,20 @@ export async function checkChunks(
 
 const partialSuffix = ".partial";
 
+/** From `directory` up to its ancestor `last`: a new directory is an entry of its parent. */
+async function syncDirectories(directory: string, last: string): Promise<void> {
+  await using folder = await open(directory, "r");
+  await folder.sync();
+  if (relative(directory, last) !== "") await syncDirectories(dirname(directory), last);
+}
+
 export function directoryStore(directory: string, signal?: AbortSignal): BackupStore {
   const locationOf = (name: string): string => join(directory, name);
   const remove = (name: string): Promise<void> => rm(locationOf(name), { force: true });
   return {
     locationOf,
     write: async (name, pieces) => {
-      await mkdir(directory, { recursive: true, mode: 0o700 });
+      const created = await mkdir(directory, { recursive: true, mode: 0o700 });
       const partial = locationOf(name + partialSuffix);
       try {
         await using file = await open(partial, "wx", 0o600);
@@ -65,8 +72,7 @@ export function directoryStore(directory: string, signal?: AbortSignal): BackupS
       } finally {
         await rm(partial, { force: true });
       }
-      await using folder = await open(directory, "r");
-      await folder.sync();
+      await syncDirectories(directory, created === undefined ? directory : dirname(created));
     },
     read: (name) => createReadStream(locationOf(name), { signal }),
     list: () => readdir(directory),

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { utf8, hex } from "../../base/bytes.ts";
 import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import type { S3Url } from "../../storage/backups/s3-url.ts";
-import { StoreError, type BackupStore } from "./backup-store.ts";
+import { StoreError, StoreFullError, type BackupStore } from "./backup-store.ts";
 import { scopeText, sha256Hex, sign, signingKey, stringToSign } from "../../api/auth/signature.ts";
 import type { BackupSettings } from "../config/sections.ts";
 import { decodeText, readFailure } from "../../base/text-file.ts";
@@ -70,7 +70,7 @@ export class S3Store implements BackupStore {
     let next = {};
     for (let page = 0; page < maxPages; page += 1) {
       const query = { "list-type": "2", delimiter: "/", prefix: this.#prefix, ...next };
-      const xml = await this.#xml({ method: "GET", query });
+      const xml = await this.#listing(query);
       names.push(...elements(xml, "Key").map((key) => key.slice(this.#prefix.length)));
       const [token = ""] = elements(xml, "NextContinuationToken");
       if (token === "") return names;
@@ -92,6 +92,19 @@ export class S3Store implements BackupStore {
     }
   }
 
+  /** An endpoint that ends in the bucket turns a listing into a request for an object. */
+  async #listing(query: Readonly<Record<string, string>>): Promise<string> {
+    const suffix = `/${this.#bucket}`;
+    const hint = this.#access.endpoint?.pathname.replace(/\/$/, "").endsWith(suffix)
+      ? ` (the endpoint ends in the bucket's name: remove "${suffix}" from it)`
+      : "";
+    const xml = await this.#xml({ method: "GET", query }).catch((cause: unknown) => {
+      throw cause instanceof StoreError ? new StoreError(cause.message + hint, { cause }) : cause;
+    });
+    if (xml.includes("ListBucketResult")) return xml;
+    throw new StoreError(`the response to a listing is not a list of objects${hint}`);
+  }
+
   async #uploadParts(
     { key, uploadId }: { readonly key: string; readonly uploadId: string },
     first: Uint8Array,
@@ -107,17 +120,22 @@ export class S3Store implements BackupStore {
       parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag></Part>`);
     }
     const body = utf8(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
-    // Its status is sent before the work is done, so a failure can come with 200.
-    const failure = errorIn(await this.#xml({ method: "POST", key, query: { uploadId }, body }));
-    if (failure !== undefined) throw new StoreError(`the upload was not completed: ${failure}`);
+    await this.#xml({ method: "POST", key, query: { uploadId }, body });
   }
 
   #send(request: Omit<S3Request, "bucket">): ReturnType<typeof sendToS3> {
     return sendToS3(this.#access, { bucket: this.#bucket, signal: this.#signal, ...request });
   }
 
-  async #xml(request: Omit<S3Request, "bucket">): Promise<string> {
-    return xmlOf(await this.#send(request));
+  #xml(request: Omit<S3Request, "bucket">): Promise<string> {
+    const whole = { bucket: this.#bucket, signal: this.#signal, ...request };
+    return sendAndRead(this.#access, whole, async (response) => {
+      const xml = await xmlOf(response);
+      // The status of a long request is sent before its work is done, so a failure can have 200.
+      const failure = errorIn(xml);
+      if (failure === undefined) return xml;
+      throw new StoreError(`HTTP 200 ${failure}`);
+    });
   }
 }
 
@@ -138,37 +156,61 @@ const maxAttempts = 3;
 const idleTimeoutMs = 60_000;
 const maxXmlBytes = 4 * 1024 * 1024;
 
+/** What AWS's SDKs retry under a status below 500, and S3's conflicts that ask for a retry. */
+const temporaryCodes =
+  /^(RequestTimeout|BadDigest|PriorRequestNotComplete|OperationAborted|SlowDown|TooManyRequests|(Request|Bandwidth)?LimitExceeded|(Request)?Throttl)/;
+/** Amazon S3 is never full. Other services have codes of their own. */
+const fullCodes = /^\w*(QuotaExceeded|StorageFull)/;
+
+interface Failure {
+  readonly failure: string;
+  readonly kind: "temporary" | "full" | "permanent";
+}
+
 /** Resolves with a successful response, whose body the caller reads. Throws `StoreError`. */
-export async function sendToS3(access: S3Access, request: S3Request): Promise<IncomingMessage> {
+export function sendToS3(access: S3Access, request: S3Request): Promise<IncomingMessage> {
+  return sendAndRead(access, request, (response) => Promise.resolve(response));
+}
+
+/** `read` gets a successful response. If it throws, the request is retried too. */
+async function sendAndRead<Result>(
+  access: S3Access,
+  request: S3Request,
+  read: (response: IncomingMessage) => Promise<Result>,
+): Promise<Result> {
   const url = urlOf(access, request);
   for (let attempt = 1; ; attempt += 1) {
-    const outcome = await tryOnce(access, request, url);
-    if (!("failure" in outcome)) return outcome;
+    const outcome = await exchange(access, request, url)
+      .then<Failure | { readonly result: Result }>(async (response) =>
+        isSuccess(response) ? { result: await read(response) } : failureOf(access, response),
+      )
+      .catch(brokenExchange);
+    if ("result" in outcome) return outcome.result;
     request.signal?.throwIfAborted();
-    if (!outcome.isTemporary || attempt === maxAttempts) {
-      throw new StoreError(`${request.method} at ${url.origin} failed: ${outcome.failure}`);
+    if (outcome.kind !== "temporary" || attempt === maxAttempts) {
+      const message = `${request.method} at ${url.origin} failed: ${outcome.failure}`;
+      throw outcome.kind === "full" ? new StoreFullError(message) : new StoreError(message);
     }
     await pause(200 * attempt ** 2, undefined, { signal: request.signal });
   }
 }
 
-async function tryOnce(
-  access: S3Access,
-  request: S3Request,
-  url: URL,
-): Promise<IncomingMessage | { readonly failure: string; readonly isTemporary: boolean }> {
-  try {
-    const response = await exchange(access, request, url);
-    const status = response.statusCode ?? 0;
-    if (status >= 200 && status < 300) return response;
-    const failure =
-      `HTTP ${status} ${errorIn(await xmlOf(response)) ?? ""}`.trim() +
-      regionHint(access, response);
-    return { failure, isTemporary: status >= 500 || status === 429 };
-  } catch (error) {
-    const { message, code = "no response" } = error as NodeJS.ErrnoException;
-    return { failure: message === "" ? code : message, isTemporary: true };
-  }
+function isSuccess({ statusCode = 0 }: IncomingMessage): boolean {
+  return statusCode >= 200 && statusCode < 300;
+}
+
+async function failureOf(access: S3Access, response: IncomingMessage): Promise<Failure> {
+  const { statusCode: status = 0 } = response;
+  const error = errorIn(await xmlOf(response)) ?? "";
+  const failure = `HTTP ${status} ${error}`.trim() + regionHint(access, response);
+  if (status === 507 || fullCodes.test(error)) return { failure, kind: "full" };
+  const isTemporary = status >= 500 || [408, 429].includes(status) || temporaryCodes.test(error);
+  return { failure, kind: isTemporary ? "temporary" : "permanent" };
+}
+
+function brokenExchange(error: unknown): Failure {
+  const { message, code = "no response" } = error as NodeJS.ErrnoException;
+  return { failure: message === "" ? code : message, kind: "temporary" };
 }
 
 function regionHint({ region }: S3Access, { headers }: IncomingMessage): string {

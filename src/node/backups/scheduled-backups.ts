@@ -1,10 +1,11 @@
 // The leader takes one backup in each interval. Intervals are counted from the Unix epoch, and the
 // progress is a replicated record, so any leader continues where the last one stopped:
 //
-//   record the file's name → write → read back and verify → record success → apply retention
+//   record the file's name → write → read back, find by listing → record success → apply retention
 //
 // A leader that finds a recorded name verifies that file before it writes another. A change of
 // leader therefore neither skips an interval nor takes a second backup in it.
+import { basename } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { backoffMs } from "../../base/backoff.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
@@ -19,7 +20,13 @@ import { nodeCaller } from "../../services/node-caller.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { durationMs, type BackupSettings } from "../config/sections.ts";
-import { backupName, parseBackupName, StoreError, type BackupStore } from "./backup-store.ts";
+import {
+  backupName,
+  isFull,
+  parseBackupName,
+  StoreError,
+  type BackupStore,
+} from "./backup-store.ts";
 import { checkChunks, type CheckedBytes } from "./open-store.ts";
 import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
@@ -46,6 +53,8 @@ interface StoredBackup extends CheckedBytes {
 }
 
 const retry = { firstMs: 5_000, mostMs: 300_000 };
+/** If removing this many backups frees too little, something else is filling the destination. */
+const maxEvictions = 3;
 const proposalTimeoutMs = 10_000;
 /** A dead network mount never returns: a node that is stopping waits this long for it. */
 const closeTimeoutMs = 3_000;
@@ -97,9 +106,13 @@ export class ScheduledBackups {
     try {
       const store = await openStore(settings, signal);
       const backup = (await this.#adoptPending(store, signal)) ?? (await this.#take(store, signal));
+      // Retention, and a restore from a directory or prefix, see only what a listing shows.
+      if (!(await store.list()).includes(backup.name)) {
+        throw new StoreError(`${backup.name} is stored, but a listing does not show it`);
+      }
       await this.#recordSuccess(store.locationOf(backup.name), backup);
       step = `The backup is verified, but older ones cannot be removed from ${settings.to}`;
-      await this.#prune(store, backup.name);
+      await this.#prune(store, backup.name, () => settings.keep);
       await this.#clearFailure();
     } catch (error) {
       if (signal.aborted || !this.#rounds.mayGoOn()) return;
@@ -113,12 +126,16 @@ export class ScheduledBackups {
     }
   }
 
-  /** The file of an interrupted attempt, if it is intact. Otherwise it is removed. */
+  /** The file of an unfinished attempt, if it is intact and recent. A damaged one is removed. */
   async #adoptPending(store: BackupStore, signal: AbortSignal): Promise<StoredBackup | undefined> {
     const { pendingName: name } = this.#schedule();
     if (name === undefined) return undefined;
     const checked = await checkChunks(store.read(name)).catch(() => undefined);
-    if (checked?.header.clusterId === this.#deps.identity.clusterId) return { ...checked, name };
+    const { identity, services, settings } = this.#deps;
+    if (checked?.header.clusterId === identity.clusterId) {
+      const ageMs = services.clock.now() - checked.header.createdAt;
+      return ageMs < durationMs(settings.every) ? { ...checked, name } : undefined;
+    }
     signal.throwIfAborted();
     // A destination that forbids deletion must still get the next backup.
     await store.remove(name).catch(() => undefined);
@@ -143,7 +160,15 @@ export class ScheduledBackups {
       await services.group.readBarrier(caller());
       signal.throwIfAborted();
     }
-    await store.write(name, pieces());
+    await store.write(name, pieces()).catch(async (cause: unknown) => {
+      if (!isFull(cause)) throw cause;
+      const removed = await this.#freeSpace(store);
+      throw new StoreError(
+        `${reasonOf(cause)}. Removed ${removed} of this cluster's oldest backups. Add space, lower ` +
+          "backup.keep, or remove the backups of earlier clusters",
+        { cause },
+      );
+    });
     const checked = await checkChunks(store.read(name));
     if (checked.sha256 === sha256) return { ...checked, name };
     // It is intact, so the next attempt would adopt it.
@@ -160,24 +185,42 @@ export class ScheduledBackups {
     this.#deps.log.notice("A scheduled backup is stored and verified", { address: location });
   }
 
-  /** Removes only files that this cluster named, and that are older than the verified one. */
-  async #prune(store: BackupStore, verified: string): Promise<void> {
-    const { identity, settings, services, log } = this.#deps;
+  /** Applies retention ahead of the next backup, and at first removes one beyond it. */
+  #freeSpace(store: BackupStore): Promise<number> {
+    const { verified, failure } = this.#schedule();
+    const evicted = (failure?.consecutive ?? 0) < maxEvictions ? 1 : 0;
+    return this.#prune(store, basename(verified?.location ?? ""), (count) =>
+      Math.min(this.#deps.settings.keep - 1, count - evicted),
+    );
+  }
+
+  /**
+   * Of this cluster's files up to the verified one, keeps the newest `keep(count)`, and at least
+   * one. Returns how many it removed.
+   */
+  async #prune(
+    store: BackupStore,
+    verified: string,
+    keep: (count: number) => number,
+  ): Promise<number> {
+    const { identity, services, log } = this.#deps;
     const sequenceOf = (name: string): number => {
       const parsed = parseBackupName(name);
       const isOwn = parsed?.clusterId === identity.clusterId && parsed.region === identity.region;
-      return isOwn ? parsed.sequence : Infinity;
+      return isOwn ? parsed.sequence : NaN;
     };
-    const isOlder = (name: string): boolean => sequenceOf(name) < sequenceOf(verified);
-    const older = (await store.list()).filter(isOlder);
-    older.sort((one, other) => sequenceOf(other) - sequenceOf(one));
-    for (const name of older.slice(settings.keep - 1).reverse()) {
+    const own = (await store.list()).filter((name) => sequenceOf(name) <= sequenceOf(verified));
+    own.sort((one, other) => sequenceOf(other) - sequenceOf(one));
+    const surplus = own.slice(Math.max(1, keep(own.length))).reverse();
+    for (const name of surplus) {
       await store.remove(name);
       services.trail.tell("RemoveBackup", { location: store.locationOf(name) });
     }
-    await store.removeUnfinished(isOlder).catch((error: unknown) => {
+    const isAbandoned = (name: string): boolean => sequenceOf(name) < this.#schedule().sequence;
+    await store.removeUnfinished(isAbandoned).catch((error: unknown) => {
       log.warn("Cannot clean up after interrupted backups", { reason: reasonOf(error) });
     });
+    return surplus.length;
   }
 
   async #clearFailure(): Promise<void> {

@@ -1,5 +1,8 @@
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -13,6 +16,7 @@ import {
   xmlOf,
   S3Store,
 } from "../../../src/node/backups/s3-store.ts";
+import { isFull } from "../../../src/node/backups/backup-store.ts";
 import { freePort } from "../../support/private-server.ts";
 import { bucket, startS3Server, type S3Server } from "../../support/s3-server.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
@@ -104,6 +108,19 @@ describe("backups in a real S3-compatible bucket", function () {
     assert.deepEqual(await store.list(), names);
   });
 
+  it("names an endpoint that ends in the bucket as the reason why nothing is listed", async () => {
+    const store = storeAt("doubled", {
+      ...s3.access,
+      endpoint: new URL(bucket, s3.access.endpoint),
+    });
+    await store.write("one", Readable.from([Buffer.from("first")]));
+
+    await assert.rejects(
+      store.list(),
+      /the endpoint ends in the bucket's name: remove "\/backups"/,
+    );
+  });
+
   it("says why it cannot, without the secret key", async () => {
     const wrong = storeAt("", { ...s3.access, secretAccessKey: "hunter2" });
     const endpoint = new URL(`http://127.0.0.1:${await freePort()}`);
@@ -117,6 +134,66 @@ describe("backups in a real S3-compatible bucket", function () {
       /NoSuchBucket/,
     );
     await assert.rejects(storeAt("", { ...s3.access, endpoint }).list(), /ECONNREFUSED/);
+  });
+});
+
+describe("a request to S3", function () {
+  this.timeout(20_000);
+
+  type Reply = readonly [status: number, body: string];
+  const failure = (status: number, code: string): Reply => [
+    status,
+    `<Error><Code>${code}</Code></Error>`,
+  ];
+
+  /** Runs `use` against a server that sends `replies` in turn, then 200. Counts its requests. */
+  async function requestsOf(
+    replies: readonly Reply[],
+    use: (store: S3Store) => Promise<unknown>,
+  ): Promise<number> {
+    let count = 0;
+    await using server = createServer((request, response) => {
+      const [status, body] = replies[count++] ?? [200, ""];
+      request.resume().on("end", () => response.writeHead(status).end(body));
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
+    await use(new S3Store({ bucket, key: "" }, await resolveS3Access({ endpoint }, keys)));
+    return count;
+  }
+
+  const write = (store: S3Store, size = 1) =>
+    store.write("one", Readable.from([Buffer.alloc(size)]));
+
+  for (const [status, code] of [
+    [400, "RequestTimeout"],
+    [400, "BadDigest"],
+    [400, "Throttling"],
+    [408, "OfAProxy"],
+    [409, "OperationAborted"],
+    [429, "TooManyRequests"],
+    [503, "SlowDown"],
+  ] as const) {
+    it(`is repeated after ${status} ${code}`, async () => {
+      assert.equal(await requestsOf([failure(status, code)], write), 2);
+    });
+  }
+
+  it("is repeated when the completion of an upload fails after its status 200", async () => {
+    const replies = [[200, ""], [200, ""], failure(200, "InternalError")] as const;
+
+    assert.equal(await requestsOf(replies, (store) => write(store, 8 * mebibyte)), 4);
+  });
+
+  it("is sent three times at most, and once if it is denied or the bucket is full", async () => {
+    const attempts = (reply: Reply, expected: RegExp | typeof isFull) =>
+      requestsOf([reply, reply, reply], (store) => assert.rejects(write(store), expected));
+
+    assert.equal(await attempts(failure(400, "RequestTimeout"), /HTTP 400 RequestTimeout/), 3);
+    assert.equal(await attempts(failure(403, "AccessDenied"), /HTTP 403 AccessDenied/), 1);
+    assert.equal(await attempts(failure(403, "QuotaExceeded"), isFull), 1);
+    assert.equal(await attempts(failure(507, "XMinioStorageFull"), isFull), 1);
   });
 });
 
