@@ -34,6 +34,15 @@ export function addressedCaller(
   return { ...caller, principal: { ...caller.principal, signedFor } };
 }
 
+/** The ARN here of one that the caller may have given in the form of the lost region. */
+export function localArn(
+  { deps, caller }: Pick<OperationCall, "deps"> & { readonly caller: Pick<Caller, "principal"> },
+  arn: string,
+): string {
+  const addressed = addressedRegion(deps.access.known, caller.principal);
+  return addressed === undefined ? arn : arnIn(arn, addressed, deps.identity.region);
+}
+
 /**
  * Whether a secret exists for a request that is addressed to `addressed`, or else to this region.
  */

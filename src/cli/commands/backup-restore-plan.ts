@@ -1,6 +1,7 @@
 // The plan for putting one secret from a backup into the running region. Every step is an API call
 // made with the caller's own token, so it is authorized and audited like any other. The plan comes
 // from the region's present state: a run that was interrupted is finished by running it again.
+import { arnIn } from "../../base/arn.ts";
 import type { BackedUpSecret, BackedUpVersion } from "../../contract/local/offline-order.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { userTags } from "../changes/read-secrets.ts";
@@ -42,38 +43,80 @@ export async function planRestore(
   secret: BackedUpSecret,
   choices: RestoreChoices,
 ): Promise<RestorePlan> {
-  const { region, clusterId = "" } = await client.clusterStatus();
+  const { region = "", clusterId = "" } = await client.clusterStatus();
   const live = await client.describeSecret({ secretId: secret.name }).catch((error: unknown) => {
     if (isCallError(error) && error.code === "secret_not_found") return undefined;
     throw error;
   });
-  requireSameSecret(secret, live, region);
-  const isEmpty = Object.keys(live?.versionIdsToStages ?? {}).length === 0;
+  const arn = arnIn(secret.arn, secret.backup.region, region);
+  requireSameSecret({ ...secret, arn }, live, region);
   const plan =
-    live === undefined || (isEmpty && live.deletedDate === undefined)
-      ? await planRecreation(client, { secret, live, choices })
-      : await planRollback(client, secret, live);
+    live !== undefined && hasContent(live)
+      ? await planRollback(client, { ...secret, arn }, live)
+      : await planRecreation(client, { ...(await adapted(client, secret, region)), live, choices });
   if (clusterId === secret.backup.clusterId) return plan;
-  const note = `The backup is of cluster ${secret.backup.clusterId}; this is cluster ${clusterId}.`;
+  const note = `The backup is of cluster ${secret.backup.clusterId} in ${secret.backup.region}; this is cluster ${clusterId} in ${region}.`;
   return { ...plan, notes: [...plan.notes, note] };
 }
 
+function hasContent({ versionIdsToStages, deletedDate }: LiveSecret): boolean {
+  return Object.keys(versionIdsToStages).length > 0 || deletedDate !== undefined;
+}
+
+function rejected(reason: string): UsageError {
+  return new UsageError(
+    `Cannot restore the secret: ${reason}. Nothing was changed; "holdfast backup extract" ` +
+      "prints its value",
+  );
+}
+
 function requireSameSecret(
-  { backup, arn, primaryRegion }: BackedUpSecret,
+  { arn, primaryRegion }: BackedUpSecret,
   live: LiveSecret | undefined,
-  region = "",
+  region: string,
 ): void {
-  const refuse = (reason: string): never => {
-    throw new UsageError(
-      `Cannot restore the secret: ${reason}. Nothing was changed; "holdfast backup extract" ` +
-        "prints its value",
-    );
-  };
-  if (backup.region !== region) refuse(`the backup is of ${backup.region}, and this is ${region}`);
   // Its owner and its policy may be different, and would get the old value.
-  if (live !== undefined && live.arn !== arn) refuse(`another secret, ${live.arn}, has its name`);
+  if (live !== undefined && live.arn !== arn) {
+    throw rejected(`another secret, ${live.arn}, has its name`);
+  }
   const primary = (live === undefined ? primaryRegion : live.primaryRegion) ?? region;
-  if (primary !== region) refuse(`it is a replica; restore it in its primary region, ${primary}`);
+  if (primary === region) return;
+  throw rejected(
+    `it is a replica; restore it in its primary region, ${primary}, or fail over first`,
+  );
+}
+
+/** The secret as `region` can recreate it from a backup of its own, or of a linked region. */
+async function adapted(
+  client: HoldfastClient,
+  secret: BackedUpSecret,
+  region: string,
+): Promise<Pick<Recreation, "secret" | "notes">> {
+  const { backup, arn, settings, resourcePolicy } = secret;
+  const from = backup.region;
+  if (from === region) return { secret, notes: [] };
+  const { regions } = await client.regions("ListRegions", {});
+  if (!regions.some((each) => each.region === from)) {
+    throw rejected(`the backup is of ${from}, which is not linked with this region, ${region}`);
+  }
+  const kmsKeyId = settings.kmsKeyId && arnIn(settings.kmsKeyId, from, region);
+  const keyed = { ...secret, settings: { ...settings, kmsKeyId } };
+  const { standsInFor } = await client.regions("ListProtection", {});
+  if (standsInFor.includes(from)) {
+    const note = `${region} serves it in place of ${from}, and a failback takes it there.`;
+    return { secret: keyed, notes: [note] };
+  }
+  // A Deny that named the old ARN would no longer apply.
+  const policy = resourcePolicy?.replaceAll(
+    `:secretsmanager:${from}:`,
+    `:secretsmanager:${region}:`,
+  );
+  return {
+    secret: { ...keyed, arn: arnIn(arn, from, region), resourcePolicy: policy },
+    notes: [
+      `WARNING: it becomes a secret of ${region} alone. Statements of identity policies that name ${from}, Deny included, do not apply to it.`,
+    ],
+  };
 }
 
 interface Recreation {
@@ -81,12 +124,13 @@ interface Recreation {
   /** Present when an earlier run stopped before the first value. */
   readonly live: LiveSecret | undefined;
   readonly choices: RestoreChoices;
+  readonly notes: readonly string[];
 }
 
 /** The policy goes in before any value, so none is ever readable without its Deny statements. */
 async function planRecreation(
   client: HoldfastClient,
-  { secret, live, choices }: Recreation,
+  { secret, live, choices, notes }: Recreation,
 ): Promise<RestorePlan> {
   const { name, arn, settings, resourcePolicy, versions } = secret;
   const steps: RestoreStep[] = [];
@@ -95,7 +139,7 @@ async function planRecreation(
     const own = userTags(settings.tags);
     const tags = own.length === 0 ? undefined : own;
     steps.push({
-      description: `Create it under its old ARN, with ${settingsText({ kmsKeyId, tags })}`,
+      description: `Create it under ${arn}, with ${settingsText({ kmsKeyId, tags })}`,
       run: () => client.recreateSecret({ ...settings, name, arn, kmsKeyId, tags }),
     });
   }
@@ -112,7 +156,7 @@ async function planRecreation(
   // A secret's first version becomes AWSCURRENT whatever its labels are.
   const ordered = [...versions].sort((one, other) => +isCurrent(other) - +isCurrent(one));
   steps.push(...ordered.map((version) => putStep(client, arn, version)));
-  return { steps, notes: notRestored(secret) };
+  return { steps, notes: [...notes, ...notRestored(secret)] };
 }
 
 async function hasPolicy(client: HoldfastClient, live: LiveSecret | undefined): Promise<boolean> {

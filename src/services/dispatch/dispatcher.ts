@@ -226,7 +226,7 @@ class CallInHand implements OperationCall {
 
   constructor(deps: ServiceDeps, caller: Caller, request: RequestFacts) {
     this.deps = deps;
-    this.caller = addressedCaller(deps, caller, request["secretId"]);
+    this.caller = addressedCaller(deps, caller, request["secretId"] ?? request["arn"]);
   }
 
   /** As it is when a handler needs it: the node may have been sealed since. */

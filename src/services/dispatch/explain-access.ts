@@ -122,7 +122,11 @@ async function simulate(
       resource,
     );
   const deps = { ...real, authorize, isSimulated: true } as const;
-  const call = { deps, caller: addressedCaller(deps, given, request["secretId"]), keyring };
+  const call = {
+    deps,
+    caller: addressedCaller(deps, given, request["secretId"] ?? request["arn"]),
+    keyring,
+  };
   try {
     if (operation === undefined) {
       const action = actionNamed(query.action)?.action ?? query.action;

@@ -28,6 +28,7 @@ import {
   type RequirementTable,
   type Scope,
 } from "../requirements.ts";
+import { localArn } from "../stand-in.ts";
 import { requireAllowedSecretId, resourceNamed } from "./find-secret.ts";
 import { ownerOfNew, requireOwner } from "./ownership.ts";
 
@@ -132,7 +133,7 @@ function* recreateSecret(
 ): Generator<Requirement> {
   yield own(scope);
   if (request.name === undefined) return;
-  const reference = parseSecretId(scope.deps.identity, request.arn ?? "");
+  const reference = parseSecretId(scope.deps.identity, localArn(scope, request.arn ?? ""));
   const isOwn = reference.kind === "arn" && reference.name === request.name;
   yield* toCreate(scope, request, isOwn ? reference.arn : undefined);
 }

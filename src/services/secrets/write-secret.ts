@@ -26,7 +26,7 @@ import { ownerOfNew, requireOwner } from "./ownership.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
 import { auditAbandoned, auditPruned } from "./audit-events.ts";
-import { standInPlacement } from "../stand-in.ts";
+import { localArn, standInPlacement } from "../stand-in.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 
 /**
@@ -199,7 +199,7 @@ export async function createWithChosenArn(
   request: RequestOf<"CreateSecret"> & { readonly arn: string },
 ): Promise<ResponseOf<"CreateSecret">> {
   const { name } = request;
-  const reference = parseSecretId(call.deps.identity, request.arn);
+  const reference = parseSecretId(call.deps.identity, localArn(call, request.arn));
   if (reference.kind !== "arn" || reference.name !== name) {
     throw refuseCall("secret_arn_mismatch", {});
   }
