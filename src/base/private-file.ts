@@ -1,6 +1,6 @@
 // Whether a file that holds a key or a credential is private enough to use. The rule is
 // PostgreSQL's for its TLS key, widened to the read-only files of Kubernetes secret volumes.
-import type { Stats } from "node:fs";
+import { closeSync, constants, fchmodSync, fstatSync, openSync, type Stats } from "node:fs";
 
 /**
  * `mode`: other users can use it. `owner`: another user could have written it.
@@ -17,6 +17,26 @@ export function privateFileFault({
   if (uid !== user && uid !== 0) return "owner";
   const mayGroupRead = isOwnGroup(gid) && (uid !== user || (mode & 0o200) === 0);
   return (mode & (mayGroupRead ? 0o037 : 0o077)) === 0 ? undefined : "mode";
+}
+
+/**
+ * Undoes what a kubelet does to a volume for `fsGroup`: it gives one of the process's groups read
+ * and write access. Returns whether the mode changed. Links, other users' files and anything that
+ * is open to more than that group stay as they are, so that the checks still reject them.
+ */
+export function revokeGroupAccess(path: string): boolean {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const { mode, uid, gid } = fstatSync(descriptor);
+    if (uid !== process.geteuid?.() || !isOwnGroup(gid) || (mode & 0o067) !== 0o060) return false;
+    fchmodSync(descriptor, mode & 0o700);
+    return true;
+  } catch {
+    return false;
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
 }
 
 function isOwnGroup(gid: number): boolean {

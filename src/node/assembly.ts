@@ -45,6 +45,7 @@ import type { RotationEvent } from "../rotation/run-rotation.ts";
 import { nodeCaller } from "../services/node-caller.ts";
 import { rotationRequestId } from "../services/secrets/audit-events.ts";
 import { WebhookDelivery, webhookFigures } from "../webhooks/delivery.ts";
+import { encodeSettings } from "./config/region-settings.ts";
 import { openStore } from "./backups/open-store.ts";
 import { requireLiveJoinToken } from "../services/cluster/join-tokens.ts";
 
@@ -317,7 +318,14 @@ function backupsOf(
   const { clusterId, region, nodeId, backup: settings } = configuration;
   const identity = { clusterId, region, nodeId };
   const openSnapshot = () => node.openSnapshot();
-  const shared = { group: node, identity, openSnapshot, clock, onCorruption: onFatal };
+  const shared = {
+    group: node,
+    identity,
+    settings: encodeSettings(configuration),
+    openSnapshot,
+    clock,
+    onCorruption: onFatal,
+  };
   // Its own service, so that a caller who reads a backup slowly cannot delay the schedule.
   const backups = new BackupService({ ...shared, authorize: () => undefined });
   const deps = { identity, services, backups, openStore, log, later, onFatal };

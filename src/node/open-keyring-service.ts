@@ -1,7 +1,9 @@
 // The region's keys on this node, as its configuration has them: where it fetches the unseal key,
 // and the socket on which its operator can bring one.
+import { dirname } from "node:path";
 import { later, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
+import { revokeGroupAccess } from "../base/private-file.ts";
 import { nodeSocketOf, type NodeOrder } from "../contract/local/node-order.ts";
 import type { RaftGroup } from "../consensus/raft-group.ts";
 import { loadUnsealKeyFile } from "../crypto/unseal-key-file.ts";
@@ -60,6 +62,8 @@ export async function openKeyringService(
     onFatal,
   });
   const operator = new OperatorService({ ...shared, keys, nodeId });
+  // The default directory is the node's own. One that the configuration names may be shared.
+  if (operatorSocket === undefined) revokeGroupAccess(dirname(nodeSocketOf(dataDir)));
   const socket = await listenForOperator({
     path: operatorSocket ?? nodeSocketOf(dataDir),
     answer: async (order) => {

@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { systemEntropy } from "../../src/base/entropy.ts";
-import { clusterId, epochMs } from "../../src/base/ids.ts";
+import { clusterId, epochMs, logIndex, term } from "../../src/base/ids.ts";
 import type { BackedUpSecret, UnsealChoice } from "../../src/contract/local/offline-order.ts";
 import type { SealSource } from "../../src/contract/seal-source.ts";
 import { planRestore, type RestoreChoices } from "../../src/cli/commands/backup-restore-plan.ts";
@@ -29,7 +29,8 @@ import { readWholeBackup } from "../../src/node/offline/backup-facts.ts";
 import { proveUnsealKey } from "../../src/node/offline/backup-keys.ts";
 import { extractSecret } from "../../src/node/offline/read-secrets.ts";
 import { restoreBackup } from "../../src/node/offline/restore-backup.ts";
-import { keyBytes, keyringRowKey } from "../../src/storage/codecs/keys.ts";
+import { keyBytes, keyringRowKey, lineageRowKey } from "../../src/storage/codecs/keys.ts";
+import { encodeLineage } from "../../src/storage/codecs/lineage-row.ts";
 import { encodeKeyring } from "../../src/storage/codecs/row-codec.ts";
 import { summarizeData } from "../../src/storage/data-at-rest.ts";
 import { policyText } from "../access/example-policy.ts";
@@ -158,7 +159,7 @@ describe("the backup commands", function () {
       assert.match(stdout, /^Only node +n9$/m);
     });
 
-    it("take a directory for its newest scheduled backup, unless several clusters wrote to it", async () => {
+    it("take a directory for its newest scheduled backup, unless unrelated clusters wrote to it", async () => {
       mkdirSync(path("kept"));
       const put = (cluster: string, sequence: number): string => {
         const name = backupName(0, { clusterId: cluster, region: "us-east-1", sequence });
@@ -173,6 +174,25 @@ describe("the backup commands", function () {
         readWholeBackup(path("kept")),
         /several clusters.*\n.*_one_10.*\n.*_other_1/,
       );
+    });
+
+    it("take the newest backup of a cluster that was recovered from the others there", async () => {
+      mkdirSync(path("recovered"));
+      const [position, at] = [{ index: logIndex(1), term: term(1) }, epochMs(60_000)];
+      const step = { kind: "restored", position, at, backupAt: undefined } as const;
+      const payload = encodeLineage([{ ...step, clusterId: clusterId("lost") }]);
+      const bytes = await bytesOfBackup(sourceOf([{ key: keyBytes(lineageRowKey), payload }]));
+      const put = (cluster: string, createdAt: number, sequence: number): string => {
+        const name = backupName(createdAt, { clusterId: cluster, region: "us-east-1", sequence });
+        writeFileSync(path(`recovered/${name}`), bytes);
+        return path(`recovered/${name}`);
+      };
+      const [, newest] = [put("lost", 30_000, 9), put("successor", 120_000, 1)];
+
+      assert.equal((await readWholeBackup(path("recovered"))).location, newest);
+      // The original went on after the restore, so the newest backup may be that of a drill.
+      put("lost", 90_000, 10);
+      await assert.rejects(readWholeBackup(path("recovered")), /several clusters/);
     });
 
     it("stop at the first bytes of an endless stream that is no backup, and leave nothing", async () => {

@@ -2,72 +2,23 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { after, afterEach, before, describe, it } from "mocha";
-import { HoldfastClient } from "../../src/client/client.ts";
-import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import {
-  installedFromGit,
-  installedFromTarball,
-  installTimeoutMs,
-} from "../support/installed-package.ts";
-import { eventually, Machine, type Server } from "../support/server-machine.ts";
-import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { describe, it } from "mocha";
+import { installedFromGit, installTimeoutMs } from "../support/installed-package.ts";
+import { eventually, type Machine, type Server } from "../support/server-machine.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { sdkFor } from "./sdk-client.ts";
+import { clientOf, fails, init, store, useMachines } from "./server-machines.ts";
 
 describe("holdfast server", function () {
   this.timeout(120_000);
 
-  let bin: string;
-  let folder: TemporaryFolder;
-  let machines: Machine[] = [];
-  let hosts = 0;
-
-  before(async function () {
-    this.timeout(installTimeoutMs);
-    ({ bin } = await installedFromTarball());
-    folder = await temporaryFolder();
-    chmodSync(folder.path, 0o755);
-  });
-
-  afterEach(async () => {
-    for (const each of machines) await each[Symbol.asyncDispose]();
-    machines = [];
-  });
-
-  after(() => folder[Symbol.asyncDispose]());
-
-  /** A loopback address that no other test process uses. */
-  function newHost(): string {
-    hosts += 1;
-    return `127.${1 + (process.pid % 250)}.${Math.floor(process.pid / 250) % 250}.${hosts}`;
-  }
-
-  function machine(commands = bin): Machine {
-    const host = newHost();
-    const created = new Machine(join(folder.path, host), commands);
-    Object.assign(created.environment, { HOLDFAST_ADVERTISE: host, HOLDFAST_DATA_DIR: "holdfast" });
-    machines.push(created);
-    return created;
-  }
-
-  const init = "holdfast server init --region eu-west-1";
-  const store = "printf s3cret | holdfast secret create kept --value-stdin";
+  const { machine, newHost, region, pathOf } = useMachines();
   const read = (on: Machine) =>
     on.output(`holdfast --endpoint "$HOLDFAST_ADVERTISE:7400" secret get kept --value-only`);
   const tokensOf = (first: Machine) => first.read("join-tokens").trim().split("\n");
-  const clientOf = (on: Machine) => new HoldfastClient(optionsFromEnvironment(on.environment));
-
-  async function region(flags = ""): Promise<{ first: Machine; server: Server }> {
-    const first = machine();
-    const server = await first.start(`${init} ${flags}`).ready();
-    first.loadAdminEnv();
-    await first.output(store);
-    return { first, server };
-  }
 
   async function joined(first: Machine, flags = ""): Promise<{ second: Machine; server: Server }> {
     const second = machine();
@@ -86,13 +37,6 @@ describe("holdfast server", function () {
         changing !== true && members.filter(({ standing }) => standing === "voter").length === 2
       );
     });
-  }
-
-  async function fails(on: Machine, line: string, sentence: RegExp, exitCode = 78): Promise<void> {
-    const { code, stdout, stderr } = await on.run(line);
-    assert.match(stderr, sentence);
-    assert.match(stderr, /^[^\n]+\n$/);
-    assert.deepEqual([code, stdout], [exitCode, ""]);
   }
 
   function edit(on: Machine, change: (file: { tls: Record<string, unknown> }) => void): void {
@@ -240,6 +184,38 @@ describe("holdfast server", function () {
     assert.ok(first.read("admin.env").includes(`HOLDFAST_ENDPOINT='${one}:7400'`));
   });
 
+  it("catches up after a join with a wrong address, once that is corrected", async () => {
+    const { first } = await region();
+    const second = machine();
+    const line = `holdfast server join ${tokensOf(first)[0] ?? ""} --listen "$HOLDFAST_ADVERTISE"`;
+    const unreachable = second.start(`${line} --advertise ${newHost()}`);
+    await eventually(() => unreachable.output.includes("is listening"));
+    await unreachable.stop();
+
+    await second.start(line).ready();
+
+    await untilTwoVoters(first);
+    second.loadAdminEnv(first);
+    assert.equal(await read(second), "s3cret");
+  });
+
+  it("restarts after its volume was opened to its group, and closes its own files again", async () => {
+    const { first, server } = await region();
+    await server.stop("SIGKILL");
+    // As a kubelet does for fsGroup.
+    await first.output("chmod -R g+rwX holdfast && find holdfast -type d -exec chmod g+s {} +");
+
+    const restarted = await first.start(init).ready();
+
+    assert.match(restarted.output, /Removed the group's access to .*unseal\.key/);
+    const modes = "stat -c %a unseal.key admin.env config.json tls/peer.pem data/operator";
+    assert.equal(await first.output(`cd holdfast && ${modes}`), "600\n600\n600\n600\n700\n");
+    await first.output("holdfast seal --data-dir holdfast");
+    await restarted.stop();
+    await first.output("chmod 666 holdfast/unseal.key");
+    await fails(first, init, /its mode is 666/);
+  });
+
   it("seals with Shamir shares, which no log and no joining node receives", async () => {
     const { first, server } = await region("--shares 3 --threshold 2");
     const shares = first.read("unseal-shares").trim().split("\n");
@@ -261,7 +237,7 @@ describe("holdfast server", function () {
   });
 
   it("restores with --unseal-file, which holds a key or a passphrase", async () => {
-    const passphrase = join(folder.path, "restore-passphrase");
+    const passphrase = pathOf("restore-passphrase");
     writeFileSync(passphrase, "correct horse battery\n");
     for (const flags of ["", `--passphrase-file ${passphrase}`]) {
       const { first, server } = await region(flags);
@@ -280,7 +256,7 @@ describe("holdfast server", function () {
   });
 
   it("seals with a passphrase, and unseals from its file while that exists", async () => {
-    const file = join(folder.path, "passphrase");
+    const file = pathOf("passphrase");
     writeFileSync(file, "correct horse battery\n");
     const { first, server } = await region(`--passphrase-file ${file}`);
     await server.stop("SIGKILL");
@@ -294,7 +270,7 @@ describe("holdfast server", function () {
 
   it("seals with a key program, which a joining node and a restore must name themselves", async () => {
     // Binds the key to the cluster's ID, and otherwise leaves it as it is.
-    const program = join(folder.path, "key program.sh");
+    const program = pathOf("key program.sh");
     const id = '"$HOLDFAST_CLUSTER_ID"';
     writeFileSync(
       program,
@@ -321,7 +297,7 @@ describe("holdfast server", function () {
 
   it("gives clients the operator's certificate, and joining nodes the region's settings", async () => {
     const { cert, key } = await loopbackCertificate();
-    const [certFile, keyFile] = [join(folder.path, "own.crt"), join(folder.path, "own.key")];
+    const [certFile, keyFile] = [pathOf("own.crt"), pathOf("own.key")];
     writeFileSync(certFile, cert);
     writeFileSync(keyFile, key);
     const first = machine();

@@ -7,7 +7,6 @@
 //
 // Any member takes the request and forwards it to the leader.
 import { hash } from "node:crypto";
-import { isDeepStrictEqual } from "node:util";
 import * as z from "zod";
 import { hasSameBytes, hex, textOf, utf8 } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
@@ -28,12 +27,8 @@ import type { OperationCall } from "../../services/operation-call.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
 import { openRegionAuthority, readAuthority } from "../../services/region-authority.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
-import {
-  configurationSchema,
-  parseAddress,
-  type Configuration,
-  type ConfigurationFile,
-} from "../config/config.ts";
+import type { Configuration, ConfigurationFile } from "../config/config.ts";
+import { copiedSettings, sharedHostNames } from "../config/region-settings.ts";
 import { certificateProfiles } from "./managed-certificates.ts";
 import { requireLiveJoinToken } from "../../services/cluster/join-tokens.ts";
 
@@ -57,9 +52,12 @@ export interface Enrolled {
   readonly seal: SealKind;
   /** In hexadecimal. Absent if not requested, or if the leader has no key file that fits. */
   readonly unsealKey?: string | undefined;
-  /** The new node's identity, and the settings that should be the same on every node. */
+  /**
+   * The new node's identity, the settings that should be the same on every node, and `lastSeen`:
+   * a node that restarts before its first log entry has no other record of the members.
+   */
   readonly settings: Pick<ConfigurationFile, "clusterId" | "region" | "account" | "nodeId"> &
-    Pick<ConfigurationFile, "hostNames" | "limits" | "trustedProxies" | "rotation" | "backup">;
+    Partial<ConfigurationFile>;
 }
 
 const operation = "EnrollNode";
@@ -108,7 +106,7 @@ export async function enrollNode(
   const [record, keyring] = [readAuthority(group.view), group.view.keyring()];
   if (record === undefined || keyring === undefined) throw rejected("no_authority");
 
-  const { clusterId, region, account } = configuration;
+  const { clusterId, region, account, backup } = configuration;
   const identity = { clusterId, region, account, nodeId: token.nodeId };
   const hostNames = [...new Set([...request.hostNames, ...sharedHostNames(configuration)])];
   const profiles = certificateProfiles({ ...identity, hostNames }, configuration.tls);
@@ -129,13 +127,18 @@ export async function enrollNode(
   await trail.tellFirst("EnrollNode", [
     { nodeId: token.nodeId, hostNames, withUnsealKey: unsealKey !== undefined },
   ]);
+  const lastSeen = membership
+    .members()
+    .members.flatMap(({ nodeId: id, addresses }) =>
+      addresses ? { id, peer: addresses.peer } : [],
+    );
   const enrolled: Enrolled = {
     peerCertificate,
     serverCertificate,
-    through: membership.members().members.flatMap(({ addresses }) => addresses?.peer ?? []),
+    through: lastSeen.map(({ peer }) => peer),
     seal: keyring.source?.kind ?? "key_file",
     unsealKey,
-    settings: { ...identity, hostNames, ...sharedSettings(configuration) },
+    settings: { ...identity, ...copiedSettings(configuration), hostNames, lastSeen, backup },
   };
   return { ok: true, body: utf8(JSON.stringify(enrolled)) };
 }
@@ -175,22 +178,6 @@ function useToken(
       records.put(recordTables.enrollment, hex(digest), { nodeId, requestDigest, enrolledAt });
     } else if (!hasSameBytes(earlier.requestDigest, requestDigest)) throw rejected("used");
   });
-}
-
-/** Without sections that are at their defaults, which a later release may then change. */
-function sharedSettings(configuration: Configuration): Partial<Enrolled["settings"]> {
-  const sections = ["limits", "trustedProxies", "rotation", "backup"] as const;
-  const changed = sections.filter(
-    (name) =>
-      !isDeepStrictEqual(configuration[name], configurationSchema.shape[name].parse(undefined)),
-  );
-  return Object.fromEntries(changed.map((name) => [name, configuration[name]]));
-}
-
-/** The names that are not this machine's own, such as a load balancer's. */
-function sharedHostNames({ hostNames, advertise, listen }: Configuration): readonly string[] {
-  const own = parseAddress((advertise ?? listen).grpc)?.host;
-  return hostNames.filter((name) => name !== own && name !== `[${own ?? ""}]`);
 }
 
 /** From the first key file that opens the region's keys: after a rekey, one may be stale. */

@@ -46,7 +46,7 @@ export async function bringUp(launch: Launch): Promise<void> {
     if (hasLeader(node.services)) return;
     const message =
       `${nodeId} has no leader yet: a majority of the region's voters must be running, and must ` +
-      `be able to reach ${advertise.peer}.`;
+      `be able to reach ${advertise.peer}. If that address is wrong, restart with another --advertise.`;
     report({ kind: "notice", message });
   }, leaderNoticeMs);
   if (unseal.every(({ kind }) => kind === "by_hand")) await requestUnsealing(launch);

@@ -6,6 +6,7 @@ import { resolve } from "node:path";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import { clusterId, nodeId } from "../../base/ids.ts";
+import { revokeGroupAccess } from "../../base/private-file.ts";
 import { numberedNodeId, parseJoinToken, type JoinToken } from "../../contract/join-token.ts";
 import type {
   AutoOrder,
@@ -49,6 +50,16 @@ export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder | AutoOrder;
 
 const foundWithinMs = 3_600_000;
 
+const privateFiles = [
+  "config",
+  "unsealKey",
+  "peerCertificate",
+  "serverCertificate",
+  "adminEnv",
+  "pendingAdminEnv",
+  "joinTokens",
+] as const;
+
 const devSettings = {
   logLevel: "warn",
   reflection: true,
@@ -69,7 +80,10 @@ export async function prepareDirectory(
   const stored = storedConfiguration(directory);
   const hasData = holdsData(directory.store);
   requireUsable(order, directory, stored);
-  if (stored !== undefined && hasData) requireSameRegion(order, directory, stored);
+  if (stored !== undefined && hasData) {
+    requireSameRegion(order, directory, stored);
+    makePrivate(directory, onNotice);
+  }
   await requireStopped(directory);
   const warning = await requireFreePorts(addressesOf(order, stored).listen, "--listen HOST:PORT");
   if (warning !== undefined) onNotice(warning);
@@ -81,6 +95,15 @@ export async function prepareDirectory(
   storeConfiguration(directory, file);
   if (file.start?.kind === "found" && !hasData) createKeyFile(directory, file);
   await ensureCertificates(directory, file);
+}
+
+/** Only for a node with data: there, a key that the group replaced would open nothing. */
+function makePrivate(directory: NodeDirectory, onNotice: (message: string) => void): void {
+  const changed = privateFiles.map((name) => directory[name]).filter(revokeGroupAccess);
+  if (changed.length === 0) return;
+  onNotice(
+    `Removed the group's access to ${changed.join(", ")}. If that group has other users, treat the keys and credentials there as exposed.`,
+  );
 }
 
 function configured(file: ConfigurationFile, order: ManagedOrder): ConfigurationFile {
@@ -110,9 +133,15 @@ function requireUsable(
   if (hadData && !holdsData(store) && !isNewRestore(order, directory)) {
     throw new ConfigurationError(
       `This node has lost its data, because ${store} is missing or empty: mount its disk, or ` +
-        `${replacementSteps} (the only node of a region needs "holdfast server restore")`,
+        `${replacementSteps} (${restoreAdvice(order, directory)})`,
     );
   }
+}
+
+function restoreAdvice({ kind }: ManagedOrder, directory: NodeDirectory): string {
+  return kind === "restore"
+    ? `to repeat "holdfast server restore" from the same source, delete ${directory.restoredFrom}`
+    : 'the only node of a region needs "holdfast server restore"';
 }
 
 /** Repeating a finished restore would silently take the region back to that backup. */
@@ -178,11 +207,11 @@ async function firstStart(
     }
     if (token !== undefined) return joining({ ...order, kind: "join", token }, directory, stored);
     if (restoreFrom !== undefined) {
-      return restoreInto({ ...order, file: restoreFrom }, directory, stored);
+      return restoreInto({ ...order, file: restoreFrom }, directory, stored, onNotice);
     }
   }
   if (order.kind === "join") return joining(order, directory, stored);
-  if (order.kind === "restore") return restoreInto(order, directory, stored);
+  if (order.kind === "restore") return restoreInto(order, directory, stored, onNotice);
   return founding(order, directory);
 }
 

@@ -1,11 +1,11 @@
 // The first start of `holdfast server restore`: the backup becomes the data of a new cluster, and
-// supplies the region, the account and the kind of seal for its configuration.
+// supplies the region, the account, the kind of seal and the settings for its configuration.
 import { existsSync, readFileSync } from "node:fs";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { numberedNodeId } from "../../contract/join-token.ts";
 import type { AutoOrder, NodeFlags, RestoreOrder } from "../../contract/local/launch-order.ts";
-import type { ConfigurationFile } from "../config/config.ts";
+import { configurationSchema, type ConfigurationFile } from "../config/config.ts";
 import {
   addressesOf,
   defaults,
@@ -14,8 +14,10 @@ import {
   withFlags,
   type NodeDirectory,
 } from "../config/node-directory.ts";
+import { applicableSettings, missingSettings } from "../config/region-settings.ts";
 import type { CheckedBackup } from "../offline/backup-facts.ts";
 import { OfflineRefusal } from "../offline/report.ts";
+import { autoConfiguration } from "./auto-start.ts";
 import { createPendingCredentials } from "./first-user.ts";
 import { requireNoRegionAt } from "./preflight.ts";
 
@@ -31,6 +33,7 @@ export async function restoreInto(
   order: (RestoreOrder | AutoOrder) & Pick<RestoreOrder, "file" | "unsealFile">,
   directory: NodeDirectory,
   stored: ConfigurationFile | undefined,
+  onNotice: (message: string) => void,
 ): Promise<ConfigurationFile> {
   await requireNoRegionAt(addressesOf(order).listen.peer, directory);
   const ownKey = existsSync(directory.unsealKey) ? directory.unsealKey : undefined;
@@ -54,12 +57,16 @@ export async function restoreInto(
         const unseal = unsealOf(backup, { ...order, keyFile: rootKeyFile });
         const keyFile =
           order.keyFile ?? (unseal.unseal === undefined ? order.unsealFile : undefined);
-        const configuration = newConfiguration({ ...stored, ...identity, account, ...unseal });
+        const settings = { ...applicableSettings(backup.settings), ...stored };
+        const configuration = newConfiguration({ ...settings, ...identity, account, ...unseal });
         file = withFlags(configuration, { ...order, keyFile });
+        if (order.kind === "auto") file = autoConfiguration(file, order);
         // The data comes last and atomically: a crash before it restores again.
         createPendingCredentials(directory, order, clusterId);
         writeDurableFile(directory.restoredFrom, order.file, "owner");
         storeConfiguration(directory, file);
+        const missing = missingSettings(backup.settings, configurationSchema.parse(file));
+        if (missing !== undefined) onNotice(missing);
         return identity;
       },
     );

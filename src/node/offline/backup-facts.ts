@@ -17,9 +17,16 @@ import { decodeKeyring, decodeRecord, decodeSecret } from "../../storage/codecs/
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
 import { digestBytes } from "../../storage/codecs/state-digest.ts";
 import { showProgress } from "../../base/progress.ts";
-import { StoreError, parseBackupName, type BackupStore } from "../backups/backup-store.ts";
+import {
+  backupTime,
+  StoreError,
+  parseBackupName,
+  type BackupName,
+  type BackupStore,
+} from "../backups/backup-store.ts";
 import { checkChunks, openStore, type CheckedBytes } from "../backups/open-store.ts";
 import { loadConfiguration } from "../config/config.ts";
+import { decodeSettings, type RecordedSettings } from "../config/region-settings.ts";
 import { OfflineRefusal, time, type Fact } from "./report.ts";
 import { parseS3Url, type S3Url } from "../../storage/backups/s3-url.ts";
 import type { S3Settings } from "../backups/s3-store.ts";
@@ -33,6 +40,7 @@ export interface CheckedBackup extends CheckedBytes {
   readonly lineage: readonly LineageStep[];
   /** Unknown for a region that has no secret and is not its own CA. */
   readonly account: string | undefined;
+  readonly settings: RecordedSettings | undefined;
 }
 
 interface ReadOptions {
@@ -49,7 +57,12 @@ export async function readWholeBackup(
   { config, copyTo, onRow }: ReadOptions = {},
 ): Promise<CheckedBackup> {
   const s3 = config === undefined ? undefined : loadConfiguration(config).backup;
-  const { location, isFile, chunks } = await naming(file, () => findBackup(file, s3));
+  const {
+    location,
+    isFile,
+    chunks,
+    candidates = [],
+  } = await naming(file, () => findBackup(file, s3));
   const copy = isFile ? undefined : copyTo;
   let keyring: KeyringRecord | undefined;
   let lineage: readonly LineageStep[] = [];
@@ -65,7 +78,9 @@ export async function readWholeBackup(
       progress.advance();
     }),
   );
-  return { ...checked, location, path: isFile ? location : copy, keyring, lineage, account };
+  requireSuccessor(file, candidates, lineage);
+  const [path, settings] = [isFile ? location : copy, decodeSettings(checked.header.settings)];
+  return { ...checked, location, path, keyring, lineage, account, settings };
 }
 
 function accountIn({ key, payload }: SnapshotRow): string | undefined {
@@ -122,8 +137,14 @@ export function factsOf(checked: CheckedBackup): readonly Fact[] {
     ["valueCount", "Values", valueCount],
     ["rowCount", "Rows", rowCount],
     ["keys", "Keys", keyring === undefined ? "none" : keysIn(keyring)],
+    ["settings", "Settings", settingsIn(checked)],
     ["stateDigest", "State digest", hex(digestBytes(header.digest))],
   ];
+}
+
+function settingsIn({ settings }: CheckedBackup): string {
+  if (settings === undefined) return "not recorded: keep a copy of a node's configuration";
+  return Object.keys(settings).join(", ") || "the defaults";
 }
 
 /** Each key by its id, with how many versions it has. */
@@ -140,6 +161,13 @@ interface BackupSource {
   /** Whether `location` is a regular file, which can be read again. */
   readonly isFile: boolean;
   readonly chunks: () => AsyncIterable<Uint8Array>;
+  /** For a directory or prefix: each cluster's newest backup there. The last is the one read. */
+  readonly candidates?: readonly Candidate[];
+}
+
+interface Candidate extends BackupName {
+  readonly name: string;
+  readonly location: string;
 }
 
 /** A socket, which a parent process may pass as standard input, cannot be opened by its path. */
@@ -162,7 +190,8 @@ async function findBackup(file: string, s3: S3Settings = {}): Promise<BackupSour
     return { location: file, isFile: stats.isFile(), chunks: () => createReadStream(file) };
   }
   const store = await openStore({ to: file });
-  return findBackup(store.locationOf(await newestIn(store)));
+  const { location, candidates } = await newestIn(store);
+  return { ...(await findBackup(location)), candidates };
 }
 
 async function findInBucket(
@@ -173,25 +202,42 @@ async function findInBucket(
   if (url === undefined) throw new BackupError("it is not of the form s3://bucket/key");
   const given = url.key.slice(url.key.lastIndexOf("/") + 1);
   const store = await openStore({ ...s3, to: file.slice(0, file.length - given.length) });
-  const name = given === "" ? await newestIn(store) : given;
-  return { location: store.locationOf(name), isFile: false, chunks: () => store.read(name) };
+  const { name, candidates } =
+    given === "" ? await newestIn(store) : { name: given, candidates: [] };
+  const chunks = (): AsyncIterable<Uint8Array> => store.read(name);
+  return { location: store.locationOf(name), isFile: false, chunks, candidates };
 }
 
-/** Which of several clusters is meant, only the operator knows. */
-async function newestIn(store: BackupStore): Promise<string> {
-  const newest = new Map<string, { readonly name: string; readonly sequence: number }>();
+async function newestIn(
+  store: BackupStore,
+): Promise<Candidate & { readonly candidates: readonly Candidate[] }> {
+  const byCluster = new Map<string, Candidate>();
   for (const name of await store.list()) {
-    const { clusterId, sequence = 0 } = parseBackupName(name) ?? {};
-    if (clusterId !== undefined && sequence > (newest.get(clusterId)?.sequence ?? 0)) {
-      newest.set(clusterId, { name, sequence });
+    const parsed = parseBackupName(name);
+    if (parsed && parsed.sequence > (byCluster.get(parsed.clusterId)?.sequence ?? 0)) {
+      byCluster.set(parsed.clusterId, { ...parsed, name, location: store.locationOf(name) });
     }
   }
-  const names = [...newest.values()].map(({ name }) => name).sort();
-  const [only] = names;
-  if (only === undefined) {
-    throw new BackupError("it is not a file, and holds no scheduled backup. Name the backup file");
-  }
-  if (names.length === 1) return only;
-  const lines = names.map((name) => `\n  ${store.locationOf(name)}`).join("");
-  throw new BackupError(`it holds backups of several clusters. Name one; the newest are:${lines}`);
+  const candidates = [...byCluster.values()].sort((one, other) => (one.name < other.name ? -1 : 1));
+  const newest = candidates.at(-1);
+  if (newest !== undefined) return { ...newest, candidates };
+  throw new BackupError("it is not a file, and holds no scheduled backup. Name the backup file");
+}
+
+/**
+ * The newest backup is the right one only if its cluster was recovered from all the others, after
+ * their last backups. A region that was bootstrapped empty, or a drill, may have written there too.
+ */
+function requireSuccessor(
+  file: string,
+  candidates: readonly Candidate[],
+  lineage: readonly LineageStep[],
+): void {
+  const isSuperseded = (other: Candidate): boolean =>
+    lineage.some((step) => step.clusterId === other.clusterId && other.time <= backupTime(step.at));
+  if (candidates.slice(0, -1).every(isSuperseded)) return;
+  const lines = candidates.map(({ location }) => `\n  ${location}`).join("");
+  throw new OfflineRefusal(
+    `Cannot use the backup ${file}: it holds backups of several clusters, and the newest does not continue the others. Name one; the newest are:${lines}`,
+  );
 }

@@ -18,7 +18,8 @@ import {
   writeData,
   restoringPrefix,
 } from "../../storage/backups/restored-data.ts";
-import { loadConfiguration } from "../config/config.ts";
+import { loadConfiguration, type Configuration } from "../config/config.ts";
+import { missingSettings } from "../config/region-settings.ts";
 import { factsOf, readWholeBackup, withRows, type CheckedBackup } from "./backup-facts.ts";
 import { proveUnsealKey } from "./backup-keys.ts";
 import { isIdentifier, newClusterId, peerName } from "./new-identity.ts";
@@ -33,6 +34,7 @@ interface Place {
   readonly nodeId: NodeId;
   readonly clusterId: ClusterId | string | undefined;
   readonly region: string | undefined;
+  readonly configuration?: Configuration;
 }
 
 /**
@@ -58,6 +60,7 @@ export async function restoreBackup(
   moveIntoPlace(directory, place.dataDir);
 
   const position = positionInNewCluster(checked.header.position);
+  const missing = missingSettings(checked.settings, place.configuration);
   return {
     facts: [
       ...factsOf(checked),
@@ -67,7 +70,7 @@ export async function restoreBackup(
       ["newIndex", "Continues after entry", position.index],
       ["rootKey", "Root key", rootKey],
     ],
-    text: nextSteps(place, identity, checked),
+    text: nextSteps(place, identity, checked) + (missing === undefined ? "" : `\n${missing}`),
   };
 }
 
@@ -75,7 +78,7 @@ function placeOf(order: RestoreBackupOrder): Place {
   const { config, dataDir, nodeId: node, clusterId } = order;
   if (config !== undefined) {
     const configuration = loadConfiguration(config);
-    return { ...configuration, dataDir: dataDir ?? configuration.dataDir };
+    return { ...configuration, configuration, dataDir: dataDir ?? configuration.dataDir };
   }
   if (dataDir === undefined || node === undefined) {
     throw new OfflineRefusal(

@@ -24,6 +24,8 @@ import { toBackUp } from "./requirements.ts";
 export interface BackupParts {
   readonly group: Pick<RaftGroup, "readBarrier">;
   readonly identity: NodeIdentity;
+  /** For the backup's header. */
+  readonly settings: string;
   /** The state as it is on the disk, which may be a batch behind what is applied. */
   readonly openSnapshot: () => RowSource & AsyncDisposable;
   readonly authorize: Authorize;
@@ -65,9 +67,9 @@ export class BackupService {
   }
 
   async *#pieces({ deadlineMs }: Caller, index: LogIndex): AsyncGenerator<CreateBackupResponse> {
-    const { identity, clock } = this.#deps;
+    const { identity, settings, clock } = this.#deps;
     await using source = await this.#sourceFrom(index, deadlineMs);
-    const writer = new BackupWriter(source, { identity, createdAt: clock.now() });
+    const writer = new BackupWriter(source, { identity, settings, createdAt: clock.now() });
     for await (const content of writer.pieces()) yield { content };
     yield { summary: told(writer.summary()) };
   }

@@ -180,6 +180,8 @@ export interface BackupHeader {
   readonly createdAt: EpochMs;
   readonly rowCount: number;
   readonly digest: StateDigest;
+  /** The region's settings, opaque to this layer. Absent in backups of 0.2.0 and earlier. */
+  readonly settings?: string;
 }
 
 export interface BackupTrailer extends BackupCounts {
@@ -228,6 +230,7 @@ export function decodeHeader(bytes: Uint8Array): BackupHeader {
       createdAt: epochMs(counterOf(row.createdAtMs, "the time")),
       rowCount: counterOf(row.rowCount, "the count of rows"),
       digest: digestOf(ofLength(row.digest, digestLength)),
+      ...(row.settings !== "" && { settings: row.settings }),
     };
   });
 }

@@ -1,6 +1,5 @@
 // A snapshot as a backup file, piece by piece: nothing of it is held but the piece under way.
 import { createHash, type Hash } from "node:crypto";
-import type { EpochMs } from "../../base/ids.ts";
 import {
   encodeHeader,
   encodeTrailer,
@@ -35,10 +34,13 @@ export class BackupWriter {
 
   constructor(
     source: RowSource,
-    { identity, createdAt }: { readonly identity: NodeIdentity; readonly createdAt: EpochMs },
+    {
+      identity,
+      ...fields
+    }: { readonly identity: NodeIdentity } & Pick<BackupHeader, "createdAt" | "settings">,
   ) {
     const { position, chain, configuration, rowCount, digest } = source.meta;
-    this.header = { ...identity, position, chain, configuration, createdAt, rowCount, digest };
+    this.header = { ...identity, ...fields, position, chain, configuration, rowCount, digest };
     this.#source = source;
   }
 

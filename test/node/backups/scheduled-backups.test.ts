@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -32,6 +33,7 @@ describe("scheduled backups", function () {
   let folder: TemporaryFolder;
   let first: ServiceNode;
   let fatal: unknown[];
+  let keep: number;
   /** Replaces methods of the real store. */
   let faults: (store: BackupStore) => Partial<BackupStore>;
 
@@ -43,6 +45,7 @@ describe("scheduled backups", function () {
     await first.group.propose({ kind: "announce_member", nodeId, addresses, featureLevel: 13 });
     fatal = [];
     faults = () => ({});
+    keep = 2;
   });
 
   afterEach(async () => {
@@ -50,7 +53,7 @@ describe("scheduled backups", function () {
     assert.deepEqual(fatal, []);
   });
 
-  const settings = () => ({ to: folder.path, every: "1h", keep: 2 });
+  const settings = () => ({ to: folder.path, every: "1h", keep });
   const files = () => readdirSync(folder.path).sort();
   const sequences = () => files().map((name) => Number(/_(\d+)\.hfb/.exec(name)?.[1]));
   const statusDeps = (identity = backupIdentity) => ({
@@ -63,6 +66,7 @@ describe("scheduled backups", function () {
   function scheduleOn({ parts, clock }: ServiceNode, identity = backupIdentity) {
     const timers = new SetTimers();
     const backups = new BackupService({
+      settings: "{}",
       group: parts.group,
       identity,
       openSnapshot: () => ({
@@ -199,6 +203,98 @@ describe("scheduled backups", function () {
       [[1, 2, 3, 4], 0, true],
     );
     assert.match(status()?.lastFailure ?? "", /is verified, but older ones cannot be removed/);
+  });
+
+  it("count only when a listing finds them, and are still taken once in each interval", async () => {
+    faults = () => ({ list: () => Promise.resolve([]) });
+    const { round } = scheduleOn(first);
+
+    for (const afterMs of [0, 60_000, hour, 60_000]) await round(afterMs);
+
+    assert.deepEqual([sequences(), status()?.lastVerifiedAt], [[1, 2], undefined]);
+    assert.match(status()?.lastFailure ?? "", /a listing does not show it/);
+
+    faults = () => ({});
+    await round(300_000);
+    assert.deepEqual([sequences(), status()?.failing], [[1, 2], false]);
+  });
+
+  describe("in a destination that is full", () => {
+    function holdAtMost(count: number): void {
+      const full = Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
+      faults = (store) => ({
+        write: (name, pieces) =>
+          files().length < count ? store.write(name, pieces) : Promise.reject(full),
+      });
+    }
+
+    async function afterBackups(count: number): Promise<(afterMs: number) => Promise<void>> {
+      keep = 28;
+      const { round } = scheduleOn(first);
+      for (let taken = 0; taken < count; taken += 1) await round(hour);
+      return round;
+    }
+
+    it("replace the oldest, and say so", async () => {
+      const round = await afterBackups(3);
+      holdAtMost(3);
+
+      await round(hour);
+      await round(60_000);
+
+      assert.deepEqual([sequences(), status()?.failing], [[2, 3, 5], false]);
+      assert.match(status()?.lastFailure ?? "", /ENOSPC.*Removed 1 .*lower backup\.keep/);
+    });
+
+    it("give up only three if that does not help, and more when `keep` is lowered", async () => {
+      const round = await afterBackups(8);
+      holdAtMost(3);
+      for (let attempt = 0; attempt < 6; attempt += 1) await round(hour);
+      assert.deepEqual([sequences(), status()?.failing], [[4, 5, 6, 7, 8], true]);
+
+      keep = 3;
+      const restarted = scheduleOn(first);
+      await restarted.round(hour);
+      await restarted.round(300_000);
+
+      assert.deepEqual([sequences(), status()?.failing], [[7, 8, 16], false]);
+    });
+
+    it("never remove the last verified one, or another cluster's", async () => {
+      const foreign = backupName(0, { region: "us-east-1", clusterId: "other", sequence: 1 });
+      writeFileSync(join(folder.path, foreign), "");
+      const round = await afterBackups(2);
+      holdAtMost(0);
+
+      for (let attempt = 0; attempt < 3; attempt += 1) await round(hour);
+
+      assert.deepEqual([files()[0], sequences()], [foreign, [1, 2]]);
+    });
+  });
+
+  it("are synced before they get their name, and then their directory is", async () => {
+    const directory = join(folder.path, "new");
+    await using handle = await open(folder.path);
+    const prototype = Object.getPrototypeOf(handle) as {
+      sync: (this: FileHandle) => Promise<void>;
+    };
+    const { sync } = prototype;
+    const synced: unknown[] = [];
+    prototype.sync = function () {
+      const stats = fstatSync(this.fd);
+      synced.push([stats.isFile() ? `${stats.size} bytes` : stats.ino, ...readdirSync(directory)]);
+      return sync.call(this);
+    };
+
+    await directoryStore(directory)
+      .write("one", Readable.from([Buffer.from("first")]))
+      .finally(() => (prototype.sync = sync));
+
+    assert.deepEqual(synced, [
+      ["5 bytes", "one.partial"],
+      [statSync(directory).ino, "one"],
+      [statSync(folder.path).ino, "one"],
+    ]);
   });
 
   it("are not stopped by one that a fast clock dated in the future", async () => {

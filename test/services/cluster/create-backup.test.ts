@@ -39,6 +39,7 @@ class FakeNode {
 
   service(): BackupService {
     const parts: BackupParts = {
+      settings: "{}",
       group: {
         readBarrier: () => {
           this.happened.push("barrier");
