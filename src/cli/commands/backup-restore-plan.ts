@@ -1,7 +1,7 @@
 // The plan for putting one secret from a backup into the running region. Every step is an API call
 // made with the caller's own token, so it is authorized and audited like any other. The plan comes
 // from the region's present state: a run that was interrupted is finished by running it again.
-import { arnIn } from "../../base/arn.ts";
+import { arnIn, secretRegionIn } from "../../base/arn.ts";
 import type { BackedUpSecret, BackedUpVersion } from "../../contract/local/offline-order.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { userTags } from "../changes/read-secrets.ts";
@@ -14,6 +14,8 @@ export interface RestoreStep {
 }
 
 export interface RestorePlan {
+  /** Of the secret that the steps change or create. */
+  readonly arn: string;
   readonly steps: readonly RestoreStep[];
   /** What the operator should know, or still has to do. */
   readonly notes: readonly string[];
@@ -138,8 +140,9 @@ async function planRecreation(
     const kmsKeyId = choices.kmsKey ?? settings.kmsKeyId;
     const own = userTags(settings.tags);
     const tags = own.length === 0 ? undefined : own;
+    const where = secretRegionIn(arn) === secret.backup.region ? "its old" : "a new";
     steps.push({
-      description: `Create it under ${arn}, with ${settingsText({ kmsKeyId, tags })}`,
+      description: `Create it under ${where} ARN, with ${settingsText({ kmsKeyId, tags })}`,
       run: () => client.recreateSecret({ ...settings, name, arn, kmsKeyId, tags }),
     });
   }
@@ -156,7 +159,7 @@ async function planRecreation(
   // A secret's first version becomes AWSCURRENT whatever its labels are.
   const ordered = [...versions].sort((one, other) => +isCurrent(other) - +isCurrent(one));
   steps.push(...ordered.map((version) => putStep(client, arn, version)));
-  return { steps, notes: [...notes, ...notRestored(secret)] };
+  return { arn, steps, notes: [...notes, ...notRestored(secret)] };
 }
 
 async function hasPolicy(client: HoldfastClient, live: LiveSecret | undefined): Promise<boolean> {
@@ -200,7 +203,7 @@ async function planRollback(
   const wanted = versions.find(isCurrent);
   const stages = await stagesByVersion(client, secretId);
   const [holder] = [...stages].find(([, labels]) => labels.includes(current)) ?? [];
-  if (wanted === undefined || wanted.versionId === holder) return { steps, notes };
+  if (wanted === undefined || wanted.versionId === holder) return { arn: secretId, steps, notes };
   const move = { moveToVersionId: wanted.versionId, removeFromVersionId: holder };
   steps.push(
     stages.has(wanted.versionId)
@@ -214,7 +217,7 @@ async function planRollback(
   if ((live.lastRotatedDate ?? 0) > backup.createdAt) {
     notes.push("WARNING: it was rotated after the backup. The old value may no longer log in.");
   }
-  return { steps, notes };
+  return { arn: secretId, steps, notes };
 }
 
 async function stagesByVersion(

@@ -140,8 +140,8 @@ async function restoreSecret(
 ): Promise<Output> {
   const order = { file, secretId, version: "labelled", ...unsealChoiceOf(options) } as const;
   const secret = await askOffline(self, { kind: "extract_secret", ...order });
-  const { steps, notes } = await planRestore(client, secret, options);
-  const { name, arn, backup } = secret;
+  const { arn, steps, notes } = await planRestore(client, secret, options);
+  const { name, backup } = secret;
   const descriptions = steps.map(({ description }) => description);
   const json = { ARN: arn, Name: name, Steps: descriptions, Notes: notes, Restored: false };
   if (steps.length === 0) {
