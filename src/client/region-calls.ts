@@ -1,12 +1,14 @@
 // Routes calls on secrets between regions: to the nearest one, or to another if that is down, is on
 // hold after a recovery, or is not the secret's primary region. The primary can change at any time.
 import { setTimeout as sleep } from "node:timers/promises";
-import { inRegion, regionOf, storedSecretArn, type SecretArn } from "../base/arn.ts";
+import { arnSuffix, inRegion, regionOf, storedSecretArn, type SecretArn } from "../base/arn.ts";
 import { assert } from "../base/assert.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import { operations } from "../contract/operations.ts";
 import type {
   DescribeSecretResponse,
+  GetSecretValueRequest,
+  GetSecretValueResponse,
   StatusResponse,
   WatchResponse,
 } from "../generated/public-contract.ts";
@@ -15,6 +17,7 @@ import type { ClientCalls, LogicalCall } from "./client-calls.ts";
 import type { WatchOptions } from "./watch.ts";
 
 type Region = Pick<ClientCalls, "call" | "watch" | "name">;
+type ValueStamp = Pick<GetSecretValueResponse, "arn" | "createdDate">;
 
 /** Regions are tried in this order. */
 const conditions = ["serving", "on hold", "down"] as const;
@@ -53,6 +56,8 @@ export class RegionCalls {
   readonly #homes = new LruCache<string, Region>(rememberedHomes);
   /** For each secret, the last region that served it while not on hold. */
   readonly #sources = new LruCache<string, Region>(rememberedSources);
+  /** For each secret and label, the last region whose value was returned. */
+  readonly #valueSources = new LruCache<string, Region>(rememberedSources);
   /** A region that is not serving is probed until it is. */
   readonly #conditions = new Map<Region, Condition>();
   readonly #probed = new Set<Region>();
@@ -144,13 +149,35 @@ export class RegionCalls {
       if (reply === undefined) return undefined;
       this.#sources.set(subjectOf(call), region);
       if (call.repeatability !== "read") this.#homes.set(subjectOf(call), region);
-      return reply;
+      if (call.method !== "GetSecretValue") return reply;
+      return (await this.#newerValue(call, { region, reply }, meant)) ?? reply;
     } catch (error) {
       const code = codeOf(error);
       if (code === "cluster_on_hold") this.#note(region, "on hold");
       else if (down.has(code)) this.#note(region, "down");
       throw error;
     }
+  }
+
+  /**
+   * A region that is back after an outage or a restore serves old values until it has caught up.
+   * Until then, the region that served the secret meanwhile goes on doing so.
+   */
+  async #newerValue(
+    call: LogicalCall,
+    { region, reply }: { readonly region: Region; readonly reply: ValueStamp },
+    meant: Region,
+  ): Promise<object | undefined> {
+    const { secretId, versionId, versionStage } = call.request as GetSecretValueRequest;
+    if (versionId !== undefined) return undefined;
+    const subject = `${secretId} ${versionStage ?? "AWSCURRENT"}`;
+    const last = this.#valueSources.get(subject) ?? region;
+    if (last !== region && this.#conditionOf(last) === "serving") {
+      const other = await callIn(last, call, meant).catch(() => undefined);
+      if (other !== undefined && isNewer(other, reply)) return other;
+    }
+    this.#valueSources.set(subject, region);
+    return undefined;
   }
 
   /**
@@ -211,6 +238,12 @@ async function probedCondition(region: Region): Promise<Condition> {
     // A region that rejects the caller is up, and the caller's next call should learn why.
     return error.code === "cluster_on_hold" ? "on hold" : "serving";
   }
+}
+
+/** False for unrelated secrets of the same name. */
+function isNewer({ arn = "", createdDate }: ValueStamp, other: ValueStamp): boolean {
+  const isSame = other.arn?.endsWith(arnSuffix(storedSecretArn(arn))) === true;
+  return isSame && Number(createdDate) > Number(other.createdDate);
 }
 
 function reported(error: HoldfastError | undefined): HoldfastError {

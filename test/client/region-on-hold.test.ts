@@ -23,6 +23,9 @@ class Region {
   value: string;
   isOnHold = false;
   isPrimary = true;
+  /** Of the current version. */
+  createdDate = 1_000;
+  arnSuffix = "AbCdEf";
   /** Of every call on the secret. */
   error: RefusedError | undefined;
   served!: GrpcRegion;
@@ -58,7 +61,10 @@ class Region {
     if (operation === "DescribeSecret") {
       return { replicationStatus: this.isPrimary ? [{ region: "near" }] : [] };
     }
-    if (operation === "GetSecretValue") return { name: "db", secretString: this.value };
+    if (operation === "GetSecretValue") {
+      const arn = `arn:aws:secretsmanager:${this.name}:000000000000:secret:db-${this.arnSuffix}`;
+      return { arn, name: "db", secretString: this.value, createdDate: this.createdDate };
+    }
     this.value = secretString ?? this.value;
     return {};
   }
@@ -99,6 +105,37 @@ describeOverServers("a nearest region that is on hold", function () {
 
     near.isOnHold = false;
     await until("reads return to it", async () => (await read()) === "near");
+  });
+
+  /** Resolves when the client has learnt of it. */
+  async function resume(): Promise<void> {
+    near.isOnHold = false;
+    await until("calls return to it", async () => {
+      await client.describeSecret({ secretId });
+      return answers.at(-1)?.endpoint === near.served.endpoint;
+    });
+  }
+
+  it("does not bring its older value back between its resume and catching up", async () => {
+    far.createdDate = 2_000;
+    await read();
+
+    await resume();
+
+    assert.deepEqual([await read(), await read()], ["far", "far"]);
+    near.createdDate = 2_000;
+    assert.equal(await read(), "near");
+    far.createdDate = 3_000;
+    assert.equal(await read(), "near");
+  });
+
+  it("is preferred after its resume to an unrelated secret of the same name", async () => {
+    [far.createdDate, far.arnSuffix] = [2_000, "Others"];
+    await read();
+
+    await resume();
+
+    assert.equal(await read(), "near");
   });
 
   it("does not take even a client's first write from the region that has taken over", async () => {
