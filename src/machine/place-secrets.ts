@@ -2,11 +2,14 @@
 // cursor commit in one batch.
 import { accept, refuse } from "../contract/errors/errors.ts";
 import { placeSecret, type PlacedSecret } from "../secrets/commands/place-secret.ts";
+import { moveEventOf } from "../secrets/secret-event.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
 import type { AppliedAndCounted } from "./applied.ts";
 import { changedRows, countersAfter } from "./changed-rows.ts";
 import { changeRecords, type ChangeRecords } from "./change-records.ts";
 import { isSealedInTime } from "./data-keys.ts";
-import type { Counters, StateView } from "./state-view.ts";
+import { dataFeatureLevel, sharedHistoryFeatureLevel } from "./feature-level.ts";
+import type { Counters, RowChange, StateView } from "./state-view.ts";
 
 export interface PlaceSecrets extends Pick<ChangeRecords, "expected" | "writes"> {
   readonly kind: "place_secrets";
@@ -41,9 +44,22 @@ export function placeSecrets(
       continue;
     }
     changes.push(...changedRows({ name, before }, change, counters.lastAt));
+    changes.push(...moveRows(view, before, placed));
     counted = countersAfter(counted, before, change.secret);
   }
   return { changes, counters: counted, outcome: accept(undefined, { changed }) };
+}
+
+function moveRows(
+  view: StateView,
+  before: SecretRecord | undefined,
+  { change }: PlacedSecret,
+): readonly RowChange[] {
+  const placement = change.kind === "document" ? change.secret.placement : undefined;
+  const event =
+    before && moveEventOf(before, change.kind === "placed" ? change.placement : placement);
+  if (event === undefined || dataFeatureLevel(view) < sharedHistoryFeatureLevel) return [];
+  return [{ row: "event", event }];
 }
 
 function areSealedInTime(view: StateView, { name, change }: PlacedSecret): boolean {

@@ -126,6 +126,7 @@ export async function startNode(
     ...components,
     nodeId,
     clusterId: configuration.clusterId,
+    wire: components.regions.wire,
     expiringCertificates: () => certificates.expiring(),
   });
   for (const figure of webhookFigures(webhooks)) metrics.add(figure);

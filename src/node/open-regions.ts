@@ -19,6 +19,7 @@ import { isBlocking } from "../replication/protection/findings.ts";
 import { RegionProtection } from "../replication/protection/region-protection.ts";
 import { lagOf, type RegionLag } from "../replication/sending/failed-replicas.ts";
 import { listRegions, regionHandlers } from "../replication/operations/region-handlers.ts";
+import type { RegionWire } from "../replication/region-wire.ts";
 import { RegionLinks } from "../replication/sending/region-links.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";
@@ -53,6 +54,7 @@ export interface LinkFigures extends RegionLag {
 
 export interface NodeRegions extends LinkedRegions {
   readonly handlers: Handlers;
+  readonly wire: RegionWire;
   /** How the links to other regions fare; only the leader's tell anything. */
   figures(): Promise<readonly LinkFigures[]>;
   /** Listens, and begins to tell. Without an address to listen at, the region stays alone. */
@@ -88,6 +90,7 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
     },
     list: listRegions({ service, links }),
     protection,
+    wire,
     figures: () => linkFigures(services, links, protection),
     open: async (dispatcher) => {
       const address = listen.region === undefined ? undefined : parseAddress(listen.region);

@@ -1,8 +1,8 @@
 // What became of one secret, for whoever watches: names, versions and labels, never a value.
-import type { SecretArn } from "../base/arn.ts";
+import { regionOf, type SecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { RunState } from "./rotation.ts";
-import { isHiddenTombstone, isReplica } from "./placement.ts";
+import { firstPlacement, isHiddenTombstone, isReplica, type Placement } from "./placement.ts";
 import {
   currentLabel,
   pendingLabel,
@@ -23,7 +23,17 @@ export type SecretEventKind =
   | "deletion_planned"
   | "restored"
   | "removed"
-  | RotationEventKind;
+  | RotationEventKind
+  | MoveEventKind;
+
+/** The primary region changed. Only webhooks read these; `at` is the secret's last change. */
+type MoveEventKind =
+  /** This region became the primary by a failover. */
+  | "taken_over"
+  /** It gave the secret to another region, with all of its changes. */
+  | "handed_over"
+  /** Another region took the secret, perhaps without the last changes. */
+  | "superseded";
 
 /** Of the life of a rotation, under AWS's names for them (AWS: "CloudTrail entries"). */
 type RotationEventKind =
@@ -73,6 +83,35 @@ export function secretEventsOf(
       return isReplica(shown) ? { ...moved, isOfReplica: true } : moved;
     });
   return isRetagged ? events.map((event) => ({ ...event, formerTags: before.tags ?? [] })) : events;
+}
+
+export function isMove({ kind }: SecretEvent): boolean {
+  return kind === "taken_over" || kind === "handed_over" || kind === "superseded";
+}
+
+/** `next` is undefined if another region removed the secret. */
+export function moveEventOf(
+  before: SecretRecord,
+  next: Placement | undefined,
+): SecretEvent | undefined {
+  const kind = moveKindOf(before, next);
+  const { name, arn, changedAt: at, labels, tags = [] } = before;
+  return kind && { kind, name, arn, at, labels, tags };
+}
+
+function moveKindOf(before: SecretRecord, next: Placement | undefined): MoveEventKind | undefined {
+  const here = regionOf(before.arn);
+  const former = before.placement ?? firstPlacement(before.arn);
+  if (next?.home === here) {
+    return isReplica(before) && isFailover(former, next) ? "taken_over" : undefined;
+  }
+  if (former.home !== here) return undefined;
+  return next?.grantedBy === here ? "handed_over" : "superseded";
+}
+
+/** A replica that becomes standalone gets another family, and its former primary goes on. */
+function isFailover(former: Placement, next: Placement): boolean {
+  return next.grantedBy === next.home && next.epoch > former.epoch && next.family === former.family;
 }
 
 function unusualMoves(

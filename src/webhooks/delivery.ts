@@ -16,7 +16,7 @@ import { findConditions } from "./conditions.ts";
 import { allWebhooks, webhookNames } from "./registry.ts";
 import { Sender, type SenderDeps } from "./sender.ts";
 
-export interface DeliveryDeps extends Pick<SenderDeps, "services" | "log"> {
+export interface DeliveryDeps extends Pick<SenderDeps, "services" | "log" | "wire"> {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly dispatcher: Pick<Dispatcher, "call">;
@@ -110,7 +110,7 @@ export class WebhookDelivery {
   }
 
   async #startSenders(term: number): Promise<void> {
-    const { services, log } = this.#deps;
+    const { services, log, wire } = this.#deps;
     const { view } = services.group;
     if (allWebhooks(view).every(({ id }) => this.#running.has(id))) return;
     // A new leader must first apply its predecessor's last checkpoint.
@@ -118,6 +118,7 @@ export class WebhookDelivery {
     const deps: SenderDeps = {
       services,
       log,
+      wire,
       idleMs: this.#pace.tickMs / 4,
       retry: this.#pace.retry,
       count: (outcome) => (this.counts[outcome] += 1),

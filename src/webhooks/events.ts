@@ -4,6 +4,7 @@ import type { RegionIdentity } from "../base/arn.ts";
 import { digestOf } from "../crypto/digest.ts";
 import type { Webhook } from "../generated/record-types.ts";
 import type { EventPage } from "../machine/state-view.ts";
+import type { PrimaryState } from "../replication/primary-states.ts";
 import type { SecretEvent, SecretEventKind } from "../secrets/secret-event.ts";
 import { currentLabel } from "../secrets/secret.ts";
 
@@ -79,8 +80,15 @@ const changes: Partial<Record<SecretEventKind, ChangeRow>> = {
   ],
 };
 
+/** The types that a change of a secret can cause. */
+export const changeTypes: readonly EventType[] = [
+  "secret.changed",
+  ...Object.values(changes).map(([type]) => type),
+];
+
 export interface ChangeEvent extends WebhookEvent {
   readonly index: number;
+  readonly secret: SecretEvent;
 }
 
 /** Only a secret's primary region announces its changes. */
@@ -99,6 +107,36 @@ export function changeEvents({ events }: EventPage): readonly ChangeEvent[] {
       secret: event,
     }));
   });
+}
+
+/** A secret's present state, for a receiver whose last event about it may be out of date. */
+export function restatedEvent(
+  {
+    index,
+    secret,
+  }: { readonly index: number; readonly secret: NonNullable<WebhookEvent["secret"]> },
+  state: PrimaryState,
+  at: number,
+): WebhookEvent {
+  const { name } = secret;
+  const { versionId = null, changedAt } = state;
+  const [type, predicate] = restatement(state);
+  const label = type === "secret.changed" && { labelUpdated: currentLabel };
+  return {
+    type,
+    key: `restated ${index} ${changedAt} ${secret.arn}`,
+    at,
+    summary: `Secret ${name} has a new primary region, and ${predicate}`,
+    detail: { name, ...label, versionId, restated: true },
+    secret,
+  };
+}
+
+function restatement({ versionId, isDeleted, isPurged }: PrimaryState): ChangeRow {
+  if (isPurged) return ["secret.purged", "was permanently deleted."];
+  if (isDeleted) return ["secret.deleted", "is scheduled for deletion."];
+  if (versionId === undefined) return ["secret.metadata_changed", "has no value."];
+  return ["secret.changed", `${currentLabel} is on version ${versionId}.`];
 }
 
 type Content = Pick<WebhookEvent, "type" | "summary" | "detail">;

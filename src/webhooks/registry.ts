@@ -4,7 +4,7 @@ import type { StateView } from "../machine/state-view.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../services/principal-codec.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
-import { isOfType, type WebhookEvent } from "./events.ts";
+import { changeTypes, isOfType, type WebhookEvent } from "./events.ts";
 import { isMet, listing, required } from "../services/requirements.ts";
 import { clusterRequirements } from "../services/cluster/requirements.ts";
 import { resourceOfEvent } from "../services/secrets/find-secret.ts";
@@ -20,6 +20,8 @@ export function webhookNames(view: Pick<StateView, "record">): readonly string[]
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
 }
+
+type Subject = Pick<WebhookEvent, "type" | "secret">;
 
 /** A webhook's filters, and its creator's permissions as they are at the time of each call. */
 export class Subscription {
@@ -38,7 +40,7 @@ export class Subscription {
     return `Its creator, ${this.#creator.caller.principal.arn}, is disabled, deleted or no longer allowed holdfast:CreateWebhook. Restore the permission, or create the webhook again.`;
   }
 
-  matches({ type, secret }: WebhookEvent): boolean {
+  matches({ type, secret }: Subject): boolean {
     const { eventTypes, secretPrefixes } = this.#webhook;
     if (type.startsWith("webhook.")) return true;
     if (eventTypes.length > 0 && !eventTypes.some((each) => isOfType(type, each))) return false;
@@ -46,8 +48,15 @@ export class Subscription {
     return secretPrefixes.some((prefix) => secret.name.startsWith(prefix));
   }
 
+  /** Whether it may receive any change of the secret. */
+  follows(secret: NonNullable<Subject["secret"]>): boolean {
+    const events = changeTypes.map((type) => ({ type, secret }));
+    const event = events.find((each) => this.matches(each));
+    return event !== undefined && (this.suspension() !== undefined || this.maySee(event));
+  }
+
   /** Secrets need what Watch needs. Status shows certificates and backups to every principal. */
-  maySee({ type, secret }: WebhookEvent): boolean {
+  maySee({ type, secret }: Subject): boolean {
     if (type === "region.lagging") return this.#may("ListRegions", {});
     if (secret === undefined) return true;
     const resource = resourceOfEvent(this.#creator.deps.group.view, secret);

@@ -5,18 +5,28 @@ import { backoffMs, type Backoff } from "../base/backoff.ts";
 import { logIndex } from "../base/ids.ts";
 import { digestOf } from "../crypto/digest.ts";
 import type { Webhook, WebhookProgress } from "../generated/record-types.ts";
-import type { EventPage, QueryView } from "../machine/state-view.ts";
+import type { EventPage, IndexedEvent, QueryView } from "../machine/state-view.ts";
 import type { Log } from "../observability/log.ts";
+import type { RegionWire } from "../replication/region-wire.ts";
 import { dayMs } from "../secrets/limits.ts";
+import { isMove } from "../secrets/secret-event.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import type { Condition } from "./conditions.ts";
-import { changeEvents, eventId, type WebhookEvent } from "./events.ts";
+import {
+  changeEvents,
+  eventId,
+  restatedEvent,
+  type ChangeEvent,
+  type WebhookEvent,
+} from "./events.ts";
+import { MovedSecrets, type Doubt } from "./moved-secrets.ts";
 import { Subscription } from "./registry.ts";
 import { attemptTimeoutMs, send, type Attempt } from "./send.ts";
 
 export interface SenderDeps {
   readonly services: ServiceDeps;
+  readonly wire: RegionWire;
   readonly log: Pick<Log, "notice" | "warn" | "error">;
   /** The pause of a sender that has nothing to send. */
   readonly idleMs: number;
@@ -34,6 +44,8 @@ const maxAgeMs = dayMs;
 /** These statuses reject one event, which must not hold back the others for a day. */
 const rejections: ReadonlySet<number | undefined> = new Set([400, 413, 422]);
 const maxRejections = 10;
+/** A secret that keeps changing gets further events from its primary region. */
+const maxRestatements = 3;
 
 export class Sender {
   readonly webhook: Webhook;
@@ -42,6 +54,7 @@ export class Sender {
   announced: readonly string[];
   readonly #deps: SenderDeps;
   readonly #subscription: Subscription;
+  readonly #moved: MovedSecrets;
   readonly #stopped = new AbortController();
   #attempt: AbortController | undefined;
   #conditions: readonly Condition[] | undefined;
@@ -53,6 +66,7 @@ export class Sender {
     this.progress = progress;
     this.announced = readRecord(view, recordTables.webhookConditions, webhook.name)?.digests ?? [];
     this.#subscription = new Subscription(deps.services, webhook);
+    this.#moved = new MovedSecrets(deps);
   }
 
   /** The result of the latest scan. */
@@ -103,12 +117,76 @@ export class Sender {
       this.#deps.count("dropped");
       log.error("Part of a webhook's backlog is no longer stored", { reason: this.webhook.name });
     }
-    for (const event of changeEvents(page)) {
-      this.#update({ cursor: event.index - 1 });
-      if (this.#subscription.matches(event)) await this.#deliver(event);
-    }
+    await this.#sendPage(page);
     this.#update({ cursor: page.through });
     return page.events.length >= pageEvents;
+  }
+
+  async #sendPage(page: EventPage): Promise<void> {
+    const changes = changeEvents(page).filter((event) => this.#subscription.matches(event));
+    const moves = page.events.filter(
+      ({ event }) => isMove(event) && this.#subscription.follows(event),
+    );
+    const steps = [...changes, ...moves].sort((one, other) => one.index - other.index);
+    if (steps.length === 0) return;
+    this.#moved.beginPage(
+      page,
+      steps.map((step) => ("event" in step ? step.event : step.secret).name),
+    );
+    for (const step of steps) {
+      // A new leader must find again what is still to be restated.
+      if (this.#moved.doubts.size === 0) this.#update({ cursor: step.index - 1 });
+      if (!("event" in step)) await this.#sendChange(step);
+      else if (this.#moved.note(step) === "gap") this.#countFailover();
+    }
+    await this.#restate();
+  }
+
+  async #sendChange(event: ChangeEvent): Promise<void> {
+    const change: IndexedEvent = { index: logIndex(event.index), event: event.secret };
+    const outcome = await this.#deliver(event, async () => !(await this.#moved.isOutdated(change)));
+    if (outcome !== "skipped" || !this.#subscription.maySee(event)) return;
+    this.#drop(event);
+    this.#moved.doubt(change);
+  }
+
+  /** The lost region may not have announced its last changes, or announced some that are lost. */
+  #countFailover(): void {
+    this.#update({ gaps: this.progress.gaps + 1 });
+    this.#deps.count("dropped");
+    this.#deps.log.warn("A webhook may have missed events in a failover", {
+      reason: this.webhook.name,
+    });
+  }
+
+  /** The primary region may announce a change meanwhile, so each round checks the one before. */
+  async #restate(): Promise<void> {
+    const moved = this.#moved;
+    for (let round = 0; round < maxRestatements && moved.doubts.size > 0; round += 1) {
+      moved.expire();
+      for (const doubt of moved.doubts.values()) await this.#resolve(doubt);
+    }
+    moved.doubts.clear();
+  }
+
+  async #resolve({ cause, changedAt }: Doubt): Promise<void> {
+    const moved = this.#moved;
+    const { group, clock } = this.#deps.services;
+    const { name, kind } = cause.event;
+    const state = await moved.stateOf(name);
+    // Gone, but perhaps only from this region: there is nothing certain to restate.
+    if (state === undefined && kind === "superseded") this.#countFailover();
+    if (state === undefined || state.changedAt === changedAt) {
+      moved.doubts.delete(name);
+      return;
+    }
+    // The name may have passed to another secret, which the creator must be allowed to see.
+    const { arn, tags = [] } = group.view.secret(name) ?? cause.event;
+    const secret = { name, arn, tags };
+    const restated = restatedEvent({ index: cause.index, secret }, state, clock.now());
+    const isCurrent = async () => (await moved.stateOf(name))?.changedAt === state.changedAt;
+    if (this.#subscription.matches(restated)) await this.#deliver(restated, isCurrent);
+    moved.doubt(cause, state.changedAt);
   }
 
   async #sendConditions(): Promise<void> {
@@ -152,9 +230,12 @@ export class Sender {
     this.#update({ reportedLosses: dropped + gaps });
   }
 
-  async #deliver(event: WebhookEvent, isDue = () => true): Promise<Outcome> {
+  async #deliver(
+    event: WebhookEvent,
+    isDue: () => boolean | Promise<boolean> = () => true,
+  ): Promise<Outcome> {
     const { services } = this.#deps;
-    for (let rejected = 0; isDue();) {
+    for (let rejected = 0; await isDue();) {
       this.#requireRunning();
       const suspension = this.#subscription.suspension();
       if (suspension === undefined && !this.#subscription.maySee(event)) break;
@@ -167,6 +248,7 @@ export class Sender {
         return "dropped";
       }
       await this.#backOff(attempt);
+      this.#moved.expire();
     }
     return "skipped";
   }

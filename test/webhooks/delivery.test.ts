@@ -5,6 +5,7 @@ import type { Principal } from "../../src/access/principal.ts";
 import { clusterId, logIndex, nodeId } from "../../src/base/ids.ts";
 import type { DraftOf } from "../../src/contract/operations.ts";
 import type { ExpiringCertificates } from "../../src/generated/record-types.ts";
+import { RegionUnreachable, type RegionWire } from "../../src/replication/region-wire.ts";
 import { RotationError } from "../../src/rotation/functions/rotation-function.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
 import { changeRecords } from "../../src/services/change-records.ts";
@@ -35,15 +36,18 @@ let logged: string[];
 let certificates: ExpiringCertificates;
 let tokens = 100;
 
+const unlinked: RegionWire = { ask: () => Promise.reject(new RegionUnreachable("no link")) };
+
 function handlersOn(services: ServiceDeps): Dispatcher {
   return new Dispatcher(services, webhookHandlers);
 }
 
-function deliver(services: ServiceDeps = node.parts): WebhookDelivery {
+function deliver(services: ServiceDeps = node.parts, wire = unlinked): WebhookDelivery {
   const note = (message: string, fields?: object) => logged.push(JSON.stringify([message, fields]));
   const delivery = new WebhookDelivery(
     {
       services,
+      wire,
       log: { notice: note, warn: note, error: note },
       nodeId: nodeId("n1"),
       clusterId: "cluster-1",

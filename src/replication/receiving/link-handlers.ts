@@ -26,6 +26,7 @@ import {
   outcomes,
   type ItemAnswer,
 } from "../region-wire.ts";
+import { listPrimaries } from "../primary-states.ts";
 import { historyCursor } from "../shared-history.ts";
 import { missingVersions } from "../offered-secret.ts";
 import { answerReadiness } from "../protection/target-status.ts";
@@ -86,6 +87,7 @@ export const linkHandlers: {
       wanted: await wantedOf(call, from.region, secrets ?? []),
       addresses: [...(await ownAddresses(view))],
       identities: await cursorFor(view, from, offer),
+      primaries: listPrimaries(view, from.region, offer),
       hasOrphans: (await view.records({ ...anyOrphan, limit: 1 })).length > 0,
     };
   },

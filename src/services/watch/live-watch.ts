@@ -3,7 +3,7 @@ import type { LogIndex } from "../../base/ids.ts";
 import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import type { WatchResponse, WatchEvent } from "../../generated/public-contract.ts";
 import type { EventPage } from "../../machine/state-view.ts";
-import type { SecretEvent } from "../../secrets/secret-event.ts";
+import { isMove, type SecretEvent } from "../../secrets/secret-event.ts";
 import {
   positionText,
   type WatchHome,
@@ -95,7 +95,7 @@ const restBytes = 150;
 
 /** Those of whole entries, in order: what is applied while a page is read may be torn. */
 export function shownEvents(home: WatchHome, page: EventPage): readonly ShownEvent[] {
-  const events = page.events.filter(({ index }) => index <= page.through);
+  const events = page.events.filter(({ index, event }) => index <= page.through && !isMove(event));
   let ordinal = 0;
   return events.map(({ index, event }, at) => {
     ordinal = events[at - 1]?.index === index ? ordinal + 1 : 1;

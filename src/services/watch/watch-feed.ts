@@ -135,7 +135,7 @@ export class WatchFeed {
       if (this.#period !== period) continue;
       this.#told = page.through;
       this.#settleTold(page.through);
-      isMore = events.length > 0;
+      isMore = page.events.some(({ index }) => index <= page.through);
     }
   }
 

@@ -62,6 +62,9 @@ const kindCodes: Readonly<Record<SecretEventKind, KindCode>> = {
   test_rotation_started: internal.SecretEventKind.SECRET_EVENT_KIND_TEST_ROTATION_STARTED,
   test_rotation_succeeded: internal.SecretEventKind.SECRET_EVENT_KIND_TEST_ROTATION_SUCCEEDED,
   test_rotation_failed: internal.SecretEventKind.SECRET_EVENT_KIND_TEST_ROTATION_FAILED,
+  taken_over: internal.SecretEventKind.SECRET_EVENT_KIND_TAKEN_OVER,
+  handed_over: internal.SecretEventKind.SECRET_EVENT_KIND_HANDED_OVER,
+  superseded: internal.SecretEventKind.SECRET_EVENT_KIND_SUPERSEDED,
 };
 
 const kinds = new Map(Object.entries(kindCodes).map(([kind, code]) => [code, kind]));

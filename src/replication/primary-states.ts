@@ -1,0 +1,115 @@
+// Asks other regions which secrets they are the primary of. A region that was down or cut off
+// learns of a failover this way before the documents reach it.
+import { setTimeout as pause } from "node:timers/promises";
+import { digestOf } from "../crypto/digest.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { isEmptied } from "../secrets/commands/delete-secret.ts";
+import { compareMarks, isHolder, isReplica } from "../secrets/placement.ts";
+import { currentLabel, type SecretRecord } from "../secrets/secret.ts";
+import { counterOf, type Fields } from "../storage/codecs/internal-codec.ts";
+import { textOr } from "../storage/codecs/message-fields.ts";
+import { markFrom, markTo } from "../storage/codecs/placement-row.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import { isLinkError, type RegionWire } from "./region-wire.ts";
+
+export interface PrimaryState {
+  readonly changedAt: number;
+  /** Of AWSCURRENT. */
+  readonly versionId: string | undefined;
+  readonly isDeleted: boolean;
+  readonly isPurged: boolean;
+}
+
+const maxNames = 1_000;
+const timeoutMs = 3_000;
+
+export function primaryStateOf(secret: SecretRecord): PrimaryState {
+  const { changedAt, labels, deletion } = secret;
+  const versionId = labels.get(currentLabel);
+  return { changedAt, versionId, isDeleted: deletion !== undefined, isPurged: isEmptied(secret) };
+}
+
+/** The response to an offer's `primaryOf`. */
+export function listPrimaries(
+  view: StateView,
+  from: string,
+  { primaryOf }: Fields<"RegionOffer">,
+): Fields<"PrimaryState">[] {
+  return (primaryOf ?? []).slice(0, maxNames).flatMap((name) => {
+    const secret = view.secret(name);
+    if (secret?.placement === undefined || isReplica(secret) || !isHolder(secret, from)) return [];
+    const { changedAt: changedAtMs, ...state } = primaryStateOf(secret);
+    const familyDigest = digestOf(secret.placement.family);
+    return [{ name, familyDigest, mark: markTo(secret.placement), changedAtMs, ...state }];
+  });
+}
+
+export class RemotePrimaries {
+  readonly #wire: RegionWire;
+  /** Regions that have yet to respond. They are skipped, so that an outage delays few events. */
+  readonly #awaited = new Set<string>();
+
+  constructor(wire: RegionWire) {
+    this.#wire = wire;
+  }
+
+  /** By name, the secrets whose primary is another region that responds in time. */
+  async find(
+    view: StateView,
+    names: readonly string[],
+  ): Promise<ReadonlyMap<string, PrimaryState>> {
+    const held = new Map<string, Set<string>>();
+    for (const name of names) {
+      for (const region of holdersOf(view.secret(name))) {
+        if (!this.#awaited.has(region)) held.set(region, (held.get(region) ?? new Set()).add(name));
+      }
+    }
+    const states = new Map<string, PrimaryState>();
+    if (held.size === 0) return states;
+    const calls = [...held].map(async ([region, secrets]) => {
+      for (const [name, state] of await this.#call(view, region, [...secrets])) {
+        states.set(name, state);
+      }
+    });
+    await Promise.race([Promise.all(calls), pause(timeoutMs, undefined, { ref: false })]);
+    return states;
+  }
+
+  async #call(view: StateView, region: string, primaryOf: string[]) {
+    const known = readRecord(view, recordTables.region, region);
+    if (known === undefined) return [];
+    this.#awaited.add(region);
+    try {
+      // A backlog without secrets leaves the last announcement on record, as in `probe`.
+      const { primaries } = await this.#wire.ask(known, "offer", { owed: 1, primaryOf });
+      return (primaries ?? [])
+        .filter((field) => isLater(view, field))
+        .map((field) => [textOr(field.name), stateFrom(field)] as const);
+    } catch (error) {
+      if (!isLinkError(error)) throw error;
+      return [];
+    } finally {
+      this.#awaited.delete(region);
+    }
+  }
+}
+
+function holdersOf(secret: SecretRecord | undefined): readonly string[] {
+  return (secret?.placement?.copies ?? []).map(({ region }) => region);
+}
+
+/** A lost region that has just returned also takes itself for the primary. */
+function isLater(view: StateView, { name, familyDigest, mark }: Fields<"PrimaryState">): boolean {
+  const placement = view.secret(textOr(name))?.placement;
+  if (placement === undefined || digestOf(placement.family) !== familyDigest) return false;
+  return compareMarks(markFrom(mark), placement) >= 0;
+}
+
+function stateFrom(field: Fields<"PrimaryState">): PrimaryState {
+  return {
+    changedAt: counterOf(field.changedAtMs, "the time of a change"),
+    versionId: textOr(field.versionId) || undefined,
+    isDeleted: field.isDeleted === true,
+    isPurged: field.isPurged === true,
+  };
+}

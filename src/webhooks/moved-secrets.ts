@@ -1,0 +1,139 @@
+// What one webhook's sender knows of secrets that changed their primary region. Each region
+// announces its own changes, so an event that waited here may be older than one that another region
+// has delivered. Such an event is dropped, and the secret's present state is sent instead.
+import { logIndex } from "../base/ids.ts";
+import type { EventPage, IndexedEvent } from "../machine/state-view.ts";
+import {
+  primaryStateOf,
+  RemotePrimaries,
+  type PrimaryState,
+} from "../replication/primary-states.ts";
+import type { RegionWire } from "../replication/region-wire.ts";
+import { dayMs } from "../secrets/limits.ts";
+import { isReplica } from "../secrets/placement.ts";
+import { currentLabel } from "../secrets/secret.ts";
+import type { ServiceDeps } from "../services/deps.ts";
+
+interface MovedDeps {
+  readonly services: ServiceDeps;
+  readonly wire: RegionWire;
+}
+
+/** A secret whose last event may not name its present state. */
+export interface Doubt {
+  readonly cause: IndexedEvent;
+  /** The state that the receiver knows, if any. */
+  readonly changedAt: number | undefined;
+}
+
+/** How a secret left this region. */
+interface Departure {
+  readonly index: number;
+  /** The secret's last change, if it was handed over with consent. */
+  readonly handedOverAt: number | undefined;
+}
+
+/** How long the other regions' responses are used. */
+const validMs = 5_000;
+/** Takeovers within this time are one failover. */
+const failoverMs = 60_000;
+const scanEvents = 1_000;
+
+export class MovedSecrets {
+  /** By name. The sender restates them at the end of each page. */
+  readonly doubts = new Map<string, Doubt>();
+  readonly #deps: MovedDeps;
+  readonly #primaries: RemotePrimaries;
+  /** By name, those between the sender's page and `#scanned`. */
+  readonly #departures = new Map<string, readonly Departure[]>();
+  #scanned = 0;
+  #names: readonly string[] = [];
+  #remote: ReadonlyMap<string, PrimaryState> = new Map();
+  #askedMs = -Infinity;
+  #failoverMs = -Infinity;
+
+  constructor(deps: MovedDeps) {
+    this.#deps = deps;
+    this.#primaries = new RemotePrimaries(deps.wire);
+  }
+
+  /** `names`: the secrets that the sender may ask about, so that one call covers them all. */
+  beginPage({ events }: EventPage, names: readonly string[]): void {
+    const before = (events[0]?.index ?? 1) - 1;
+    if (before >= this.#scanned) {
+      this.#departures.clear();
+      this.#scanned = before;
+    }
+    this.#names = names;
+    this.expire();
+  }
+
+  /** The next question goes to the other regions again. */
+  expire(): void {
+    this.#askedMs = -Infinity;
+  }
+
+  doubt(cause: IndexedEvent, changedAt?: number): void {
+    this.doubts.set(cause.event.name, { cause, changedAt });
+  }
+
+  /** Takes note of a move. The first of a failover is a gap. */
+  note(move: IndexedEvent): "gap" | undefined {
+    const { group, clock } = this.#deps.services;
+    const { kind, name, at, labels } = move.event;
+    if (kind !== "taken_over") {
+      this.#failoverMs = -Infinity;
+      if (!this.doubts.has(name)) this.doubt(move, at);
+      return undefined;
+    }
+    // The lost region retries an event for a day. A newer value has its own event.
+    const isSame = group.view.secret(name)?.labels.get(currentLabel) === labels.get(currentLabel);
+    if (isSame && group.stateTime() - at < dayMs) this.doubt(move);
+    if (clock.monotonicMs() - this.#failoverMs < failoverMs) return undefined;
+    this.#failoverMs = clock.monotonicMs();
+    return "gap";
+  }
+
+  /** Whether the change may be lost, or another region may have announced a later one. */
+  async isOutdated({ index, event: { name } }: IndexedEvent): Promise<boolean> {
+    const state = await this.stateOf(name);
+    await this.#scan();
+    const departures = (this.#departures.get(name) ?? []).filter((each) => each.index > index);
+    if (departures.length > 0) {
+      return (
+        state === undefined || departures.some((each) => each.handedOverAt !== state.changedAt)
+      );
+    }
+    const secret = this.#deps.services.group.view.secret(name);
+    return this.#remote.has(name) || (secret !== undefined && isReplica(secret));
+  }
+
+  /** From the primary region, or else from the record here unless that is superseded. */
+  async stateOf(name: string): Promise<PrimaryState | undefined> {
+    const { group, clock } = this.#deps.services;
+    if (clock.monotonicMs() - this.#askedMs > validMs) {
+      this.#remote = await this.#primaries.find(group.view, this.#names);
+      this.#askedMs = clock.monotonicMs();
+    }
+    const secret = group.view.secret(name);
+    const isCurrent = secret !== undefined && secret.placement?.supersededBy === undefined;
+    return this.#remote.get(name) ?? (isCurrent ? primaryStateOf(secret) : undefined);
+  }
+
+  /** Reads ahead of the sender, because a secret may have left and come back since an event. */
+  async #scan(): Promise<void> {
+    const { view } = this.#deps.services.group;
+    for (let isMore = true; isMore;) {
+      const page = await view.eventsAfter(logIndex(this.#scanned), scanEvents);
+      if (page === "too_old") return;
+      for (const { index, event } of page.events) {
+        const { kind, name, at } = event;
+        if (kind !== "handed_over" && kind !== "superseded") continue;
+        const departure = { index, handedOverAt: kind === "handed_over" ? at : undefined };
+        this.#departures.set(name, [...(this.#departures.get(name) ?? []), departure]);
+      }
+      this.#scanned = page.through;
+      isMore = page.events.length >= scanEvents;
+    }
+  }
+}
