@@ -36,7 +36,7 @@ export function markMerged({ versions }: SecretRecord, entry: HistoryEntry): His
   return earliest < entry.at ? { ...entry, earliest } : entry;
 }
 
-function isCreation({ changes }: HistoryEntry): boolean {
+export function isCreation({ changes }: HistoryEntry): boolean {
   return changes.includes("created");
 }
 

@@ -144,6 +144,19 @@ describe("a replicated secret's history", () => {
     );
   });
 
+  it("does not list a secret as purged if the failover lost that deletion", async () => {
+    await regions.settle();
+    await put(america, 2);
+    await regions.settle();
+    await america.call("DeleteSecret", { secretId: "db", forceDeleteWithoutRecovery: true });
+    await failOver();
+    await put(europe, 3);
+    await regions.settle();
+
+    await assertSameHistory(3);
+    assert.deepEqual((await america.call("ListPurgedSecrets", {})).purgedSecrets, []);
+  });
+
   it("says what it does not know of changes that an older release merged", async () => {
     europe.announceLevel(13);
     await regions.settle();

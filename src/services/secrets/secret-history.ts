@@ -3,8 +3,10 @@
 import { epochMs } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { decodePurged, historyOf, purgedTable, parseAuthor } from "../../machine/history.ts";
-import type { HistoryEntry } from "../../secrets/history-entry.ts";
-import { markMerged, stateAt } from "../../secrets/past-state.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { isEmptied } from "../../secrets/commands/delete-secret.ts";
+import type { HistoryEntry, PurgedSecret } from "../../secrets/history-entry.ts";
+import { isCreation, markMerged, stateAt } from "../../secrets/past-state.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
@@ -69,15 +71,12 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
   const { prefix = "", nextToken } = request;
   const listing = { operation: "ListPurgedSecrets", query: prefix } as const;
   const after = openPosition(call, listing, nextToken) as string | undefined;
-  const found = await call.deps.group.view.records({
-    table: purgedTable,
-    prefix,
-    after,
-    limit: pageSize,
-  });
+  const { view } = call.deps.group;
+  const found = await view.records({ table: purgedTable, prefix, after, limit: pageSize });
+  const purged = found.map(decodePurged).filter((each) => !hasSurvived(view, each));
   const last = found.length < pageSize ? undefined : found.at(-1)?.id;
   return {
-    purgedSecrets: found.map(decodePurged).map(({ name, arn, createdAt, deletedAt, by }) => ({
+    purgedSecrets: purged.map(({ name, arn, createdAt, deletedAt, by }) => ({
       name,
       arn,
       createdDate: epochMs(createdAt),
@@ -87,3 +86,10 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
     nextToken: last === undefined ? undefined : sealPosition(call, listing, last),
   };
 };
+
+/** A failover can lose a deletion. One that was recreated from a backup has a newer history. */
+function hasSurvived(view: StateView, { name, arn, deletedAt }: PurgedSecret): boolean {
+  const secret = view.secret(name, "once");
+  if (secret?.arn !== arn || isEmptied(secret)) return false;
+  return (historyOf(view, secret).entries.find(isCreation)?.at ?? 0) < deletedAt;
+}

@@ -154,6 +154,18 @@ describe("the history of a secret", () => {
     assert.deepEqual((await node.call("ListPurgedSecrets", { prefix: "e" })).purgedSecrets, []);
   });
 
+  it("still lists a purged secret that was recreated with its ARN", async () => {
+    await announce(13);
+    const { arn } = await withSecret(node);
+    await put(2);
+    await node.call("DeleteSecret", { secretId: "db", forceDeleteWithoutRecovery: true });
+    const changes = [{ name: "db", action: "create", arnSuffix: arn.slice(-6) }] as const;
+    await node.call("ChangeSecrets", { changes, clientRequestToken: token(9) });
+
+    assert.equal((await history()).arn, arn);
+    assert.equal((await node.call("ListPurgedSecrets", {})).purgedSecrets?.length, 1);
+  });
+
   describe("after a clock was wrong", () => {
     const dayMs = 86_400_000;
     const currentAt = async (at: number) => {
