@@ -26,7 +26,6 @@ import {
 import type { SecretRecord } from "../secrets/secret.ts";
 import { historyFrom, historyTo } from "../storage/codecs/history-fields.ts";
 import { MalformedBytesError, type Fields } from "../storage/codecs/internal-codec.ts";
-import type { Receiver } from "./receiving/take-document.ts";
 
 /** Older entries are left out beyond this size, which takes labels and tag keys by the hundred. */
 const maxBytes = 262_144;
@@ -85,7 +84,11 @@ function newestThatFit({ since, entries }: History): History & { readonly bytes:
 
 /** Undefined if the history here has changed since the offer. Throws `MalformedBytesError`. */
 export function withHistory(
-  { view, from, region }: Pick<Receiver, "view" | "from" | "region">,
+  {
+    view,
+    from,
+    region,
+  }: { readonly view: StateView; readonly from: string; readonly region: string },
   placed: PlacedSecret,
   field: Fields<"HistoryUpdate">,
 ): PlacedSecret | undefined {
