@@ -4,12 +4,10 @@ import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
-import type { AddressInfo, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { connect, createServer, type Server } from "node:tls";
 import * as aws from "@aws-sdk/client-secrets-manager";
 import { after, before, describe, it } from "mocha";
 import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
@@ -18,6 +16,7 @@ import { regionPlaces } from "../../cluster/local/places.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
+import { LoadBalancer } from "./load-balancer.ts";
 import type { Round } from "./login-program.ts";
 import { projectFolder } from "./plain-client.ts";
 import { clientOfRegion, isHeard } from "./region-recorder.ts";
@@ -38,40 +37,6 @@ function runbookCommands(): Map<string, string[][]> {
       ),
     ]);
   return new Map(sections.filter(([, commands]) => commands.length > 0));
-}
-
-/** A load balancer that terminates TLS with its own certificate and can be repointed. */
-class LoadBalancer {
-  readonly server: Server;
-  readonly #sockets = new Set<Socket>();
-  #backend = { port: 0, ca: "" };
-
-  constructor(certificate: TestCertificate) {
-    this.server = createServer(certificate, (client) => {
-      const backend = connect({ ...this.#backend, host: "127.0.0.1" });
-      for (const [one, other] of [
-        [client, backend],
-        [backend, client],
-      ] as const) {
-        this.#sockets.add(one);
-        one.pipe(other);
-        one.on("error", () => undefined);
-        one.on("close", () => {
-          this.#sockets.delete(one);
-          other.destroy();
-        });
-      }
-    });
-  }
-
-  get url(): string {
-    return `https://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
-  }
-
-  pointTo(backend: { readonly port: number; readonly ca: string }): void {
-    this.#backend = backend;
-    for (const socket of this.#sockets) socket.destroy();
-  }
 }
 
 describe("the multi-region runbook, under an unchanged AWS SDK application", function () {
