@@ -139,6 +139,7 @@ const sources = {
   ReceiveSecret: holdfast,
   SendIdentities: holdfast,
   ReceiveIdentities: holdfast,
+  ReceiveProtection: holdfast,
   // Another region has shown a ticket of this one, is out of reach, or answers again.
   AdmitRegion: holdfast,
   LoseRegion: holdfast,

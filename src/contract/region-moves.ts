@@ -1,5 +1,5 @@
 // How a caller drives SwitchOver, FailOver and FailBack, for the command line and the console.
-import type { FailBackRequest } from "../generated/public-contract.ts";
+import type { FailBackRequest, TornBatch } from "../generated/public-contract.ts";
 
 /** A name is sent as a prefix too: a release that knows only those must not move everything. */
 export function moveScope({ prefix, name, dryRun }: FailBackRequest): FailBackRequest {
@@ -31,4 +31,21 @@ export async function untilComplete<Response extends Moved>(
     if (response.complete === true || performance.now() > end) return soFar;
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
+}
+
+export function describeTornBatch({
+  token,
+  appliedAt,
+  missing = 0,
+  missingSecrets,
+}: TornBatch): string {
+  if (token === undefined) {
+    return "Further atomic batches may have arrived in part: too many overlap to name them.";
+  }
+  const more = missing > missingSecrets.length ? ", …" : "";
+  const names = missingSecrets.length === 0 ? "" : ` (${missingSecrets.join(", ")}${more})`;
+  return (
+    `The atomic batch ${token} of ${new Date(appliedAt ?? 0).toISOString()} arrived in part. ` +
+    `Secrets that lack its change: ${missing}${names}. Apply it again.`
+  );
 }

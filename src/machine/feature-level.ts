@@ -47,6 +47,8 @@ export const sharedHistoryFeatureLevel = 14;
 
 /** The first level whose nodes share role sessions and the states of keys with other regions. */
 export const sharedSessionsFeatureLevel = 14;
+/** The first level whose nodes keep takeovers, copies of other regions' rules, and torn batches. */
+export const recoveryFeatureLevel = 14;
 
 /** The level every member is known to have reached: the least that any has announced. */
 export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {

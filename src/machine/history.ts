@@ -25,10 +25,11 @@ import {
   accountabilityFeatureLevel,
   sharedHistoryFeatureLevel,
 } from "./feature-level.ts";
-import { enqueue, journalRow, type QueuedRecord } from "./journal.ts";
+import { enqueue, journalRow, type QueuedRecord, nextPosition } from "./journal.ts";
 import type { FoundRecord, RecordPlace } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
 import { personOf, type Principal } from "../access/principal.ts";
+import { receiptTable } from "./change-secrets.ts";
 
 interface HistoryHead {
   /** No change after this time is missing. */
@@ -103,7 +104,7 @@ export function parseAuthor(
   return { principal: by.slice(0, space), person: by.slice(space + 1) };
 }
 
-type Stamp = Pick<HistoryEntry, "at" | "by" | "latest">;
+type Stamp = Pick<HistoryEntry, "at" | "by" | "latest" | "batch">;
 
 /** The rows that record `changes`, which are not in `view` yet. `at` is the state's time. */
 export function recordHistory(
@@ -113,7 +114,8 @@ export function recordHistory(
   at: EpochMs,
 ): readonly RowChange[] {
   if (by === undefined) return [];
-  const stamp = clockAt === undefined ? { at, by } : { at: clockAt, by, latest: at };
+  const dates = clockAt === undefined ? { at, by } : { at: clockAt, by, latest: at };
+  const stamp = { ...dates, batch: batchOf(view, command) };
   const placed = command.kind === "place_secrets" ? command.secrets : [];
   const updates = new Map(placed.map(({ name, history }) => [name, history]));
   const transitions = transitionsOf(view, changes);
@@ -136,6 +138,11 @@ export function recordHistory(
     enqueue(view, purgedTable, purged),
     enqueue(view, lastPolicyTable, lastPolicies),
   );
+}
+
+function batchOf(view: StateView, command: Command): number | undefined {
+  const isBatch = command.kind === "change_secrets" && command.secrets.length > 1;
+  return isBatch && isShared(view) ? nextPosition(view, receiptTable) : undefined;
 }
 
 /** `ended` is a secret that had the name and is gone. */
@@ -413,7 +420,17 @@ function purgedRecord(view: StateView, secret: SecretRecord, stamp: Stamp): Queu
       ? { name, arn, createdAt, deletedAt: stamp.at, by: stamp.by }
       : { name, arn, createdAt, deletedAt: byClock(deletion.requestedAt), by };
   const id = `${name} ${stamp.latest ?? stamp.at} ${secret.order}`;
-  return { id, content: utf8(JSON.stringify(purged)) };
+  const family = isShared(view) ? secret.placement?.family : undefined;
+  return { id, content: utf8(JSON.stringify({ ...purged, family, batch: stamp.batch })) };
+}
+
+/** The atomic batch that left this tombstone, if one did. */
+export function purgingBatch(
+  view: StateView,
+  { name, changedAt, order }: SecretRecord,
+): number | undefined {
+  const stored = view.record({ table: purgedTable, id: `${name} ${changedAt} ${order}` });
+  return stored && decodePurged(stored).batch;
 }
 
 export function decodePurged({ content }: Pick<FoundRecord, "content">): PurgedSecret {

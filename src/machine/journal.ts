@@ -36,6 +36,30 @@ const leastBytes = 256;
 type QueueHead = [first: number, next: number, bytes: number];
 type QueueSlot = [id: string, bytes: number];
 
+function slotOf(table: string, id: number | "head"): RecordPlace {
+  return { table: `${table}-order`, id: String(id) };
+}
+
+function headOf(view: Pick<StateView, "record">, table: string): QueueHead {
+  return (jsonAt(view, slotOf(table, "head")) ?? [0, 0, 0]) as QueueHead;
+}
+
+/** The position that the next record of a queue gets. Positions are never used again. */
+export function nextPosition(view: Pick<StateView, "record">, table: string): number {
+  return headOf(view, table)[1];
+}
+
+/** Undefined once the queue has dropped it. */
+export function queuedAt(
+  view: Pick<StateView, "record">,
+  table: string,
+  position: number,
+): QueuedRecord | undefined {
+  const [id] = (jsonAt(view, slotOf(table, position)) ?? []) as Partial<QueueSlot>;
+  const stored = id === undefined ? undefined : view.record({ table, id });
+  return id === undefined ? undefined : stored && { id, content: stored.content };
+}
+
 /**
  * Adds records to a table that keeps its newest 16 MiB. A second table holds their order. Call it
  * at most once for each table and command, with IDs that the table does not have.
@@ -46,8 +70,8 @@ export function enqueue(
   records: readonly QueuedRecord[],
 ): readonly RowChange[] {
   if (records.length === 0) return [];
-  const slot = (id: number | "head"): RecordPlace => ({ table: `${table}-order`, id: String(id) });
-  let [first, next, bytes] = (jsonAt(view, slot("head")) ?? [0, 0, 0]) as QueueHead;
+  const slot = (id: number | "head"): RecordPlace => slotOf(table, id);
+  let [first, next, bytes] = headOf(view, table);
   const storedEnd = next;
   const added = records.flatMap(({ id, content }) => {
     const size = Math.max(leastBytes, id.length + content.length);

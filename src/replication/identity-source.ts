@@ -41,7 +41,8 @@ export function underSource(
 /** The record of the region `here` after it learns of a later source. */
 export function afterLearningOf(term: SourceTerm, home: IdentityHome, here: string): IdentityHome {
   const deposed = term.region !== here && (decidingRegion(home) === here || home.deposed === true);
-  return { ...underSource(home, term), deposed };
+  const lent = home.givenTo === term.region && home.returnable === true;
+  return { ...underSource(home, term), deposed, lent };
 }
 
 /**

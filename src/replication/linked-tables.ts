@@ -31,6 +31,8 @@ export interface LinkedTable {
   readonly name: string;
   /** The first `identityFormat` that has the table; absent: all do. */
   readonly since?: number;
+  /** Returned to a source that ran 0.1.0 and never had the table. It holds no credentials. */
+  readonly isRetained?: true;
   /** Returns a copy that the caller wipes, or undefined for a record that is not replicated. */
   readonly pack: (content: Uint8Array, keyring: Keyring) => Uint8Array | undefined;
   /** Stores a record that another region packed. Throws `MalformedBytesError`. */
@@ -144,6 +146,7 @@ const firstStarts: LinkedTable = { ...identical(firstStart), isRemovable: () => 
 const rotationFunctions: LinkedTable = {
   name: rotationFunction.name,
   since: 1,
+  isRetained: true,
   pack: (content) => {
     const known = rotationFunction.decode(content);
     if (known.scope === "local") return undefined;
@@ -170,7 +173,7 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   key: keys,
   keyAlias: keyAliases,
   rotationFunction: rotationFunctions,
-  managingService: { ...identical(recordTables.managingService), since: 1 },
+  managingService: { ...identical(recordTables.managingService), since: 1, isRetained: true },
   revocation: { ...identical(recordTables.revocation), since: 1 },
   sessionKey: sessionKeys,
 };

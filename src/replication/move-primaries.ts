@@ -44,10 +44,15 @@ export interface MoveOptions {
 
 export interface Handover {
   readonly kind: "switchover" | "failback";
-  /** The region that a secret moves to; undefined if it stays. */
+  /**
+   * The region that a secret moves to; undefined if it stays. The move waits until that region has
+   * confirmed the removal of a replica.
+   */
   readonly destination: (secret: SecretRecord) => string | undefined;
   /** Whether to wait for secrets that are already moving to the region. */
   readonly includes: (region: string) => boolean;
+  /** Called once for each secret in the scope. */
+  readonly visit?: (secret: SecretRecord) => void;
   /** Throws for a region that does not respond. */
   readonly requireResponse: (region: string) => Promise<unknown>;
 }
@@ -59,7 +64,7 @@ export interface Handover {
  */
 export async function handOverPrimaries(
   call: OperationCall,
-  { kind, destination, includes, requireResponse }: Handover,
+  { kind, destination, includes, visit, requireResponse }: Handover,
   options: MoveOptions,
 ): Promise<PrimariesMoved> {
   const isReturn = kind === "failback" && featureLevel(call.deps.group.view) >= returnFeatureLevel;
@@ -71,10 +76,11 @@ export async function handOverPrimaries(
   };
   const moved = await moveEach(call, options, {
     includes: (secret) => {
+      visit?.(secret);
       const next = nextPrimaryOf(secret);
       if (next !== undefined) return includes(next) && wait(secret);
       const to = destination(secret);
-      if (to === undefined || isReplica(secret) || secret.deletion !== undefined) return false;
+      if (to === undefined || isReplica(secret)) return false;
       return isInSyncAt(secret, to) || wait(secret);
     },
     requireReady: async (secret) => {

@@ -64,6 +64,7 @@ const calls = {
   compare: [internal.RegionDigests, internal.RegionDigestsAnswer],
   reads: [internal.RegionReads, internal.RegionReadsAnswer],
   readiness: [internal.RegionReadiness, internal.RegionReadinessAnswer],
+  rules: [internal.RegionRules, internal.RegionRulesAnswer],
 } as const;
 
 export type LinkCall = keyof typeof calls;
@@ -75,6 +76,7 @@ export interface LinkMessages {
   readonly compare: [Fields<"RegionDigests">, Fields<"RegionDigestsAnswer">];
   readonly reads: [Fields<"RegionReads">, Fields<"RegionReadsAnswer">];
   readonly readiness: [Fields<"RegionReadiness">, Fields<"RegionReadinessAnswer">];
+  readonly rules: [Fields<"RegionRules">, Fields<"RegionRulesAnswer">];
 }
 
 export type LinkRequest<Call extends LinkCall> = LinkMessages[Call][0];

@@ -15,6 +15,8 @@ export interface HistoryEntry {
   readonly tagKeys?: readonly string[] | undefined;
   /** Of the document that it made, so that equal changes in one millisecond differ. */
   readonly generation?: number | undefined;
+  /** The position of its atomic batch's receipt in this region. Not replicated. */
+  readonly batch?: number | undefined;
   /** The entry merges the changes from this time until `at`. */
   readonly earliest?: number | undefined;
   /** The state's time, if it was ahead of the clock. One of the two was wrong. */
@@ -35,6 +37,10 @@ export interface PurgedSecret {
   readonly createdAt: number;
   readonly deletedAt: number;
   readonly by: string;
+  /** Of its placement. A replica that became standalone keeps the suffix, but not the family. */
+  readonly family?: string | undefined;
+  /** As in `HistoryEntry`. */
+  readonly batch?: number | undefined;
 }
 
 /** The part of a history that a replica lacks. */

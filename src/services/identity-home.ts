@@ -27,3 +27,17 @@ export function decidingRegion({ region, givenTo }: IdentityHome): string {
 export function heardCluster({ heardFrom }: IdentityHome): string {
   return heardFrom.split(" ")[0] ?? "";
 }
+
+/**
+ * Makes a follower receive every record again, and lose those that only it has. The source sends
+ * only its own changes, so a record that is written here otherwise would stay beneath the cursor.
+ */
+export function resetIdentityCursor(records: PlannedRecords): void {
+  const home = records.get(recordTables.identityHome, identityHomeId);
+  if (home === undefined || home.digest.length === 0) return;
+  records.put(recordTables.identityHome, identityHomeId, {
+    ...home,
+    revision: 0,
+    digest: new Uint8Array(),
+  });
+}

@@ -12,6 +12,7 @@ import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
 import { holdPlace } from "../storage/new-cluster.ts";
 import { nameVisibleTo } from "./stand-in.ts";
 import { neverDue } from "../secrets/queries/index-entries.ts";
+import { resetIdentityCursor } from "./identity-home.ts";
 
 type RecordView = Pick<StateView, "record">;
 
@@ -73,6 +74,7 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
   if (dryRun === true) return { ...plan, resumed: false };
   await changeRecords(call, (records) => {
     records.remove(recordTables.recoveryHold, holdPlace.id);
+    resetIdentityCursor(records);
   });
   return { ...plan, resumed: true };
 };

@@ -99,16 +99,23 @@ export function standInPlacement(
 ): { readonly placement?: Placement } {
   const origin = addressedRegion(deps.access.known, caller.principal);
   if (origin === undefined) return {};
+  return { placement: takenFrom({ deps, keyring }, origin, { arn, placement: before?.placement }) };
+}
+
+/** The placement of a secret of this region, as if it had been taken over from `origin`. */
+export function takenFrom(
+  { deps, keyring }: Pick<OperationCall, "deps" | "keyring">,
+  origin: string,
+  { arn, placement }: { readonly arn: SecretArn; readonly placement?: Placement | undefined },
+): Placement {
   const { region } = deps.identity;
   const first = { ...firstPlacement(arn), family: keyring.familyOf(arn, 1), generation: 0 };
-  const known = before?.placement ?? first;
+  const known = placement ?? { ...first, home: origin, grantedBy: origin };
   const others = known.copies.filter((copy) => copy.region !== origin);
   const back = owedCopy({ region: origin, kmsKeyId: undefined }, "copy", deps.clock.now());
-  const lost = before?.placement === undefined ? { home: origin, grantedBy: origin } : {};
   const taken = { home: region, grantedBy: region, copies: [...others, back] };
   const regions = [region, ...others.map((copy) => copy.region)];
-  const placement = withNewHome({ ...known, ...lost }, taken);
-  return { placement: { ...placement, protection: { origin, regions } } };
+  return { ...withNewHome(known, taken), protection: { origin, regions } };
 }
 
 /** The fields of the AWS API that hold an ARN which this region translates, or a list of such. */

@@ -178,6 +178,7 @@ export const kindOfTable = {
   sessionKey: "sessions",
 
   protectionRules: "rules",
+  protectionCopy: "rules",
   standIn: "rules",
   orphan: "orphans",
   webhook: "webhooks",
@@ -204,6 +205,7 @@ export const kindOfTable = {
   "region-identity": "cluster",
   "region-listener": "cluster",
   "region-ticket": "cluster",
+  takeover: "cluster",
   timeGaps: "cluster",
   tokenCreator: "cluster",
 } as const satisfies Readonly<Record<TableName, StateKind>>;

@@ -159,6 +159,8 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   region_join_impossible: "InvalidRequestException",
   region_parcel_refused: "InvalidRequestException",
   identities_decided_here: "InvalidRequestException",
+  region_rebuilt: "InvalidRequestException",
+  orphan_without_secret: "ResourceNotFoundException",
   orphan_not_adopted: "InvalidRequestException",
   orphan_not_found: "ResourceNotFoundException",
   orphan_without_value: "InvalidRequestException",

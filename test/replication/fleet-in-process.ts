@@ -336,6 +336,11 @@ export class FleetInProcess {
     return this.#replace(this.#restored(region, kept));
   }
 
+  /** The region has lost its disks, and starts again as a cluster that knows nothing. */
+  rebuild({ name, life }: RegionInProcess): Promise<RegionInProcess> {
+    return this.#replace(new RegionInProcess(this, name, life + 1));
+  }
+
   /** A cluster from a backup of the region, which itself goes on running. */
   async restoreBeside(region: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
     const scratch = this.#restored(region, kept);

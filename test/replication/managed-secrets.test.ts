@@ -189,8 +189,11 @@ function inTwoRegions(): void {
     await regions.settle();
     const { orphans = [] } = await america.call("ListOrphans", {});
     const { id } = orphans.find(({ versionId }) => versionId !== undefined) ?? {};
-    await assertRefused(america.call("AdoptOrphan", { id }, other), "secret_managed");
-    await america.call("AdoptOrphan", { id }, service);
+    // The value is the service's own, so an operator may put it back.
+    const { versionId } = await america.call("AdoptOrphan", { id }, other);
+    await regions.settle();
+    assert.equal((await europe.call("GetSecretValue", { secretId })).versionId, versionId);
+    assert.equal(await put(other, europe), "secret_managed");
   });
 
   it("is not overwritten by another region's replica", async () => {

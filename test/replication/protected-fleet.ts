@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import type { Principal } from "../../src/access/principal.ts";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
-import type { DraftOf } from "../../src/contract/operations.ts";
+import type { DraftOf, ResponseOf } from "../../src/contract/operations.ts";
 import { addUser } from "../services/access/known-user.ts";
 import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
 
@@ -11,13 +11,18 @@ export const [from, to] = ["us-east-1", "eu-west-1"] as const;
 
 export class ProtectedFleet {
   readonly fleet: FleetInProcess;
-  readonly america: RegionInProcess;
-  readonly europe: RegionInProcess;
 
   private constructor(fleet: FleetInProcess) {
     this.fleet = fleet;
-    this.america = fleet.region(from);
-    this.europe = fleet.region(to);
+  }
+
+  /** The region's current cluster, also after a restore or a rebuild. */
+  get america(): RegionInProcess {
+    return this.fleet.region(from);
+  }
+
+  get europe(): RegionInProcess {
+    return this.fleet.region(to);
   }
 
   static async open(identities: "shared" | "separate" = "shared"): Promise<ProtectedFleet> {
@@ -31,6 +36,33 @@ export class ProtectedFleet {
 
   settle(): Promise<void> {
     return this.fleet.settle();
+  }
+
+  /** Links the regions again, after one has become a new cluster. */
+  async relink(): Promise<void> {
+    await this.fleet.introduce(this.america, this.europe);
+    await this.settle();
+  }
+
+  /** What each leader does when it first reaches a new cluster. */
+  async compare(): Promise<void> {
+    for (const [region, other] of [
+      [this.america, to],
+      [this.europe, from],
+      [this.america, to],
+    ] as const) {
+      await region.call("CompareRegion", { region: other });
+      await this.settle();
+    }
+  }
+
+  /** Repeats the call as the command line does, and returns the last response. */
+  async failBack(request: DraftOf<"FailBack"> = {}): Promise<ResponseOf<"FailBack">> {
+    for (let calls = 1; ; calls += 1) {
+      const response = await this.europe.call("FailBack", request);
+      if (response.complete === true || calls === 10) return response;
+      await this.settle();
+    }
   }
 
   async protect(filter: Omit<DraftOf<"ProtectRegion">, "to"> = {}): Promise<void> {

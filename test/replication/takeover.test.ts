@@ -156,7 +156,13 @@ describe("a failover", () => {
     await heal();
 
     const back = await europe.call("FailBack", {});
-    assert.deepEqual(back, { to: ["us-east-1"], secrets: 2, waiting: [], complete: false });
+    assert.deepEqual(back, {
+      to: ["us-east-1"],
+      secrets: 2,
+      waiting: [],
+      complete: false,
+      problems: [],
+    });
     await fleet.settle();
     assert.equal(await america.value(secretId), "after");
 

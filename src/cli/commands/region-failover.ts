@@ -1,8 +1,13 @@
 // `holdfast region switchover`, `failover` and `failback`: they change secrets' primary region.
 import { Option, type Command } from "commander";
-import { printErr } from "../../base/terminal.ts";
+import { printErr, oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { defaultMoveWaitSeconds, moveScope, untilComplete } from "../../contract/region-moves.ts";
+import {
+  defaultMoveWaitSeconds,
+  moveScope,
+  untilComplete,
+  describeTornBatch,
+} from "../../contract/region-moves.ts";
 import type {
   FailBackRequest,
   FailBackResponse,
@@ -77,12 +82,15 @@ export const failoverCommands = [
 
   command("region failback", "return secrets to their former primary region, without data loss", "")
     .addOptions(moveOptions)
-    .call(async (client, flags: MoveFlags) => {
-      const { to } = await client.failBack({ ...scopeOf(flags), dryRun: true });
+    .option("--keep-new", "leave the secrets that were created here since the failover")
+    .call(async (client, { keepNew, ...flags }: MoveFlags & { keepNew?: true }) => {
+      const { to } = await client.failBack({ ...scopeOf(flags), keepNew, dryRun: true });
       const back = to.join(", ");
       if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
-      const moved = await move(flags, (scope) => client.failBack(scope));
-      return moveOutput("FailBackResponse", flags, { ...moved, to }, movedText(flags, moved, back));
+      const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew }));
+      const problems = moved.problems.map((each) => `Problem: ${oneLine(each)}\n`).join("");
+      const text = movedText(flags, moved, back) + problems;
+      return moveOutput("FailBackResponse", flags, { ...moved, to }, text);
     }, regionTimeout),
 ];
 
@@ -143,12 +151,13 @@ function reportText({ region, from = "", findings, findingsAt }: FailOverRespons
   return `${report} found:\n${findingsText(findings, region)}`;
 }
 
-function lossText({ announced, from = "" }: FailOverResponse): string {
+function lossText({ announced, tornBatches, from = "" }: FailOverResponse): string {
   const names = announced
     .map((name) => `Announced by ${from}, but not received: ${name}\n`)
     .join("");
+  const torn = tornBatches.map((batch) => `${oneLine(describeTornBatch(batch))}\n`).join("");
   return (
-    `${names}When ${from} is back, \`holdfast region orphans list\` there lists the writes that were not ` +
+    `${torn}${names}When ${from} is back, \`holdfast region orphans list\` there lists the writes that were not ` +
     "replicated.\n"
   );
 }
@@ -163,6 +172,7 @@ function standInText({ region = "", from = "", standsIn }: FailOverResponse): st
 
 /** A script must not go on to stop a region that is still the primary of a secret. */
 function moveOutput(name: string, { dryRun }: MoveFlags, message: Moved, text: string): Output {
-  const isFailure = dryRun !== true && message.complete !== true;
+  const hasProblems = "problems" in message && message.problems.length > 0;
+  const isFailure = dryRun !== true && (message.complete !== true || hasProblems);
   return reply(name, message, { text, isFailure });
 }

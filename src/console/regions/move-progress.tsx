@@ -1,11 +1,15 @@
 // Carries out a confirmed change of the primary region, and shows its progress and what it left.
-import Alert from "@cloudscape-design/components/alert";
+import Alert, { type AlertProps } from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import ProgressBar from "@cloudscape-design/components/progress-bar";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import TextContent from "@cloudscape-design/components/text-content";
 import { useRef, useState, type ReactNode } from "react";
-import { defaultMoveWaitSeconds, untilComplete } from "../../contract/region-moves.ts";
+import {
+  defaultMoveWaitSeconds,
+  untilComplete,
+  describeTornBatch,
+} from "../../contract/region-moves.ts";
 import type { FailOverResponse } from "../../generated/public-contract.ts";
 import { queryClient } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
@@ -54,6 +58,20 @@ export function useMoveRun(send: () => Promise<Moved>): {
   return { run, start };
 }
 
+function outcomeOf({ problems = [] }: Pick<Moved, "problems">): AlertProps {
+  return problems.length === 0
+    ? { type: "success", header: "Complete" }
+    : { type: "warning", header: "Not everything is back" };
+}
+
+export function Problems({ problems = [] }: Pick<Moved, "problems">): ReactNode {
+  return problems.map((problem) => (
+    <Alert key={problem} type="error">
+      {problem}
+    </Alert>
+  ));
+}
+
 interface ProgressProps {
   readonly run: Run;
   readonly plan: Moved;
@@ -71,9 +89,7 @@ export function Progress({ run, plan, onContinue }: ProgressProps): ReactNode {
         <SpaceBetween size="m">
           {complete ? (
             <div role="status">
-              <Alert type="success" header="Complete">
-                {moved}.
-              </Alert>
+              <Alert {...outcomeOf(last)}>{moved}.</Alert>
             </div>
           ) : (
             <ProgressBar
@@ -85,6 +101,7 @@ export function Progress({ run, plan, onContinue }: ProgressProps): ReactNode {
           {waiting.length > 0 && (
             <div className="wrap">Waiting for the replicas of {waiting.join(", ")}.</div>
           )}
+          <Problems {...last} />
           {error !== undefined && <ErrorAlert error={error} />}
           {!isRunning && !complete && (
             <Alert
@@ -148,7 +165,12 @@ function Afterwards({
 }
 
 /** What this region knows of the writes that it lacks. */
-export function Missing({ from = "", heardAt, announced }: FailOverResponse): ReactNode {
+export function Missing({
+  from = "",
+  heardAt,
+  announced,
+  tornBatches,
+}: FailOverResponse): ReactNode {
   return (
     <Panel
       title="Unreplicated writes"
@@ -166,6 +188,8 @@ export function Missing({ from = "", heardAt, announced }: FailOverResponse): Re
               </>
             ),
           "Changes announced but not received": announced.join(", ") || "None",
+          "Atomic batches that arrived in part":
+            tornBatches.map(describeTornBatch).join(" ") || "None",
         }}
       />
     </Panel>

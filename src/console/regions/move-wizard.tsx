@@ -18,7 +18,7 @@ import { Facts, Panel } from "../ui/panels.tsx";
 import { Loaded, Loading } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
-import { Missing, Progress, useMoveRun } from "./move-progress.tsx";
+import { Missing, Problems, Progress, useMoveRun } from "./move-progress.tsx";
 import type { Move, Moved } from "./moves.ts";
 import { Findings, Readiness } from "./readiness.tsx";
 import { Links } from "./replication.tsx";
@@ -244,6 +244,7 @@ function Plan({
           }}
         />
         {secrets === 0 && nothing}
+        <Problems {...plan} />
         {failover === undefined ? (
           <div>
             Reads continue. Each secret rejects writes for about one round trip between the regions,

@@ -9,6 +9,7 @@ export interface Moved {
   readonly secrets?: number;
   readonly complete?: boolean;
   readonly waiting: readonly string[];
+  readonly problems?: readonly string[];
   readonly failover?: FailOverResponse;
 }
 

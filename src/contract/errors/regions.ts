@@ -103,6 +103,16 @@ export const regionErrors = {
       "To move them, use `holdfast region switchover`. To do it here anyway, add --force.",
   ),
 
+  region_rebuilt: error<{ region: string; here: string; source: string }>(
+    invalidState,
+    ({ region, here, source }) =>
+      `${region} was rebuilt empty and lacks the shared identities, so it receives no secrets. ` +
+      (source === region
+        ? `Run "holdfast region failover --to ${here} --from ${region}" here, then ` +
+          `"holdfast region identities follow ${here}" in ${region}.`
+        : `Run "holdfast region identities follow ${source}" in ${region}.`),
+  ),
+
   secret_has_orphans: error(
     invalidState,
     "Unreplicated writes are retained under this ARN. Read and discard these orphans first.",
@@ -116,6 +126,10 @@ export const regionErrors = {
     notFound,
     "There is no such orphan in this region. `holdfast region orphans list` shows them, in the " +
       "region that retains them.",
+  ),
+  orphan_without_secret: error(
+    notFound,
+    "The orphan's secret is deleted. Create a secret of its name, then adopt the orphan.",
   ),
   orphan_without_value: error(
     invalidState,

@@ -12,6 +12,7 @@ import { changeRecords, type PlannedRecords } from "../../services/change-record
 import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome, takenOver, underSource, withoutRegion } from "../identity-source.ts";
+import { putGaps, requireNotRebuilt } from "../peer-gaps.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 
@@ -35,7 +36,11 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
   const { region } = call.deps.identity;
   await changeRecords(call, (records) => {
     if (other !== region) requireKnown(records, other);
-    if (force !== true) requireNotFollowed(records, { region, other });
+    if (force !== true) {
+      // Its identities would replace the only copy of the shared ones.
+      requireNotRebuilt(call, other);
+      requireNotFollowed(records, { region, other });
+    } else putGaps(records, other, { rebuilt: false });
     // Following itself, a region stops sharing and keeps its records.
     if (other === region) {
       records.remove(table, identityHomeId);

@@ -11,7 +11,7 @@ import type { Orphan } from "../../generated/record-types.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { requireKnown } from "../known-regions.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
-import { deliverAdoption } from "../sending/deliver-batch.ts";
+import { deliverAlone } from "../sending/deliver-batch.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord, ValueKind } from "../../secrets/secret.ts";
@@ -28,6 +28,7 @@ import { sealFor } from "../../services/secrets/request-value.ts";
 import { internal } from "../../storage/codecs/internal-codec.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { decodeSecret } from "../../storage/codecs/row-codec.ts";
+import { isEmptied } from "../../secrets/commands/delete-secret.ts";
 
 interface AdoptionDeps {
   readonly service: { readonly clusterId: ClusterId };
@@ -81,12 +82,14 @@ function settingsOf(
   };
 }
 
-/** The value becomes a version of the secret as it is now, wherever its primary region is. */
+/**
+ * The value becomes a version of the secret that has its name now, wherever its primary region is.
+ */
 function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
   return async (call, { id, label, dryRun }) => {
     const orphan = needOrphan(call, id);
     const secret = call.deps.group.view.secret(orphan.name);
-    if (secret?.arn !== orphan.arn) throw refuseCall("secret_not_found", {});
+    if (secret === undefined || isEmptied(secret)) throw refuseCall("orphan_without_secret", {});
 
     const { name } = secret;
     // Another version may have its ID by now.
@@ -142,15 +145,18 @@ async function adoptInPrimary(
   await call.deps.trail.tellFirst("ReplicationStarted", [leaving]);
   const kind =
     internal.ValueKind[value.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY"];
-  const response = await reached(() =>
-    deliverAdoption({ call, clusterId, keys, wire }, primary, {
-      name,
-      suffix: arnSuffix(arn),
-      family: placement?.family,
-      label,
-      value: { versionId, kind, value: value.plaintext.reveal() },
+  const [response] = await reached(() =>
+    deliverAlone({ call, clusterId, keys, wire }, primary, {
+      adoption: {
+        name,
+        suffix: arnSuffix(arn),
+        family: placement?.family,
+        label,
+        value: { versionId, kind, value: value.plaintext.reveal() },
+      },
     }),
   );
+  // A release without adoption sends no answer.
   if (response?.outcome === internal.ItemOutcome.ITEM_OUTCOME_DONE) return;
   const reason = response?.reason ?? "It runs an earlier release. Adopt it after the failback.";
   throw refuseCall("orphan_not_adopted", { region, reason });

@@ -2,7 +2,6 @@
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
-import { standInId } from "../../services/authorization/known-principals.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
@@ -12,11 +11,18 @@ import { shareIdentities } from "./identity-handlers.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
 import { explained, isBlocking } from "../protection/findings.ts";
 import type { RegionProtection } from "../protection/region-protection.ts";
-import { rulesFor, type RuleFilter } from "../protection/rules.ts";
-import { isSharedWith } from "../protection/target-status.ts";
 
-const { protectionRules: table, standIn, readinessReport } = recordTables;
-const maxRules = 100;
+import { isSharedWith } from "../protection/target-status.ts";
+import {
+  isSameFilter,
+  maxRules,
+  rulesFor,
+  writeStandIn,
+  type RuleFilter,
+} from "../protection/stored-rules.ts";
+import { isRebuilt } from "../peer-gaps.ts";
+
+const { protectionRules: table, protectionCopy, readinessReport } = recordTables;
 
 export function protectionHandlers(protection: RegionProtection): Handlers {
   return {
@@ -88,7 +94,8 @@ const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
   if (enabled) {
     requireUpgraded(call);
     requireKnown(call, region);
-    if (!isSharedWith(call.deps.group.view, region)) {
+    const { view } = call.deps.group;
+    if (!isSharedWith(view, region) && !isRebuilt(view, region)) {
       throw refuseCall("identities_not_shared", { region });
     }
   }
@@ -98,16 +105,11 @@ const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
   return {};
 };
 
-function writeStandIn(records: PlannedRecords, region: string, added: readonly string[]): void {
-  const known = records.get(standIn, standInId)?.regions ?? [];
-  const regions = [...known.filter((each) => each !== region), ...added].sort();
-  if (regions.join() !== known.join()) records.put(standIn, standInId, { regions });
-}
-
 /** A region that later joins under the same name inherits nothing. */
 export function forgetProtection(records: PlannedRecords, region: string): void {
   records.remove(table, region);
   records.remove(readinessReport, region);
+  records.remove(protectionCopy, region);
   writeStandIn(records, region, []);
 }
 
@@ -134,10 +136,4 @@ function filterOf({ prefix = "", tags = [] }: RequestOf<"ProtectRegion">): RuleF
   const complete = tags.map(({ key, value = "" }) => ({ key, value }));
   requireDistinctKeys(complete);
   return { prefix, tags: complete.toSorted((one, other) => (one.key < other.key ? -1 : 1)) };
-}
-
-function isSameFilter(one: RuleFilter, other: RuleFilter): boolean {
-  const text = ({ prefix, tags }: RuleFilter): string =>
-    JSON.stringify([prefix, tags.map(({ key, value }) => [key, value])]);
-  return text(one) === text(other);
 }

@@ -36,6 +36,7 @@ import { isOnHold } from "../../services/recovery-hold.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { recordCreator } from "../../services/cluster/join-tokens.ts";
+import { putLinked, rebuiltFacts } from "../peer-gaps.ts";
 
 export interface RegionHandlerDeps {
   readonly service: Omit<RegionServiceDeps, "onHeard">;
@@ -78,6 +79,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
         heardAt: optionalTime(heardAt),
         trouble:
           holdTrouble(view) ??
+          rebuiltTrouble(call, known.region) ??
           trouble ??
           replicationTrouble(view, known.region, lag) ??
           identityTrouble(view, known.region, remote),
@@ -102,6 +104,11 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
 
 function holdTrouble(view: QueryView): string | undefined {
   return isOnHold(view) ? describeRefusal({ code: "cluster_on_hold", facts: {} }) : undefined;
+}
+
+function rebuiltTrouble(call: Pick<OperationCall, "deps">, region: string): string | undefined {
+  const facts = rebuiltFacts(call, region);
+  return facts && describeRefusal({ code: "region_rebuilt", facts });
 }
 
 /** Such as after it was restored from a backup of before it shared them. */
@@ -179,7 +186,7 @@ function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinR
       throw refuseCall("region_join_impossible", { reason: "not_authentic" });
     }
     await changeRecords(call, (records) => {
-      records.put(recordTables.region, known.region, known);
+      putLinked(records, known);
     });
     links.poll();
     return { region: known.region, clusterId: known.clusterId };
@@ -213,16 +220,21 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
   await changeRecords(call, (records) => {
     records.remove(recordTables.region, region);
     forgetIdentities(records, region, call.deps.identity.region);
+    records.remove(recordTables.takeover, region);
+
     forgetProtection(records, region);
   });
   return { secrets };
 };
 
-function compareRegion({ wire }: RegionHandlerDeps): Handler<"CompareRegion"> {
+function compareRegion({
+  wire,
+  service: { clusterId },
+}: RegionHandlerDeps): Handler<"CompareRegion"> {
   return async (call, { region, decide = false }) => {
     const known = requireKnown(call, region);
     const undecided = decide ? "decide" : "name";
-    return reached(() => repairReplicas({ call, wire }, known, { undecided }));
+    return reached(() => repairReplicas({ call, wire, clusterId }, known, { undecided }));
   };
 }
 

@@ -12,8 +12,9 @@ import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { sharedSecrets } from "../document-digests.ts";
 import type { RegionWire } from "../region-wire.ts";
-import { isMatched, withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
+import { withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
 import { fetchTargetStatus } from "./target-status.ts";
+import { isMatched } from "./stored-rules.ts";
 
 const { protectionRules: table } = recordTables;
 /** Secrets in one Raft entry. */

@@ -14,7 +14,8 @@ import { sharedSecrets } from "../document-digests.ts";
 import type { RegionSetup } from "../known-regions.ts";
 import { Findings } from "./findings.ts";
 import { addSetupFindings } from "./regional-setup.ts";
-import { isLivePrimary, isMatched, rulesFor, dependenciesOf, superuserOf } from "./rules.ts";
+
+import { isLivePrimary, dependenciesOf, superuserOf } from "./rules.ts";
 import { fetchTargetStatus, isSharedWith, type TargetStatus } from "./target-status.ts";
 import { isLinkError, type LinkRequest, type RegionWire } from "../region-wire.ts";
 import {
@@ -29,6 +30,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { principalIn } from "../../services/principal-codec.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import { isMatched, rulesFor } from "./stored-rules.ts";
 
 export interface Readiness {
   /** Secrets whose primary region this is. */

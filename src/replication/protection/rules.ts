@@ -1,10 +1,7 @@
-// Protection rules: which secrets get a replica in another region, and what that means for one
-// secret's placement.
+// What a protection rule means for one secret's placement.
 import { regionOf, arnIn, secretRegionIn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import type { StoredRule } from "../../generated/record-types.ts";
-import type { StateView } from "../../machine/state-view.ts";
 import { openedValue } from "../sending/packed-item.ts";
 import { isEmptied } from "../../secrets/commands/delete-secret.ts";
 import {
@@ -19,28 +16,8 @@ import { type SecretRecord, currentLabel } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { principalIn, decodeOrigin } from "../../services/principal-codec.ts";
 import { resourceNamed } from "../../services/secrets/find-secret.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { isMet, required } from "../../services/requirements.ts";
 import { secretRequirements } from "../../services/secrets/requirements.ts";
-
-export type RuleFilter = Pick<StoredRule, "prefix" | "tags">;
-
-export function rulesFor(view: Pick<StateView, "record">, region: string): readonly StoredRule[] {
-  return readRecord(view, recordTables.protectionRules, region)?.rules ?? [];
-}
-
-export function isMatched(
-  rules: readonly RuleFilter[],
-  { name, tags = [] }: SecretRecord,
-): boolean {
-  return rules.some(
-    (rule) =>
-      name.startsWith(rule.prefix) &&
-      rule.tags.every(({ key, value }) =>
-        tags.some((tag) => tag.key === key && tag.value === value),
-      ),
-  );
-}
 
 /** Whether this region accepts writes for the secret, and it is not scheduled for deletion. */
 export function isLivePrimary(secret: SecretRecord): boolean {

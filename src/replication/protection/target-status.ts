@@ -22,6 +22,7 @@ import { identityHome } from "../identity-source.ts";
 import type { HealthSource, TargetHealth } from "../known-regions.ts";
 import type { LinkAnswer, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
+import { isParticipant } from "../peer-gaps.ts";
 
 /** Functions, and keys, that one call asks about. */
 const maxNames = 10_000;
@@ -89,10 +90,7 @@ export async function answerReadiness(
     sharesIdentities,
     standsIn: deps.access.known.standsInFor().includes(from),
     missingFunctions: requested(functions).filter((name) => !isCallable(deps, name)),
-    unusableKeys: requested(keys).filter((keyId) => {
-      const key = findKey(keySearch(deps), keyId);
-      return key === undefined || !mayDo(key, "use");
-    }),
+    unusableKeys: requested(keys).filter((keyId) => !isUsableKey(deps, keyId)),
     health: own && {
       hasBackups: own.hasBackups,
       failing: [...own.failing],
@@ -102,6 +100,11 @@ export async function answerReadiness(
       ssoProviders: [...own.ssoProviders],
     },
   };
+}
+
+export function isUsableKey(deps: ServiceDeps, keyId: string): boolean {
+  const key = findKey(keySearch(deps), keyId);
+  return key !== undefined && mayDo(key, "use");
 }
 
 function isCallable({ group, identity, functionRules }: ServiceDeps, name: string): boolean {
@@ -135,9 +138,8 @@ async function keepReport(
  * Whether this region and `region` have had the same identities at least once, and still follow.
  */
 export function isSharedWith(view: Pick<StateView, "record">, region: string): boolean {
-  const home = identityHome(view);
   // Epoch 0: told to follow, and nothing has arrived yet.
-  return home !== undefined && home.epoch > 0 && home.regions.includes(region);
+  return (identityHome(view)?.epoch ?? 0) > 0 && isParticipant(view, region);
 }
 
 /**

@@ -6,21 +6,27 @@ import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { outcomes } from "../region-wire.ts";
 import type { ReceivedItem } from "./receive-items.ts";
+import type { Fields } from "../../storage/codecs/internal-codec.ts";
+import { tornAfter } from "../torn-batches.ts";
+import { featureLevel, recoveryFeatureLevel } from "../../machine/feature-level.ts";
 
 const { "region-announcement": table } = recordTables;
 
 type Call = Pick<OperationCall, "deps" | "caller">;
 
+/** Without names, nothing is pending or has failed, so every batch is whole. */
 export async function noteAnnounced(
   call: Call,
   region: string,
   names: readonly string[],
 ): Promise<void> {
-  const known = readRecord(call.deps.group.view, table, region)?.names ?? [];
+  const known = readRecord(call.deps.group.view, table, region);
+  const isMended = names.length === 0 && (known?.torn.length ?? 0) > 0;
   // Usually both lists are empty.
-  if (names.join(" ") === known.join(" ")) return;
+  if (names.join(" ") === (known?.names ?? []).join(" ") && !isMended) return;
   await changeRecords(call, (records) => {
-    records.put(table, region, { names, heardAt: call.deps.clock.now() });
+    const torn = names.length === 0 ? [] : (records.get(table, region)?.torn ?? []);
+    records.put(table, region, { names, torn, heardAt: call.deps.clock.now() });
   });
 }
 
@@ -29,14 +35,21 @@ export function stillAnnounced(
   { deps }: Call,
   region: string,
   received: readonly ReceivedItem[],
+  batches: readonly Fields<"BatchPart">[],
 ): readonly RecordWrite[] {
-  const known = readRecord(deps.group.view, table, region);
-  const arrived = new Set(
-    received.flatMap(({ name, answer }) =>
-      answer.outcome === outcomes.ITEM_OUTCOME_DONE ? [name] : [],
-    ),
-  );
-  if (known?.names.some((name) => arrived.has(name)) !== true) return [];
+  const { view } = deps.group;
+  const known = readRecord(view, table, region);
+  if (known === undefined) return [];
+  const isDone = ({ answer }: ReceivedItem): boolean =>
+    answer.outcome === outcomes.ITEM_OUTCOME_DONE;
+  const arrived = new Set(received.filter(isDone).map(({ name }) => name));
   const names = known.names.filter((name) => !arrived.has(name));
-  return [{ table: table.name, id: region, content: table.encode({ ...known, names }) }];
+  if (names.length === known.names.length && batches.length === 0) return [];
+  const items = received.map((item) => ({
+    name: item.name,
+    isStored: isDone(item) || item.answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL,
+  }));
+  const torn =
+    featureLevel(view) < recoveryFeatureLevel ? [] : tornAfter(known.torn, batches, items);
+  return [{ table: table.name, id: region, content: table.encode({ ...known, names, torn }) }];
 }

@@ -19,8 +19,12 @@ import {
   withNewHome,
 } from "../../secrets/placement.ts";
 import { type SecretRecord, currentLabel, pendingLabel } from "../../secrets/secret.ts";
+import { isParticipant } from "../peer-gaps.ts";
+import { isMatched, rulesFor } from "../protection/stored-rules.ts";
 
 export interface IncomingSecret {
+  /** The sending region. */
+  readonly from: string;
   readonly suffix: string;
   readonly family: string;
   readonly mark: DocumentMark;
@@ -55,7 +59,7 @@ export function judgeDocument(
   if (local === undefined) return { kind: "take" };
   const known = sameSecret(local, incoming);
   if (known !== undefined && mayDecide(incoming)) return judgeOrder(known, incoming.mark);
-  if (!incoming.overwrites || !standsAlone(local)) return { kind: "name_exists" };
+  if (!incoming.overwrites || !standsAlone(local, incoming.from)) return { kind: "name_exists" };
   if (owningServiceOf(local) !== undefined) return { kind: "name_exists" };
   return incoming.mayReplace(local) ? { kind: "take" } : { kind: "overwrite_denied" };
 }
@@ -93,9 +97,39 @@ function sameSecret(
   return isSame && placement?.family === family ? placement : undefined;
 }
 
-/** It has no replicas and is not one: AWS lets such a secret be overwritten. */
-function standsAlone(secret: SecretRecord): boolean {
-  return !isReplica(secret) && (secret.placement?.copies.length ?? 0) === 0;
+/**
+ * It has no replicas and is not one: AWS lets such a secret be overwritten. A replica in `from`
+ * does not count, because another secret has the name there.
+ */
+function standsAlone(secret: SecretRecord, from: string): boolean {
+  return (
+    !isReplica(secret) && (secret.placement?.copies ?? []).every(({ region }) => region === from)
+  );
+}
+
+/**
+ * Whether a failover lost the local secret's creation, and it was created again in the region that
+ * took over. The applications use that one, so the local one becomes an orphan like any lost write.
+ */
+export function isCreatedAgain(
+  { view, from, region }: ReceiveContext,
+  local: SecretRecord | undefined,
+  { placement, message }: IncomingDocument,
+): boolean {
+  if (local === undefined || message.takenOver !== true) return false;
+  if (placement.protection?.origin !== region || local.placement?.family === placement.family) {
+    return false;
+  }
+  return (
+    wasNeverStored(local, from) &&
+    isParticipant(view, from) &&
+    isMatched(rulesFor(view, from), local)
+  );
+}
+
+function wasNeverStored(secret: SecretRecord, from: string): boolean {
+  const [copy] = secret.placement?.copies ?? [];
+  return standsAlone(secret, from) && (copy?.answered === undefined || copy.failure !== undefined);
 }
 
 // A primary region that was restored from a backup normally wins, and its replicas retain what they

@@ -8,7 +8,6 @@ import type { LinkKeys } from "../../crypto/curve-keys.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { openParcel, parcelDigest, type ParcelPlace } from "../../crypto/region-parcel.ts";
 import type { KnownRegion, RegionCursor } from "../../generated/record-types.ts";
-import type { RecordWrite } from "../../machine/change-records.ts";
 import { listReads } from "../replica-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
 import { forgottenFrom } from "../forgotten-times.ts";
@@ -55,6 +54,10 @@ import {
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../services/cluster/join-tokens.ts";
+import { noteRelease, putLinked } from "../peer-gaps.ts";
+import { copyDigest, storeCopy } from "../protection/rules-copy.ts";
+import { storeOrphans } from "./orphans.ts";
+import { deletedFamily, receiveDeletion } from "../deleted-secrets.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (
@@ -65,9 +68,6 @@ export type LinkHandler<Call extends LinkCall> = (
 
 const anyOrphan = { table: recordTables.orphan.name, prefix: "", after: undefined };
 const timeoutMs = 20_000;
-/** Orphans in one Raft entry, which must fit into a message between nodes. */
-const maxOrphanBytes = 1_048_576;
-
 export const linkHandlers: {
   readonly [Call in Exclude<LinkCall, "join">]: LinkHandler<Call>;
 } = {
@@ -79,16 +79,25 @@ export const linkHandlers: {
     // A backlog without names is a probe, which leaves the last announcement on record.
     const isAnnouncement = names.length > 0 || counterOf(owed, "a count of documents") === 0;
     const missing = new Set([...names, ...(failed ?? []).slice(0, maxNamedFailures)]);
-    if (isAnnouncement) await noteAnnounced(call, from.region, [...missing]);
+    if (isAnnouncement) {
+      await noteAnnounced(call, from.region, [...missing]);
+      await noteRelease(call, from, offer);
+    }
     const cursor = cursorOf(deps, from.region);
     return {
       sequence: cursor.sequence,
       previous: cursor.previous,
       wanted: await wantedOf(call, from.region, secrets ?? []),
       addresses: [...(await ownAddresses(view))],
-      identities: await cursorFor(view, from, offer),
+
       primaries: listPrimaries(view, from.region, offer),
+      identities: await cursorFor(
+        { view, keyring: requireKeyring(deps.services.keys) },
+        from,
+        offer,
+      ),
       hasOrphans: (await view.records({ ...anyOrphan, limit: 1 })).length > 0,
+      protectionDigest: copyDigest(view, from.region),
     };
   },
 
@@ -113,10 +122,13 @@ export const linkHandlers: {
     const content = decrypted(() =>
       openParcel(place, { own: keys, sender: publicKeysOf(from) }, sealed),
     );
-    const { received, identities, adoption } = await receivedFrom(call, from, content);
-    await storeOrphans(call, received);
+    const { received, batches, identities, adoption } = await receivedFrom(call, from, content);
+    await storeOrphans(
+      call,
+      received.flatMap(({ orphans }) => orphans),
+    );
     const position = { sequence: place.sequence, previous: parcelDigest(place, sealed) };
-    const changed = await commitBatch(call, { from, position, identities }, received);
+    const changed = await commitBatch(call, { from, position, batches, identities }, received);
     if (identities !== undefined) {
       deps.services.trail.tell("ReceiveIdentities", { region: from.region });
     }
@@ -138,6 +150,11 @@ export const linkHandlers: {
   readiness: async (deps, request, from) => {
     const { call } = await prepareLeaderCall(deps);
     return answerReadiness(call, deps.health, from.region, request);
+  },
+
+  rules: async (deps, request, from) => {
+    const { call } = await prepareLeaderCall(deps);
+    return storeCopy(call, from, request);
   },
 };
 
@@ -191,7 +208,7 @@ export async function admitRegion(
     }
     records.remove(tickets, ticket);
     // The region's cursor is never reset, so that an earlier batch cannot be replayed.
-    records.put(regions, joining.region, joining);
+    putLinked(records, joining);
   });
   const { region, clusterId } = joining;
   deps.services.trail.tell("AdmitRegion", { region, clusterId });
@@ -235,6 +252,7 @@ function decrypted(decrypt: () => Uint8Array): Uint8Array {
 
 interface Received {
   readonly received: readonly ReceivedItem[];
+  readonly batches: readonly Fields<"BatchPart">[];
   readonly identities: PlannedRecords | undefined;
   readonly adoption?: ItemAnswer;
 }
@@ -263,20 +281,25 @@ async function receivedFrom(
         from.region,
         message.adoption,
       );
-      return { received: [], identities: undefined, adoption };
+      return { received: [], batches: [], identities: undefined, adoption };
     }
     const forgotten = message.forgotten.map(forgottenFrom);
     const context = { ...here, ...place, keys: keySearch(services), forgotten };
     const received: ReceivedItem[] = [];
     for (const item of message.items) {
       if (slices.isOver()) await slices.rest();
-      received.push(receiveItem({ ...context, keyring: requireKeyring(keys) }, item));
+      const [name, suffix] = [textOr(item.name), textOr(item.suffix)];
+      const isDeleted =
+        item.document?.fromBackup === true &&
+        (await deletedFamily(group.view, name, suffix)) === textOr(item.family);
+      received.push(receiveItem({ ...context, isDeleted, keyring: requireKeyring(keys) }, item));
     }
+    received.push(...message.deletions.map((item) => receiveDeletion(context, item)));
     requireOnce(received);
     const identityContext = { ...context, keyring: requireKeyring(keys) };
     const identities =
       message.identities && (await takeIdentities(identityContext, from, message.identities));
-    return { received, identities: identities ?? undefined };
+    return { received, batches: message.batches, identities: identities ?? undefined };
   } finally {
     content.fill(0);
   }
@@ -293,31 +316,9 @@ function requireOnce(received: readonly ReceivedItem[]): void {
   }
 }
 
-/** Stores orphans before their secrets are replaced. Idempotent. */
-async function storeOrphans(
-  call: LeaderCall["call"],
-  received: readonly ReceivedItem[],
-): Promise<void> {
-  let batch: RecordWrite[] = [];
-  let bytes = 0;
-  const write = async (): Promise<void> => {
-    if (batch.length === 0) return;
-    await propose(call, { kind: "change_records", expected: [], writes: batch });
-    batch = [];
-    bytes = 0;
-  };
-  for (const orphan of received.flatMap(({ orphans }) => orphans)) {
-    batch.push(orphan);
-    bytes += orphan.content?.length ?? 0;
-    if (bytes > maxOrphanBytes) await write();
-  }
-  await write();
-}
-
-interface AppliedBatch {
+interface AppliedBatch extends Pick<Received, "batches" | "identities"> {
   readonly from: KnownRegion;
   readonly position: Pick<RegionCursor, "sequence" | "previous">;
-  readonly identities: PlannedRecords | undefined;
 }
 
 /**
@@ -326,7 +327,7 @@ interface AppliedBatch {
  */
 async function commitBatch(
   call: LeaderCall["call"],
-  { from, position, identities }: AppliedBatch,
+  { from, position, batches, identities }: AppliedBatch,
   received: readonly ReceivedItem[],
 ): Promise<readonly string[]> {
   const { group, clock } = call.deps;
@@ -341,7 +342,7 @@ async function commitBatch(
     expected: [{ ...place, revision: known?.revision ?? 0 }, ...(identities?.expected ?? [])],
     writes: [
       { ...place, content: table.encode({ ...position, heardAt: clock.now() }) },
-      ...stillAnnounced(call, from.region, received),
+      ...stillAnnounced(call, from.region, received, batches),
       ...(identities?.writes ?? []),
     ],
     secrets: received.flatMap(({ placed }) => placed ?? []),

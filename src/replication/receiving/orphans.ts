@@ -19,6 +19,7 @@ import { pruneAgeMs } from "../../secrets/limits.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { encodeSecret } from "../../storage/codecs/row-codec.ts";
 import { isSameVersion, type OfferedVersion } from "../offered-secret.ts";
+import { propose, type ProposingCall } from "../../services/operation-call.ts";
 
 /** Names contain no spaces, so the orphans of one secret have one prefix. */
 function orphanId(orphan: Orphan, versionId: VersionId | undefined): string {
@@ -98,4 +99,28 @@ function orphanWrite(versionId: VersionId | undefined, orphan: Orphan): RecordWr
   const { orphan: table } = recordTables;
   const id = orphanId(orphan, versionId);
   return { table: table.name, id, content: table.encode(orphan) };
+}
+
+/** Orphans in one Raft entry, which must fit into a message between nodes. */
+const maxOrphanBytes = 1_048_576;
+
+/** Call it before their secrets are replaced. Idempotent. */
+export async function storeOrphans(
+  call: ProposingCall,
+  orphans: readonly RecordWrite[],
+): Promise<void> {
+  let batch: RecordWrite[] = [];
+  let bytes = 0;
+  const write = async (): Promise<void> => {
+    if (batch.length === 0) return;
+    await propose(call, { kind: "change_records", expected: [], writes: batch });
+    batch = [];
+    bytes = 0;
+  };
+  for (const orphan of orphans) {
+    batch.push(orphan);
+    bytes += orphan.content?.length ?? 0;
+    if (bytes > maxOrphanBytes) await write();
+  }
+  await write();
 }

@@ -7,7 +7,6 @@ import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
 import type { ForgottenTime, StateView } from "../../machine/state-view.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
-import { identityHome } from "../identity-source.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
 import {
   judgeDocument,
@@ -16,6 +15,7 @@ import {
   type Judgement,
   hasNewerCredential,
   returnedPlacement,
+  isCreatedAgain,
 } from "./judge-document.ts";
 import { orphansOf, type Successor } from "./orphans.ts";
 import {
@@ -45,6 +45,7 @@ import { markFrom, markTo } from "../../storage/codecs/placement-row.ts";
 import { isMet, required } from "../../services/requirements.ts";
 import { secretRequirements } from "../../services/secrets/requirements.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
+import { isParticipant } from "../peer-gaps.ts";
 
 export interface ReceivedItem {
   readonly name: string;
@@ -62,6 +63,8 @@ export interface ReceiveContext extends Receiver, Pick<OverwriteDeps, "services"
   readonly forgotten: readonly ForgottenTime[];
   /** When this region was last restored from a backup. */
   readonly restoredAt: number | undefined;
+  /** Whether the item is from the sender's backup, and this region knows its secret as deleted. */
+  readonly isDeleted: boolean;
 }
 const done: ItemAnswer = { outcome: outcomes.ITEM_OUTCOME_DONE };
 
@@ -84,6 +87,10 @@ function receiveDocument(
   const name = textOr(item.name);
   const document = incomingDocument(item.document ?? {});
   requireAnnounced(context, item, document);
+  if (isRevived(context, local, document)) {
+    return { name, answer: { ...failed(wasDeleted), deleted: true }, orphans: [] };
+  }
+  if (isCreatedAgain(context, local, document)) return acceptDocument(context, local, document);
   const isByHolder = isFromHolder(context, local, document);
   const judged = judgeDocument(local, { ...incomingSecret(context, local, item), isByHolder });
   if (local?.placement !== undefined && hasNewerCredential(context, local, { document, judged })) {
@@ -96,6 +103,19 @@ function receiveDocument(
   }
   return acceptDocument(context, local, document);
 }
+
+function isRevived(
+  { isDeleted }: ReceiveContext,
+  local: SecretRecord | undefined,
+  { placement }: IncomingDocument,
+): boolean {
+  // A later secret of the same family replaces it by its mark.
+  const isKnown = local?.placement?.family === placement.family;
+  return isDeleted && !isKnown;
+}
+
+const wasDeleted =
+  "The secret was deleted permanently after the backup from which this region was restored.";
 
 const isReturning =
   "The replica was rotated after the backup from which this region was restored, and is sending " +
@@ -241,6 +261,7 @@ function incomingSecret(
     suffix: textOr(suffix),
     family,
     mark: markFrom(mark),
+    from: context.from,
     overwrites: document?.overwrites === true,
     mayReplace: (secret) => mayReplace(context, secret, document?.overwrittenBy ?? undefined),
     isOwnFamily: local !== undefined && context.keyring.familyOf(local.arn, 1) === family,
@@ -339,7 +360,7 @@ function mayReplace(
  * peered region is trusted with replication, and the secret's policy still applies to it.
  */
 function isKnownHere({ view, from }: OverwriteDeps, { kind }: Principal): boolean {
-  return kind === "administrator" || identityHome(view)?.regions.includes(from) === true;
+  return kind === "administrator" || isParticipant(view, from);
 }
 
 function administratorOf(account: string): Principal {

@@ -8,7 +8,6 @@ import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { featureLevel, returnFeatureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { identityHome } from "../identity-source.ts";
 import { isSameVersion } from "../offered-secret.ts";
 import { admittedPlacement } from "../protection/target-status.ts";
 import type { PlacementChange } from "../../secrets/commands/place-secret.ts";
@@ -34,6 +33,7 @@ import {
   type Fields,
 } from "../../storage/codecs/internal-codec.ts";
 import { decodeSecret } from "../../storage/codecs/row-codec.ts";
+import { isParticipant } from "../peer-gaps.ts";
 
 /** A document as received, with its values in plaintext. */
 export interface IncomingDocument {
@@ -254,7 +254,7 @@ function principalsHere(
   local: SecretRecord | undefined,
   { from, principals, policy }: IncomingPolicy,
 ): readonly string[] | undefined {
-  if (identityHome(view)?.regions.includes(from) === true) return principals;
+  if (isParticipant(view, from)) return principals;
   const isKnown = local !== undefined && view.resourcePolicy(local.name) === policy;
   const own =
     (isKnown ? local.policyPrincipals : undefined) ??

@@ -21,8 +21,10 @@ import {
 } from "../identity-source.ts";
 import { identityFormat, linkedTables, type RecordTarget } from "../linked-tables.ts";
 import { maxRevocations, placeOf, recordsOf } from "../sending/send-identities.ts";
+import { isParticipant, putGaps } from "../peer-gaps.ts";
+import { beginTakeover } from "../takeover.ts";
 
-type Sender = Pick<KnownRegion, "region" | "clusterId">;
+type Sender = Pick<KnownRegion, "region" | "clusterId" | "lacksTables">;
 type Piece = Fields<"IdentityPiece">;
 
 /** How many replaced records are listed. */
@@ -33,23 +35,41 @@ const revocable = [principal, accessKey, accessToken].map(({ name }) => name);
 
 /** This region's cursor for `from`; undefined if the two do not share identities. */
 export async function cursorFor(
-  view: QueryView,
+  { view, keyring }: Pick<IdentityContext, "view" | "keyring">,
   from: Sender,
   offer: Pick<Fields<"RegionOffer">, "identityFormat" | "identityEpoch">,
 ): Promise<Fields<"IdentityStanding"> | undefined> {
   const home = identityHome(view);
-  if (home?.regions.includes(from.region) !== true) return undefined;
-  const { region, epoch, revision, digest } = home;
+  if (home === undefined || !isParticipant(view, from.region)) return undefined;
+  const { region, epoch, revision, digest, lent } = home;
   const format = offer.identityFormat ?? 0;
   const isCurrentSource = home.heardFrom === sourceOf(from, format);
-  const standing = { region, epoch, takesGone: true, ...(isCurrentSource && { revision, digest }) };
+  const standing = {
+    region,
+    epoch,
+    lent,
+    takesGone: true,
+    ...(isCurrentSource && { revision, digest }),
+  };
   const term = { region: from.region, epoch: counterOf(offer.identityEpoch, "an epoch") };
   const willSend = term.epoch > 0 && !isLater(home, term);
   if (!willSend || !isUnsettled(home, from, format)) return standing;
   const fence = fenceOf(view);
   const revocations: Uint8Array[] = [];
   for await (const { content } of recordsOf(view, revocation.name)) revocations.push(content);
-  return { ...standing, fence, revocations: revocations.slice(0, 2 * maxRevocations) };
+  const retained = from.lacksTables === true ? await retainedRecords(view, keyring) : [];
+  return { ...standing, fence, retained, revocations: revocations.slice(0, 2 * maxRevocations) };
+}
+
+async function retainedRecords(view: QueryView, keyring: Keyring) {
+  const retained: Fields<"LinkedRecord">[] = [];
+  for (const { name, pack } of linkedTables.filter(({ isRetained }) => isRetained)) {
+    for await (const { id, content } of recordsOf(view, name)) {
+      const packed = pack(content, keyring);
+      if (packed !== undefined) retained.push({ table: name, id, content: packed });
+    }
+  }
+  return retained;
 }
 
 /**
@@ -92,7 +112,7 @@ export async function takeIdentities(
   const home = records.get(homes, identityHomeId);
   const term = { region: textOr(piece.region), epoch: counterOf(piece.epoch, "an epoch") };
   const format = piece.format ?? 0;
-  if (home === undefined || !isFollowed(home, from.region, term)) return undefined;
+  if (home === undefined || !isFollowed(view, home, from.region, term)) return undefined;
   if (isUnsettled(home, from, format) && counterOf(piece.fence, "a fence") !== fenceOf(view)) {
     return undefined;
   }
@@ -110,7 +130,25 @@ export async function takeIdentities(
     ...homeAfter(before, { here: region, from, term }, piece),
     replaced: [...new Set([...home.replaced, ...replaced])].slice(-maxListed),
   });
+  afterLastBatch({ view, records }, { from, here: region }, piece);
   return records;
+}
+
+function afterLastBatch(
+  { view, records }: Pick<RecordTarget, "view" | "records">,
+  { from, here }: { readonly from: Sender; readonly here: string },
+  piece: Piece,
+): void {
+  if (piece.isWhole !== true) return;
+  if (piece.region === here && piece.returnable === true) beginTakeover(records, view, from.region);
+  if (from.lacksTables === true && !lacksTables(from, piece)) {
+    putGaps(records, from.region, { lacksTables: false });
+  }
+}
+
+/** From format 2, a source adds the retained records before it lists its own. */
+function lacksTables(from: Sender, { format }: Piece): boolean {
+  return from.lacksTables === true && (format ?? 0) < 2;
 }
 
 /**
@@ -131,7 +169,8 @@ async function takePiece(
   const { changed, added } = takeRecords(target, piece.records ?? []);
   if (piece.tellsGone === true) removeGone(target, piece.gone ?? []);
   else if (piece.isWhole === true) {
-    changed.push(...(await removeOthers(target, target.view, piece)));
+    const format = lacksTables(from, piece) ? 0 : piece.format;
+    changed.push(...(await removeOthers(target, target.view, { ...piece, format })));
   }
   const wasComplete = home.digest.length > 0;
   if (wasComplete && heardCluster(home) === from.clusterId) return [];
@@ -167,11 +206,12 @@ function homeAfter(
   // The records change here from now on: whoever takes over has to send all of them.
   if (term.region === here) return { ...next, ...(piece.returnable && { before: from.region }) };
   const sentAt = counterOf(piece.atMs, "the time of a state");
-  return { ...next, ...cursor, digest: bytesOr(piece.digest), sentAt };
+  const lent = isSameTerm(home, term) && home.lent === true;
+  return { ...next, ...cursor, digest: bytesOr(piece.digest), sentAt, lent };
 }
 
-function isFollowed(home: IdentityHome, from: string, term: SourceTerm): boolean {
-  if (!home.regions.includes(from)) return false;
+function isFollowed(view: QueryView, home: IdentityHome, from: string, term: SourceTerm): boolean {
+  if (!isParticipant(view, from)) return false;
   return isLater(term, home) || (isSameTerm(term, home) && term.region === from);
 }
 

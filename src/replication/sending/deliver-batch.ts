@@ -21,6 +21,9 @@ import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { counterOf, encodeAs, internal, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom } from "../../storage/codecs/placement-row.ts";
+import { repeatDeletions } from "../deleted-secrets.ts";
+import { batchParts } from "../torn-batches.ts";
+import type { PendingBatch } from "./batch-groups.ts";
 
 /** Such as a value whose key is unavailable. The secret is sent again when it changes. */
 const unreadable: ItemAnswer = {
@@ -28,7 +31,7 @@ const unreadable: ItemAnswer = {
   reason: describeRefusal({ code: "decryption_failed", facts: {} }),
 };
 
-/** How often an adoption may lose its position to another batch. */
+/** How often a batch that is sent alone may lose its position to another. */
 const maxAttempts = 5;
 
 /** The batch that the next one follows. */
@@ -37,6 +40,7 @@ export type BatchPosition = Pick<ParcelPlace, "sequence" | "previous">;
 export interface Delivery {
   readonly position: BatchPosition;
   readonly items: readonly PackedItem[];
+  readonly batches?: readonly PendingBatch[];
   /** Wiped as soon as they are encrypted. */
   readonly identities?: Fields<"IdentityPiece">;
 }
@@ -71,19 +75,19 @@ function encryptContent(
 }
 
 /**
- * Sends an orphan to its secret's primary region, between the batches of the link. Returns
- * undefined for a release without adoption. Throws what the transport throws.
+ * Sends a batch between those of the link, such as an orphan for its secret's primary region.
+ * Throws what the transport throws.
  */
-export async function deliverAdoption(
+export async function deliverAlone(
   deps: PushDeps,
   to: KnownRegion,
-  adoption: Fields<"Adoption">,
-): Promise<ItemAnswer | undefined> {
+  content: Fields<"ParcelContent">,
+): Promise<readonly ItemAnswer[]> {
   for (let attempt = 1; ; attempt += 1) {
     const position = nextPosition(await probe(deps.wire, to));
-    const { sealed } = encryptContent(deps, to, position, { adoption });
+    const { sealed } = encryptContent(deps, to, position, content);
     try {
-      return (await deps.wire.ask(to, "deliver", { ...position, ...sealed })).answers?.[0];
+      return (await deps.wire.ask(to, "deliver", { ...position, ...sealed })).answers ?? [];
     } catch (error) {
       const code = error instanceof RefusedError ? error.refusal.code : undefined;
       const isOvertaken = code === "region_parcel_refused" || code === "records_changed";
@@ -95,11 +99,16 @@ export async function deliverAdoption(
 export async function deliver(
   deps: PushDeps,
   to: KnownRegion,
-  { position, items, identities }: Delivery,
+  { position, items, batches = [], identities }: Delivery,
 ): Promise<Delivered> {
   const { call, wire } = deps;
   const { trail } = call.deps;
-  const message = { items: items.flatMap(({ item }) => item ?? []), identities };
+  const sent = items.flatMap(({ item }) => item ?? []);
+  const parts = batchParts(
+    batches,
+    sent.map(({ name }) => textOr(name)),
+  );
+  const message = { items: sent, batches: parts, identities };
   const { place, sealed } = encryptContent(deps, to, position, message);
   for (const record of identities?.records ?? []) record.content?.fill(0);
   if (identities !== undefined) await trail.tellFirst("SendIdentities", [{ region: to.region }]);
@@ -134,7 +143,12 @@ export async function recordResponses(
     const placement = afterResponse(secret, { region, sent: entry.item, answer: entry.answer });
     return placement && ({ kind: "placed", placement } as const);
   };
-  return (await placeSecrets(call, [...byName.keys()], plan)).length;
+  const deleted = items.flatMap(({ secret }, at) =>
+    answers[at]?.deleted === true ? [secret] : [],
+  );
+  const placed = await placeSecrets(call, [...byName.keys()], plan);
+  await repeatDeletions(call, region, deleted);
+  return placed.length;
 }
 
 /** Audits the items that carry values, before they leave. Throws `audit_unavailable`. */

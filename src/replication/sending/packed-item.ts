@@ -1,14 +1,11 @@
-// Packs secrets into a replication batch, with the values that the other region lacks. They are
-// plaintext until the batch is encrypted, and are wiped then.
+// Packs one secret for another region, with the values that it lacks. They are plaintext until the
+// replication batch is encrypted, and are wiped then.
 import { arnSuffix, regionOf } from "../../base/arn.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Keyring, ValueHome } from "../../crypto/keyring.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { keyRefOf } from "../../crypto/sealed-blob.ts";
-import type { HistoryReader } from "../../machine/history.ts";
-import type { IndexPlace } from "../../machine/state-view.ts";
 import { isSameVersion, offerOf } from "../offered-secret.ts";
-import { packHistory } from "../shared-history.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import { labelledVersions } from "../../secrets/labels.ts";
 import {
@@ -22,12 +19,11 @@ import {
 import type { SealedValue, SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
 import { keySearch } from "../../services/keys/find-key.ts";
 import { decryptingMaterial } from "../../services/keys/key-material-of.ts";
-import type { OperationCall } from "../../services/operation-call.ts";
-import { type ServiceDeps, requireKeyring } from "../../services/deps.ts";
-import { WorkSlices } from "../../services/search/work-slices.ts";
+import type { ServiceDeps } from "../../services/deps.ts";
 import { internal, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { markTo } from "../../storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../storage/codecs/row-codec.ts";
+import { isFromBackup } from "../deleted-secrets.ts";
 
 export interface PackedItem extends Disposable {
   readonly secret: SecretRecord;
@@ -46,6 +42,8 @@ export interface PackingDeps {
   readonly keyring: Keyring;
   /** The region it is for. */
   readonly to: string;
+  /** Whether this region has taken over from that one. */
+  readonly isTakenOver?: boolean;
 }
 
 export interface PendingSecret {
@@ -95,6 +93,8 @@ export function packedItem(
         kmsKeyId: replicaKeyId(secret, copy),
         overwrites: copy.overwrites === true,
         overwrittenBy: copy.overwrittenBy,
+        takenOver: deps.isTakenOver,
+        fromBackup: isFromBackup(deps.services.group.view, secret),
         values: values.plain,
         valueless: values.valueless,
       },
@@ -206,68 +206,4 @@ export function openedValue(
     if (error instanceof OpenError || error instanceof RefusedError) return undefined;
     throw error;
   }
-}
-
-/** The size at which a batch is full. */
-const maxBatchBytes = 1_048_576;
-const maxBatchSecrets = 256;
-
-export interface OfferedSecret extends Pick<PendingSecret, "secret" | "policy"> {
-  readonly place: IndexPlace;
-  readonly history: HistoryReader;
-  readonly offered: Fields<"OfferedSecret">;
-}
-
-export interface OfferedSecrets {
-  readonly secrets: readonly OfferedSecret[];
-  readonly wanted: readonly Fields<"WantedValues">[];
-}
-
-export interface PackedBatch extends Disposable {
-  readonly items: readonly PackedItem[];
-  /** How many of the offered secrets have been processed. */
-  readonly through: number;
-  /** Whether some have changed too much since they were offered. */
-  readonly hasOutdated: boolean;
-}
-
-/**
- * Packs as many secrets after the first `after` as fit. Decrypting them all takes longer than a
- * follower's election timeout. Throws `node_locked`.
- */
-export async function packBatch(
-  { deps: services, caller }: Pick<OperationCall, "deps" | "caller">,
-  to: string,
-  { secrets, wanted, after }: OfferedSecrets & { readonly after: number },
-): Promise<PackedBatch> {
-  const slices = new WorkSlices(services.clock, caller.deadlineMs);
-  const items: PackedItem[] = [];
-  const wipe = (): void => {
-    for (const item of items) item[Symbol.dispose]();
-  };
-  let through = after;
-  let hasOutdated = false;
-  let bytes = 0;
-  try {
-    for (const { secret, policy, history: read } of secrets.slice(after, after + maxBatchSecrets)) {
-      if (bytes > maxBatchBytes) break;
-      if (slices.isOver()) await slices.rest();
-      const { versionIds, historyAfter } = wanted[through] ?? {};
-      const history = await packHistory(services.group.view, { secret, read }, historyAfter);
-      const packing = { services, keyring: requireKeyring(services.keys), to };
-      const pending = { secret, policy, wanted: versionIds ?? [], history: history.update };
-      through += 1;
-      const packed = packedItem(packing, pending, maxBatchBytes - bytes);
-      if (packed === undefined) {
-        hasOutdated = true;
-        continue;
-      }
-      items.push(packed);
-      bytes += packed.bytes + history.bytes;
-    }
-  } catch (error) {
-    wipe();
-    throw error;
-  }
-  return { items, through, hasOutdated, [Symbol.dispose]: wipe };
 }

@@ -4,7 +4,7 @@ import type { ClusterId } from "../../base/ids.ts";
 import type { LinkKeys } from "../../crypto/curve-keys.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { historyReader } from "../../machine/history.ts";
-import type { IndexedName, IndexPlace } from "../../machine/state-view.ts";
+import type { IndexedName, IndexPlace, StateView } from "../../machine/state-view.ts";
 import { owedTerm } from "../../secrets/queries/index-entries.ts";
 import { replicaKeyId } from "../../secrets/placement.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
@@ -21,9 +21,12 @@ import {
   type OfferedSecret,
   type OfferedSecrets,
   type PackedBatch,
-} from "./packed-item.ts";
+} from "./packed-batch.ts";
 import { withdrawSessionKey } from "./session-key.ts";
 import { identitiesFor } from "./send-identities.ts";
+import { isRebuilt } from "../peer-gaps.ts";
+import { sendCopy } from "../protection/rules-copy.ts";
+import { groupOf, stillPending } from "./batch-groups.ts";
 
 export interface PushDeps {
   readonly call: Pick<OperationCall, "deps" | "caller">;
@@ -73,6 +76,8 @@ export async function pushRound(
   const offer = await offerSecrets(deps, to, after);
   const { position, remote } = offer;
   if (!offer.identities) await withdrawSessionKey(deps, to);
+
+  await sendCopy(deps, to, offer.protectionDigest);
   const identities = await identitiesFor(deps, to, offer.identities);
   if (identities === undefined) return deliverSecrets(deps, to, offer);
   // Identities go first, because secrets refer to them.
@@ -89,6 +94,7 @@ interface AcceptedOffer extends OfferedSecrets {
   readonly position: BatchPosition;
   readonly remote: RemoteState;
   readonly identities: LinkAnswer<"offer">["identities"];
+  readonly protectionDigest: LinkAnswer<"offer">["protectionDigest"];
 }
 
 async function offerSecrets(
@@ -99,8 +105,10 @@ async function offerSecrets(
   const { view } = deps.call.deps.group;
   const range = { index: "owed", prefix: owedTerm(to.region), direction: "ascending" } as const;
   const owed = await view.indexed({ ...range, after: undefined, limit: maxCounted });
-  const ahead =
+  const next =
     after === undefined ? owed : await view.indexed({ ...range, after, limit: maxOffered + 1 });
+  // A rebuilt region's own principals could read the values.
+  const ahead = isRebuilt(view, to.region) ? [] : next;
   // A snapshot: a secret that changes during the round is pending again afterwards.
   const secrets = await offeredSecrets(deps.call, to.region, ahead.slice(0, maxOffered));
   const home = identityHome(view);
@@ -123,6 +131,7 @@ async function offerSecrets(
       sharesIdentities: Boolean(offer.identities),
     },
     identities: offer.identities,
+    protectionDigest: offer.protectionDigest,
   };
 }
 
@@ -182,11 +191,15 @@ async function sendBatch(
   { position, batch }: { readonly position: BatchPosition; readonly batch: PackedBatch },
 ): Promise<SentBatch> {
   using packed = batch;
-  const { items, hasOutdated } = packed;
+  const { items, batches, hasOutdated } = packed;
   if (items.length === 0) {
     return { answered: 0, hasFailed: false, hasLeft: hasOutdated, next: position };
   }
-  const { answers, next } = await deliver(deps, to, { position, items });
+  const { answers, next } = await deliver(deps, to, {
+    position,
+    items,
+    batches: batches.map((each) => stillPending(deps.call.deps.group.view, each, to.region)),
+  });
   const answered = await recordResponses(deps, to.region, { items, answers });
   const isFailed = ({ outcome }: ItemAnswer): boolean => outcome === outcomes.ITEM_OUTCOME_FAILED;
   // A handover that the region rejected is retried after a delay.
@@ -197,26 +210,42 @@ async function sendBatch(
   return { answered, hasFailed: answers.some(isFailed), hasLeft, next };
 }
 
-/** As many as fit into one offer. */
+/** As many whole groups as fit into one offer. Each secret has the place of its group. */
 async function offeredSecrets(
-  { deps: { group, clock }, caller }: PushDeps["call"],
+  { deps: { group: raft, clock }, caller }: PushDeps["call"],
   to: string,
   owed: readonly IndexedName[],
 ): Promise<readonly OfferedSecret[]> {
-  const { view } = group;
+  const { view } = raft;
   const slices = new WorkSlices(clock, caller.deadlineMs);
   const secrets: OfferedSecret[] = [];
+  const seen = new Set<string>();
   let bytes = 0;
   for (const place of owed) {
-    if (bytes > maxOfferBytes) break;
+    if (bytes > maxOfferBytes || secrets.length >= maxOffered) break;
     if (slices.isOver()) await slices.rest();
-    const secret = view.secret(place.name);
-    if (secret === undefined) continue;
-    const copy = secret.placement?.copies.find(({ region }) => region === to);
-    const offered = { kmsKeyId: (copy && replicaKeyId(secret, copy)) ?? "", ...offerOf(secret) };
-    const history = historyReader(view, secret);
-    secrets.push({ place, secret, policy: view.resourcePolicy(place.name), history, offered });
-    bytes += offerBytes(offered);
+    const first = seen.has(place.name) ? undefined : view.secret(place.name);
+    if (first === undefined) continue;
+    const group = groupOf(view, first, to, clock.now());
+    // A later batch has joined it to a group that was read already: it goes first next time.
+    if (group.secrets.some(({ name }) => seen.has(name))) break;
+    for (const { name } of group.secrets) seen.add(name);
+    const added = offeredGroup(view, to, { place, group });
+    secrets.push(...added);
+    bytes += added.reduce((sum, { offered }) => sum + offerBytes(offered), 0);
   }
   return secrets;
+}
+
+function offeredGroup(
+  view: StateView,
+  to: string,
+  { place, group }: Pick<OfferedSecret, "place" | "group">,
+): readonly OfferedSecret[] {
+  return (group.isIncomplete ? [] : group.secrets).map((secret) => {
+    const copy = secret.placement?.copies.find(({ region }) => region === to);
+    const offered = { kmsKeyId: (copy && replicaKeyId(secret, copy)) ?? "", ...offerOf(secret) };
+    const [policy, history] = [view.resourcePolicy(secret.name), historyReader(view, secret)];
+    return { place, group, secret, policy, history, offered };
+  });
 }

@@ -313,7 +313,9 @@ class ReplicaComparison {
       },
     };
     try {
-      const found = await repairReplicas({ call, wire }, known, { undecided: "name" });
+      const found = await repairReplicas({ call, wire, clusterId: service.clusterId }, known, {
+        undecided: "name",
+      });
       this.#comparedAt = clock.monotonicMs();
       this.#comparedWith = known.clusterId;
       this.#attempts = 0;

@@ -28,6 +28,11 @@ import {
 import { takenOver } from "../move-primaries.ts";
 import { pendingAgain } from "./failed-replicas.ts";
 import type { PushDeps } from "./push-documents.ts";
+import { deletedFamily } from "../deleted-secrets.ts";
+import { deliverAlone } from "./deliver-batch.ts";
+import { ownLinkKeys } from "./own-link-keys.ts";
+import { outcomes } from "../region-wire.ts";
+import { requireKeyring } from "../../services/deps.ts";
 
 /** Secrets in one Raft entry. */
 const batchSize = 200;
@@ -53,7 +58,7 @@ export interface RepairOptions {
   readonly undecided: "name" | "decide";
 }
 
-export type RepairDeps = Pick<PushDeps, "call" | "wire">;
+export type RepairDeps = Omit<PushDeps, "keys">;
 
 /** Reads every secret, and stops when the caller disconnects. */
 export async function repairReplicas(
@@ -66,7 +71,8 @@ export async function repairReplicas(
   const isCurrent = (secret: SecretRecord): boolean => isInSync(secret, to.region);
   const digests = await documentDigests(view, isCurrent, { signal });
   const remote = await remoteReplicas(deps, to, { digests });
-  const { compared, same, stranded } = remote;
+  const { compared, same } = remote;
+  const stranded = await removeDeleted(deps, to, remote.stranded);
   const { withoutPrimary, undecided } = await stillWithoutPrimary(deps, to, { digests, remote });
   const isDeciding = options.undecided === "decide";
   const taken = await takeOver(deps, to, [...withoutPrimary, ...(isDeciding ? undecided : [])]);
@@ -82,7 +88,7 @@ export async function repairReplicas(
     );
   }
   if (remote.tellsReads) await fetchReads(deps.call, deps.wire, to);
-  const repaired = different.length + taken;
+  const repaired = different.length + taken + remote.stranded.length - stranded.length;
   return { repaired, stranded, undecided: isDeciding ? [] : undecided };
 }
 
@@ -93,7 +99,7 @@ interface RemoteReplicas {
   readonly compared: Set<number>;
   /** The `order` of each secret in those buckets that is equal: smaller than a million names. */
   readonly same: Set<number>;
-  readonly stranded: string[];
+  readonly stranded: Fields<"OfferedSecret">[];
   /** Each region takes the other for the primary, and the other lost its takeover in a restore. */
   readonly withoutPrimary: string[];
   /** The same, but this region cannot tell whether the other ever was the primary. */
@@ -143,11 +149,38 @@ async function classifyReplicas(
     if (place % stride === 0) await nextTurn();
     const name = textOr(copy.name);
     const secret = view.secret(name, "once");
-    if (isStranded(region, secret, copy)) stranded.push(name);
+    if (isStranded(region, secret, copy)) stranded.push(copy);
     if (secret !== undefined && isSameDocument(secret, copy)) same.add(secret.order);
     if (secret === undefined || !isAwaitedBy(region, secret, copy)) continue;
     (isForgottenBy(region, secret, copy) ? withoutPrimary : undecided).push(name);
   }
+}
+
+/**
+ * Removes the replicas of secrets that were deleted here, which a restore has brought back there.
+ * Returns the names of the others.
+ */
+async function removeDeleted(
+  deps: RepairDeps,
+  to: KnownRegion,
+  replicas: readonly Fields<"OfferedSecret">[],
+): Promise<readonly string[]> {
+  const { group, keys: source } = deps.call.deps;
+  const stranded: string[] = [];
+  const removals: Fields<"ParcelItem">[] = [];
+  for (const { name, suffix } of replicas) {
+    const family = await deletedFamily(group.view, textOr(name), textOr(suffix));
+    if (family === undefined) stranded.push(textOr(name));
+    else removals.push({ name, suffix, family });
+  }
+  for (let at = 0; at < removals.length; at += batchSize) {
+    const items = removals.slice(at, at + batchSize);
+    const keys = await ownLinkKeys(deps.call, requireKeyring(source));
+    const answers = await deliverAlone({ ...deps, keys }, to, { deletions: items });
+    const kept = items.filter((_, n) => answers[n]?.outcome !== outcomes.ITEM_OUTCOME_DONE);
+    stranded.push(...kept.map(({ name }) => textOr(name)));
+  }
+  return stranded;
 }
 
 /** Also a replica of an earlier secret of the name, which keeps the present one out. */

@@ -24,6 +24,7 @@ import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { shareSessionKey } from "./session-key.ts";
+import { isRebuilt, putGaps } from "../peer-gaps.ts";
 
 /** A batch exceeds this by one change at most. */
 const maxPieceBytes = 524_288;
@@ -43,18 +44,15 @@ export async function identitiesFor(
   standing: Fields<"IdentityStanding"> | null | undefined,
 ): Promise<Fields<"IdentityPiece"> | undefined> {
   const [{ call }, to] = [deps, follower.region];
-  const { group, identity, keys } = call.deps;
+  const { group, keys } = call.deps;
   const home = identityHome(group.view);
   if (home?.regions.includes(to) !== true || !standing) return undefined;
   const theirs = { region: textOr(standing.region), epoch: counterOf(standing.epoch, "an epoch") };
-  if (isLater(theirs, home)) {
-    await followLater({ call }, theirs);
-    return undefined;
-  }
-  if (home.region !== identity.region) return undefined;
+  if (!(await isSourceFor(call, to, { theirs, home }))) return undefined;
   const term = termFor(home, to);
   await mergeRevocations(call, standing);
   await shareSessionKey(deps, follower);
+  await mergeRetained(call, to, standing);
   const listing = await linkedRows(group.view);
   const theirDigest = bytesOr(standing.digest);
   if (isSameTerm(theirs, term) && hasSameBytes(listing.digest, theirDigest)) return undefined;
@@ -91,6 +89,61 @@ async function mergeRevocations(
       records.put(recordTables.identityHome, identityHomeId, home);
     });
   }
+}
+
+/** Also learns from the other region's term: of a later source, or that its rebuild is over. */
+async function isSourceFor(
+  call: PushDeps["call"],
+  to: string,
+  { theirs, home }: Readonly<Record<"theirs" | "home", SourceTerm>>,
+): Promise<boolean> {
+  if (!(await mayReceive(call, to, { theirs, home }))) return false;
+  if (!isLater(theirs, home)) return home.region === call.deps.identity.region;
+  await followLater({ call }, theirs);
+  return false;
+}
+
+/**
+ * A rebuilt region receives identities once it is told to follow, and counts as rebuilt until it
+ * has them. One in a later epoch has had them: this region's backup is older than that rebuild.
+ */
+async function mayReceive(
+  call: PushDeps["call"],
+  to: string,
+  { theirs, home }: Readonly<Record<"theirs" | "home", SourceTerm>>,
+): Promise<boolean> {
+  if (!isRebuilt(call.deps.group.view, to)) return true;
+  if (theirs.region === to && theirs.epoch <= home.epoch) return false;
+  if (theirs.epoch === 0) return true;
+  await changeRecords(call, (records) => {
+    putGaps(records, to, { rebuilt: false });
+  });
+  return true;
+}
+
+/** Takes what this region could not keep while it ran 0.1.0. Throws `MalformedBytesError`. */
+async function mergeRetained(
+  call: PushDeps["call"],
+  from: string,
+  { retained, lent }: Fields<"IdentityStanding">,
+): Promise<void> {
+  const { group, keys, clock } = call.deps;
+  const isLenderUnknown = lent === true && identityHome(group.view)?.before === undefined;
+  if (!retained?.length && !isLenderUnknown) return;
+  await changeRecords(call, (records) => {
+    const home = records.get(recordTables.identityHome, identityHomeId);
+    if (home !== undefined && isLenderUnknown) {
+      records.put(recordTables.identityHome, identityHomeId, { ...home, before: from });
+    }
+    const target = { view: group.view, records, keyring: requireKeyring(keys), now: clock.now() };
+    for (const record of retained ?? []) {
+      const place = { table: textOr(record.table), id: textOr(record.id) };
+      const table = linkedTables.find(({ name, isRetained }) => isRetained && name === place.table);
+      if (group.view.record(place) === undefined) {
+        table?.take(target, place.id, bytesOr(record.content));
+      }
+    }
+  });
 }
 
 /** Drops the oldest beyond the limit, a batch at a time. Followers drop them in turn. */
@@ -250,10 +303,14 @@ function deletedSince(
   return gone.filter((place) => !present.has(place));
 }
 
-export async function* recordsOf(view: QueryView, table: string): AsyncGenerator<FoundRecord> {
+export async function* recordsOf(
+  view: QueryView,
+  table: string,
+  prefix = "",
+): AsyncGenerator<FoundRecord> {
   let after: string | undefined;
   for (;;) {
-    const page = await view.records({ table, prefix: "", after, limit: pageSize });
+    const page = await view.records({ table, prefix, after, limit: pageSize });
     yield* page;
     if (page.length < pageSize) return;
     after = page.at(-1)?.id;

@@ -30,6 +30,7 @@ import { giveAlias } from "../keys/key-aliases.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { resetIdentityCursor } from "../identity-home.ts";
 
 export interface FirstStart {
   readonly policies: readonly NamedPolicy[];
@@ -102,6 +103,7 @@ export async function applyBootstrap(
       putKey(records, giveAlias(records, key, spec.alias), setting.now);
     }
     records.put(recordTables.firstStart, marker, { at: setting.now });
+    resetIdentityCursor(records);
     return true;
   });
   if (isNew) trail.tell("TakeUpFirstStart", namesIn(first));

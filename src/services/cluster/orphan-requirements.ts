@@ -63,12 +63,19 @@ export const orphanRequirements = {
   AdoptOrphan: onOrphan(function* (scope, orphan, onSecret) {
     yield onSecret("PutSecretValue");
     const secret = scope.deps.group.view.secret(orphan.name);
-    if (secret?.arn !== orphan.arn) return;
-    requireOwner(scope, secret);
+    if (secret === undefined) return;
+    // A managed secret's own orphan is its service's value, which an operator may put back.
+    if (secret.arn !== orphan.arn) {
+      // The value passes to those who may read another secret.
+      yield onSecret("GetSecretValue", { versionId: orphan.versionId });
+      const target = { named: secret.name, arn: secret.arn, secret };
+      yield own({ operation: "PutSecretValue", context: {} }, target);
+      requireOwner(scope, secret);
+    }
     // Only a caller who could make this region the primary may write through it.
     if (isReplica(secret)) yield own({ operation: "FailOver", context: {} });
     yield* toDecryptOrphan(scope, orphan);
-    yield* toEncrypt(scope, secret.kmsKeyId, orphan);
+    yield* toEncrypt(scope, secret.kmsKeyId, { ...orphan, arn: secret.arn });
   }),
   // A deleted secret's settings protect its orphaned values, and discarding them lifts that.
   DiscardOrphan: onOrphan((_scope, { settings }, onSecret) =>

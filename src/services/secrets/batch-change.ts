@@ -4,7 +4,7 @@ import { concat, hasSameBytes } from "../../base/bytes.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { decodeResponse, encodeRequest, encodeResponse } from "../../contract/codec.ts";
 import { aboutSecret, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
-import type { RequestOf } from "../../contract/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { receiptTable } from "../../machine/change-secrets.ts";
 import { batchFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
 import { planUntilApplied } from "../change-records.ts";
@@ -29,10 +29,10 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
       dryRun ? undefined : group.view.record({ table: receiptTable, id })?.content;
     const receipt = stored();
     if (receipt !== undefined) {
-      const isSame = hasSameBytes(receipt.subarray(0, digest.length), digest);
+      const isSame = hasSameBytes(receipt.subarray(0, digestBytes), digest);
       if (!isSame) throw refuseCall("batch_token_in_use", {});
       return {
-        ...decodeResponse("ChangeSecrets", receipt.subarray(digest.length)),
+        ...responseIn(receipt),
         replayed: true,
       };
     }
@@ -51,6 +51,12 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
     return response;
   });
 };
+
+const digestBytes = 32;
+
+export function responseIn(receipt: Uint8Array): ResponseOf<"ChangeSecrets"> {
+  return decodeResponse("ChangeSecrets", receipt.subarray(digestBytes));
+}
 
 /** Keyed, because the request has values. No secret has the empty name. */
 function digestOf({ keyring }: OperationCall, { changes }: RequestOf<"ChangeSecrets">): Uint8Array {

@@ -23,12 +23,13 @@ export function historyTo({
       earliestMs: entry.earliest,
       latestMs: entry.latest,
     })),
-    purged: purged.map(({ id, arn, createdAt, deletedAt, by }) => ({
+    purged: purged.map(({ id, arn, createdAt, deletedAt, by, family }) => ({
       id,
       arn,
       createdAtMs: createdAt,
       deletedAtMs: deletedAt,
       by,
+      family,
     })),
   };
 }
@@ -39,12 +40,13 @@ export function historyFrom(field: Fields<"HistoryUpdate">): HistoryUpdate {
     after: textOr(field.after),
     since: numberOf(field.sinceMs),
     entries: (field.entries ?? []).map(entryFrom),
-    purged: (field.purged ?? []).map(({ id, arn, createdAtMs, deletedAtMs, by }) => ({
+    purged: (field.purged ?? []).map(({ id, arn, createdAtMs, deletedAtMs, by, family }) => ({
       id: textOr(id),
       arn: textOr(arn),
       createdAt: numberOf(createdAtMs),
       deletedAt: numberOf(deletedAtMs),
       by: textOr(by),
+      family: family ?? undefined,
     })),
   };
 }

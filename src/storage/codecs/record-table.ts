@@ -67,6 +67,8 @@ export const recordTables = {
   "region-listener": recordTable("region-listener", "RegionListener"),
   "region-ticket": recordTable("region-ticket", "RegionTicket"),
   protectionRules: recordTable("region-protection", "ProtectionRules"),
+  protectionCopy: recordTable("region-protection-copy", "ProtectionCopy"),
+  takeover: recordTable("region-takeover", "Takeover"),
   readinessReport: recordTable("region-readiness", "ReadinessReport"),
   standIn: recordTable("region-stand-in", "StandIn"),
   identityHome: recordTable("identity-home", "IdentityHome"),

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/replication/region-wire.ts";
 import { assertRefused } from "../../services/service-node.ts";
@@ -114,8 +115,9 @@ describe("more secrets than one parcel takes", () => {
     };
     const openedBefore: number[] = [];
     const calls: string[] = [];
-    fleet.network = (sent, deliver) => {
+    fleet.network = async (sent, deliver) => {
       calls.push(sent.call);
+      await nextTurn();
       if (sent.call === "deliver") openedBefore.push(opened);
       return deliver(sent.body);
     };

@@ -1,0 +1,103 @@
+// A permanent deletion wins over a backup. Regions remember deletions with the history of secrets,
+// so a region that was restored from before one learns of it from a region that kept running.
+import { arnSuffix, storedSecretArn } from "../base/arn.ts";
+import { decodePurged, purgedTable, newestEntry } from "../machine/history.ts";
+import type { QueryView } from "../machine/state-view.ts";
+import { emptied } from "../secrets/commands/delete-secret.ts";
+import type { PlacementChange } from "../secrets/commands/place-secret.ts";
+import { grown, isReplica, owedCopy, firstPlacement, homeRegionOf } from "../secrets/placement.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
+import type { ProposingCall } from "../services/operation-call.ts";
+import { placeSecrets } from "../services/secrets/place-secrets.ts";
+import { orphansOf, storeOrphans } from "./receiving/orphans.ts";
+import { recordsOf } from "./sending/send-identities.ts";
+import type { EpochMs } from "../base/ids.ts";
+import type { RecordWrite } from "../machine/change-records.ts";
+import type { Fields } from "../storage/codecs/internal-codec.ts";
+import { textOr } from "../storage/codecs/message-fields.ts";
+import { outcomes } from "./region-wire.ts";
+import type { ReceivedItem } from "./receiving/receive-items.ts";
+
+/** The family of the replicated secret with this name and suffix, if it was deleted permanently. */
+export async function deletedFamily(
+  view: QueryView,
+  name: string,
+  suffix: string,
+): Promise<string | undefined> {
+  let family: string | undefined;
+  for await (const record of recordsOf(view, purgedTable, `${name} `)) {
+    const purged = decodePurged(record);
+    if (arnSuffix(storedSecretArn(purged.arn)) === suffix) family = purged.family;
+  }
+  return family;
+}
+
+/**
+ * Whether the secret is as this region's last backup had it. A change since then keeps it alive.
+ * The history tells if it was created again with its former ARN and dates.
+ */
+export function isFromBackup(view: QueryView, secret: SecretRecord): boolean {
+  const backupAt = view.forgottenTimes().at(-1)?.after;
+  if (backupAt === undefined) return false;
+  return Math.max(secret.changedAt, newestEntry(view, secret)?.at ?? 0) <= backupAt;
+}
+
+/** Everything that it has: the restore may have been meant to recover that. */
+function allAsOrphans(view: QueryView, secret: SecretRecord, now: EpochMs): readonly RecordWrite[] {
+  const placement = secret.placement ?? firstPlacement(secret.arn);
+  const successor = { placement, versions: new Map(), maxVersions: Infinity, isForgotten: true };
+  return orphansOf(view, secret, { successor, now });
+}
+
+/** Removes a replica that this region's backup has brought back, and that `from` has deleted. */
+export function receiveDeletion(
+  { view, from, now }: { readonly view: QueryView; readonly from: string; readonly now: EpochMs },
+  { name: named, suffix, family }: Fields<"ParcelItem">,
+): ReceivedItem {
+  const name = textOr(named);
+  const local = view.secret(name);
+  const isMeant = local && arnSuffix(local.arn) === suffix && local.placement?.family === family;
+  if (!isMeant || homeRegionOf(local) !== from || !isFromBackup(view, local)) {
+    return { name, answer: { outcome: outcomes.ITEM_OUTCOME_FAILED }, orphans: [] };
+  }
+  const found = { arn: local.arn, placement: local.placement };
+  return {
+    name,
+    answer: { outcome: outcomes.ITEM_OUTCOME_DONE },
+    placed: { name, found, change: { kind: "removed" } },
+    orphans: allAsOrphans(view, local, now),
+  };
+}
+
+/** Deletes the secrets that came from this region's backup, and that `region` knows as deleted. */
+export async function repeatDeletions(
+  call: ProposingCall,
+  region: string,
+  reported: readonly SecretRecord[],
+): Promise<void> {
+  const { group, clock } = call.deps;
+  const { view } = group;
+  const now = clock.now();
+  const isRevived = (secret: SecretRecord): boolean =>
+    !isReplica(secret) && isFromBackup(view, secret);
+  const revived = reported.filter(({ name, arn }) => {
+    const secret = view.secret(name);
+    return secret?.arn === arn && isRevived(secret);
+  });
+  const orphans = revived.flatMap((secret) => allAsOrphans(view, secret, now));
+  await storeOrphans(call, orphans);
+  const plan = (secret: SecretRecord): PlacementChange | undefined => {
+    const { placement } = secret;
+    if (placement === undefined || !isRevived(secret)) return undefined;
+    const others = placement.copies.filter((copy) => copy.region !== region);
+    if (others.length === 0) return { kind: "removed" };
+    const removals = others.map((copy) => owedCopy(copy, "remove", now));
+    const tombstone = { ...emptied(secret, now), placement: grown(placement, now, removals) };
+    return { kind: "document", secret: tombstone, values: [], policy: undefined };
+  };
+  await placeSecrets(
+    call,
+    revived.map(({ name }) => name),
+    plan,
+  );
+}

@@ -1,0 +1,82 @@
+// FailBack returns each secret to the region from which this one took it, together with the
+// secrets that were created for that region meanwhile. It then checks the result.
+import type { Handler, OperationCall } from "../../services/operation-call.ts";
+import { nameVisibleTo } from "../../services/stand-in.ts";
+import {
+  handOverPrimaries,
+  type Handover,
+  type MoveOptions,
+  type PrimariesMoved,
+} from "../move-primaries.ts";
+import type { RegionWire } from "../region-wire.ts";
+import { closeTakeover, endTakeover } from "../takeover.ts";
+import { FailbackReview, formerPrimary } from "./failback-review.ts";
+import { handOverIdentities } from "./identity-handlers.ts";
+import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
+import { isReplica } from "../../secrets/placement.ts";
+
+export function failBack(wire: RegionWire): Handler<"FailBack"> {
+  return async (call, { keepNew, ...scope }) => {
+    const options = optionsOf(scope);
+    const isFollower = probing(call, wire);
+    const review = await FailbackReview.begin(call, keepNew === true ? "keep" : "return");
+    const isFull = movesAll({ ...options, mode: "carry_out" });
+    const lenders = isFull ? review.regions : [];
+    for (const region of lenders) await isFollower(region);
+    const moved = await returnSecrets(call, options, { review, isFollower });
+    const isConfirmed =
+      !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));
+    const complete = moved.isComplete && isConfirmed;
+    const unmet = complete && isFull ? await review.checkRegions(wire, isFollower) : [];
+    const problems = [...review.problems(), ...unmet];
+    if (complete && movesAll(options)) await finish(call, lenders, problems);
+    return {
+      to: [...new Set([...lenders, ...moved.to])].sort(),
+      secrets: moved.secrets,
+      waiting: moved.waiting.filter(nameVisibleTo(call)),
+      complete,
+      problems,
+    };
+  };
+}
+
+async function returnSecrets(
+  call: OperationCall,
+  options: MoveOptions,
+  {
+    review,
+    isFollower,
+  }: { readonly review: FailbackReview; readonly isFollower: Handover["requireResponse"] },
+): Promise<PrimariesMoved & { readonly to: readonly string[] }> {
+  const to = new Set<string>();
+  const handover: Handover = {
+    kind: "failback",
+    destination: (secret) => {
+      const before = isReplica(secret) ? undefined : formerPrimary(secret);
+      if (before === undefined || !isSentTo(secret, before)) return undefined;
+      to.add(before);
+      return before;
+    },
+    includes: () => true,
+    visit: (secret) => {
+      review.visit(secret);
+    },
+    requireResponse: isFollower,
+  };
+  const moved = await handOverPrimaries(call, handover, options);
+  const added = await review.takeAlong(options.mode);
+  const all = { ...moved, to: [...to, ...added.values()] };
+  if (options.mode === "dry_run") return { ...all, secrets: moved.secrets + added.size };
+  return { ...all, isComplete: moved.isComplete && added.size === 0 };
+}
+
+/** With problems, a repeated failback reports them again. */
+async function finish(
+  call: OperationCall,
+  regions: readonly string[],
+  problems: readonly string[],
+): Promise<void> {
+  for (const region of regions) {
+    await (problems.length === 0 ? endTakeover : closeTakeover)(call, region);
+  }
+}

@@ -1,0 +1,80 @@
+// What a peer region has never had. A record that it lacks for that reason was not deleted, so its
+// identities must not replace this region's.
+import { hasSameBytes } from "../base/bytes.ts";
+import type { KnownRegion } from "../generated/record-types.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
+import { identityHomeId, decidingRegion } from "../services/identity-home.ts";
+import type { ProposingCall, OperationCall } from "../services/operation-call.ts";
+import { counterOf, type Fields } from "../storage/codecs/internal-codec.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import { identityHome } from "./identity-source.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
+
+const { region: regions, identityHome: homes } = recordTables;
+
+type Gaps = Pick<KnownRegion, "rebuilt" | "lacksTables">;
+
+/**
+ * Stores a region's card. A backup includes the link keys, so a known name with other keys is a
+ * cluster that started empty.
+ */
+export function putLinked(records: PlannedRecords, card: KnownRegion): void {
+  const {
+    signingKey = card.signingKey,
+    rebuilt,
+    lacksTables,
+  } = records.get(regions, card.region) ?? {};
+  const isShared = records.get(homes, identityHomeId)?.regions.includes(card.region) === true;
+  const isEmpty = rebuilt === true || !hasSameBytes(signingKey, card.signingKey);
+  records.put(regions, card.region, { ...card, rebuilt: isShared && isEmpty, lacksTables });
+}
+
+export function putGaps(records: PlannedRecords, region: string, gaps: Gaps): void {
+  const known = records.get(regions, region);
+  if (known !== undefined) records.put(regions, region, { ...known, ...gaps });
+}
+
+/** Whether the region started empty, and has yet to receive the identities that it once shared. */
+export function isRebuilt(view: Pick<StateView, "record">, region: string): boolean {
+  if (readRecord(view, regions, region)?.rebuilt !== true) return false;
+  return identityHome(view)?.regions.includes(region) === true;
+}
+
+/** The details of `region_rebuilt`, if that applies. */
+export function rebuiltFacts(
+  { deps }: Pick<OperationCall, "deps">,
+  region: string,
+): Readonly<Record<"region" | "here" | "source", string>> | undefined {
+  const home = identityHome(deps.group.view);
+  if (home === undefined || !isRebuilt(deps.group.view, region)) return undefined;
+  return { region, here: deps.identity.region, source: decidingRegion(home) };
+}
+
+/** Throws `region_rebuilt`. */
+export function requireNotRebuilt(call: Pick<OperationCall, "deps">, region: string): void {
+  const facts = rebuiltFacts(call, region);
+  if (facts !== undefined) throw refuseCall("region_rebuilt", facts);
+}
+
+/** Whether the region has this region's identities, or is about to. */
+export function isParticipant(view: Pick<StateView, "record">, region: string): boolean {
+  return identityHome(view)?.regions.includes(region) === true && !isRebuilt(view, region);
+}
+
+/**
+ * Notes from an offer whether its sender runs 0.1.0. Once upgraded, a follower receives the later
+ * tables within a round; a source lacks them until this region has returned its records.
+ */
+export async function noteRelease(
+  call: ProposingCall,
+  { region, lacksTables: lacked = false }: KnownRegion,
+  { identityFormat, identityEpoch }: Fields<"RegionOffer">,
+): Promise<void> {
+  const isSource = counterOf(identityEpoch, "an epoch") > 0;
+  const lacksTables = (identityFormat ?? 0) === 0 || (lacked && isSource);
+  if (lacksTables === lacked) return;
+  await changeRecords(call, (records) => {
+    putGaps(records, region, { lacksTables });
+  });
+}

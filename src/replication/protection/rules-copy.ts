@@ -1,0 +1,91 @@
+// Each region keeps a copy of the protection rules and the stand-in that the other has for it. A
+// new cluster of that region, restored or rebuilt, merges the copy in before it may replace it.
+// Merging only adds: a rule too many costs a replica, and one too few leaves secrets unprotected.
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { digestOf } from "../../crypto/digest.ts";
+import type { KnownRegion, ProtectionCopy } from "../../generated/record-types.ts";
+import { featureLevel, recoveryFeatureLevel } from "../../machine/feature-level.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { standInId } from "../../services/authorization/known-principals.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import type { ProposingCall } from "../../services/operation-call.ts";
+import { bytesOr } from "../../storage/codecs/message-fields.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import type { LinkAnswer, LinkRequest } from "../region-wire.ts";
+import type { PushDeps } from "../sending/push-documents.ts";
+import { isSameFilter, maxRules, rulesFor, writeStandIn } from "./stored-rules.ts";
+import { isSharedWith } from "./target-status.ts";
+
+const { protectionCopy: copies, protectionRules, standIn } = recordTables;
+
+function keepsCopy(view: StateView, region: string): boolean {
+  return featureLevel(view) >= recoveryFeatureLevel && isSharedWith(view, region);
+}
+
+function digestOfCopy(content: Uint8Array): string {
+  return digestOf(Buffer.from(content).toString("base64"));
+}
+
+/** For the response to an offer from `region`. */
+export function copyDigest(view: StateView, region: string): string | undefined {
+  if (!keepsCopy(view, region)) return undefined;
+  const stored = view.record({ table: copies.name, id: region });
+  return stored === undefined ? "" : digestOfCopy(stored.content);
+}
+
+/** Throws `identities_not_shared` and `MalformedBytesError`. */
+export async function storeCopy(
+  call: ProposingCall,
+  { region, clusterId }: KnownRegion,
+  request: LinkRequest<"rules">,
+): Promise<LinkAnswer<"rules">> {
+  if (!keepsCopy(call.deps.group.view, region)) {
+    throw refuseCall("identities_not_shared", { region });
+  }
+  const copy = copies.decode(bytesOr(request.copy));
+  if (copy.rules.length > maxRules) throw refuseCall("too_many_rules", { limit: maxRules });
+  return changeRecords(call, (records) => {
+    const known = records.get(copies, region);
+    if (known !== undefined && ![clusterId, request.mergedFrom].includes(known.clusterId)) {
+      return { earlier: copies.encode(known) };
+    }
+    records.put(copies, region, { ...copy, clusterId });
+    return {};
+  });
+}
+
+/** Brings the copy in `to` up to date, given the digest that it has reported. */
+export async function sendCopy(
+  { call, clusterId, wire }: PushDeps,
+  to: KnownRegion,
+  reported: string | null | undefined,
+): Promise<void> {
+  const { view } = call.deps.group;
+  if (typeof reported !== "string" || !isSharedWith(view, to.region)) return;
+  const current = (): Uint8Array => {
+    const standsIn = readRecord(view, standIn, standInId)?.regions.includes(to.region) === true;
+    return copies.encode({ clusterId, rules: rulesFor(view, to.region), standsIn });
+  };
+  if (digestOfCopy(current()) === reported) return;
+  const { earlier } = await wire.ask(to, "rules", { copy: current() });
+  if (!earlier) return;
+  const returned = copies.decode(earlier);
+  await mergeCopy(call, to.region, returned);
+  await wire.ask(to, "rules", { copy: current(), mergedFrom: returned.clusterId });
+}
+
+async function mergeCopy(
+  call: PushDeps["call"],
+  region: string,
+  { rules: returned, standsIn }: ProtectionCopy,
+): Promise<void> {
+  const isChanged = await changeRecords(call, (records) => {
+    const own = records.get(protectionRules, region)?.rules ?? [];
+    const added = returned.filter((rule) => !own.some((each) => isSameFilter(each, rule)));
+    const rules = [...own, ...added].slice(0, maxRules);
+    if (added.length > 0) records.put(protectionRules, region, { rules });
+    if (standsIn) writeStandIn(records, region, [region]);
+    return records.writes.length > 0;
+  });
+  if (isChanged) call.deps.trail.tell("ReceiveProtection", { region });
+}

@@ -1,0 +1,120 @@
+// An atomic batch must be whole or absent in a replica region. The secrets that unreplicated
+// batches connect form a group, which is read from one state and sent in one parcel.
+import { receiptTable } from "../../machine/change-secrets.ts";
+import { historyReader, purgingBatch } from "../../machine/history.ts";
+import { queuedAt } from "../../machine/journal.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import type { HistoryEntry } from "../../secrets/history-entry.ts";
+import { isOwed, isReplica, isSameHomeEpoch, type RegionCopy } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { responseIn } from "../../services/secrets/batch-change.ts";
+import { isMatched, rulesFor } from "../protection/stored-rules.ts";
+import { isEmptied } from "../../secrets/commands/delete-secret.ts";
+
+export interface PendingBatch {
+  /** Empty: it stands for batches that could not be examined. */
+  readonly token: string;
+  readonly at: number;
+  /** Its secrets that have, or are to get, a replica which lacks a change. */
+  readonly names: readonly string[];
+}
+
+export interface BatchGroup {
+  /** Pending for the region. */
+  readonly secrets: readonly SecretRecord[];
+  readonly batches: readonly PendingBatch[];
+  /** Whether a rule is about to give another secret of a recent batch its replica. */
+  readonly isIncomplete: boolean;
+}
+
+/** A group is read without yielding, so these bound a pause of the leader. */
+const maxSecrets = 1_000;
+const maxVersions = 10_000;
+const maxNamesRead = 20_000;
+/** How long a group waits for a rule. */
+const ruleWaitMs = 5_000;
+/** How long before its replica was added a change still counts as part of a pending batch. */
+const recentMs = 60_000;
+
+/** The group of `first`, which is pending for `region`. `now` is the time of the clock. */
+export function groupOf(
+  view: StateView,
+  first: SecretRecord,
+  region: string,
+  now: number,
+): BatchGroup {
+  const secrets = new Map([[first.name, first]]);
+  const batches = new Map<number, PendingBatch>();
+  const size = { versions: 0, namesRead: 0 };
+  let isIncomplete = false;
+  const admit = (secret: SecretRecord, at: number): void => {
+    const state = replicaState(view, secret, region);
+    isIncomplete ||= state === "awaits_rule" && Math.abs(now - at) < ruleWaitMs;
+    const isFull = secrets.size >= maxSecrets || size.versions > maxVersions;
+    if (state !== "pending" || isFull || secrets.has(secret.name)) return;
+    secrets.set(secret.name, secret);
+    size.versions += secret.versions.size;
+  };
+  // The loop also visits the secrets that it adds.
+  for (const secret of secrets.values()) {
+    for (const { batch, at } of unsentEntries(view, secret, region)) {
+      if (batch === undefined || batches.has(batch)) continue;
+      const receipt =
+        size.namesRead > maxNamesRead ? undefined : queuedAt(view, receiptTable, batch);
+      if (receipt === undefined) {
+        batches.set(-1, { token: "", at, names: [] });
+        continue;
+      }
+      const { results = [] } = responseIn(receipt.content);
+      size.namesRead += results.length;
+      const members = results
+        .flatMap(({ name = "" }) => secrets.get(name) ?? view.secret(name, "once") ?? [])
+        .filter((member) => replicaState(view, member, region) !== "settled");
+      for (const member of members) admit(member, at);
+      const [token = ""] = receipt.id.split(" ");
+      batches.set(batch, { token, at, names: members.map(({ name }) => name) });
+    }
+  }
+  return { secrets: [...secrets.values()], batches: [...batches.values()], isIncomplete };
+}
+
+/** The batch without the secrets that the region has acknowledged since. */
+export function stillPending(view: StateView, batch: PendingBatch, region: string): PendingBatch {
+  const names = batch.names.filter((name) => {
+    const secret = view.secret(name, "once");
+    return secret !== undefined && replicaState(view, secret, region) !== "settled";
+  });
+  return { ...batch, names };
+}
+
+function copyIn({ placement }: SecretRecord, region: string): RegionCopy | undefined {
+  return placement?.copies.find((copy) => copy.region === region);
+}
+
+/** `settled`: the replica is current, or there is to be none. */
+function replicaState(view: StateView, secret: SecretRecord, region: string) {
+  const copy = copyIn(secret, region);
+  if (isReplica(secret)) return "settled";
+  if (copy === undefined || secret.placement === undefined) {
+    const isWanted = secret.deletion === undefined && isMatched(rulesFor(view, region), secret);
+    return isWanted ? "awaits_rule" : "settled";
+  }
+  if (isOwed(copy, secret.placement)) return "pending";
+  return copy.failure === undefined ? "settled" : "failed";
+}
+
+/** The changes that the replica may lack. */
+function unsentEntries(
+  view: StateView,
+  secret: SecretRecord,
+  region: string,
+): readonly Pick<HistoryEntry, "at" | "batch">[] {
+  if (isEmptied(secret)) return [{ at: secret.changedAt, batch: purgingBatch(view, secret) }];
+  const { answered, failure, behindSince = 0 } = copyIn(secret, region) ?? {};
+  const { placement } = secret;
+  const isComparable =
+    answered && placement && failure === undefined && isSameHomeEpoch(answered, placement);
+  const isSent = ({ generation = 0, at, latest = at }: HistoryEntry): boolean =>
+    isComparable ? generation <= answered.generation : latest < behindSince - recentMs;
+  return historyReader(view, secret)(isSent).entries;
+}

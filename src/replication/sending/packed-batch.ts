@@ -1,0 +1,116 @@
+// Fills one replication batch from the offered secrets, and keeps each group of them together.
+import type { HistoryReader } from "../../machine/history.ts";
+import type { IndexPlace } from "../../machine/state-view.ts";
+import { requireKeyring } from "../../services/deps.ts";
+import type { OperationCall } from "../../services/operation-call.ts";
+import { WorkSlices } from "../../services/search/work-slices.ts";
+import type { Fields } from "../../storage/codecs/internal-codec.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { packHistory } from "../shared-history.ts";
+import type { BatchGroup, PendingBatch } from "./batch-groups.ts";
+import { packedItem, type PackedItem, type PendingSecret } from "./packed-item.ts";
+
+/** No further group is added beyond these. */
+const full = { bytes: 1_048_576, secrets: 256 };
+/** Beyond this even a group is split: the receiver's Raft entry may have 3 MiB. */
+const maxBytes = 2_800_000;
+/** What encryption and the command add there, for each secret and each value. */
+const overheadBytes = 256;
+
+export interface OfferedSecret extends Pick<PendingSecret, "secret" | "policy"> {
+  readonly place: IndexPlace;
+  /** The secrets of one group are adjacent. */
+  readonly group: BatchGroup;
+  readonly history: HistoryReader;
+  readonly offered: Fields<"OfferedSecret">;
+}
+
+export interface OfferedSecrets {
+  readonly secrets: readonly OfferedSecret[];
+  readonly wanted: readonly Fields<"WantedValues">[];
+}
+
+export interface PackedBatch extends Disposable {
+  readonly items: readonly PackedItem[];
+  /** The atomic batches of the items' groups. */
+  readonly batches: readonly PendingBatch[];
+  /** How many of the offered secrets have been processed. */
+  readonly through: number;
+  /** Whether some have changed too much since they were offered. */
+  readonly hasOutdated: boolean;
+}
+
+type Call = Pick<OperationCall, "deps" | "caller">;
+
+/**
+ * Packs as many secrets after the first `after` as fit. Decrypting them all takes longer than a
+ * follower's election timeout. Throws `node_locked`.
+ */
+export async function packBatch(
+  call: Call,
+  to: string,
+  { secrets, wanted, after }: OfferedSecrets & { readonly after: number },
+): Promise<PackedBatch> {
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+  /** One for each secret from `after` on; undefined for an outdated one. */
+  const packed: (PackedItem | undefined)[] = [];
+  const wipeFrom = (first: number): void => {
+    for (const item of packed.splice(first)) item?.[Symbol.dispose]();
+  };
+  let [bytes, groupStart] = [0, 0];
+  try {
+    for (const [at, secret] of secrets.slice(after).entries()) {
+      if (secret.group !== secrets[after + at - 1]?.group) groupStart = at;
+      if (groupStart === at && (bytes > full.bytes || at >= full.secrets)) break;
+      if (slices.isOver()) await slices.rest();
+      const item = await packOne(
+        call,
+        to,
+        { ...secret, ...wanted[after + at] },
+        full.bytes - bytes,
+      );
+      packed.push(item);
+      bytes += item?.bytes ?? 0;
+      if (bytes <= maxBytes || at === 0) continue;
+      // The group begins the next batch. One that began this batch is split here.
+      wipeFrom(groupStart === 0 ? at : groupStart);
+      break;
+    }
+  } catch (error) {
+    wipeFrom(0);
+    throw error;
+  }
+  const through = after + packed.length;
+  const groups = new Set(secrets.slice(after, through).map(({ group }) => group));
+  return {
+    items: packed.filter((item) => item !== undefined),
+    batches: [...groups].flatMap(({ batches }) => batches),
+    through,
+    hasOutdated: packed.includes(undefined),
+    [Symbol.dispose]: () => {
+      wipeFrom(0);
+    },
+  };
+}
+
+async function packOne(
+  { deps: services }: Call,
+  to: string,
+  {
+    secret,
+    policy,
+    history: read,
+    versionIds,
+    historyAfter,
+  }: OfferedSecret & Fields<"WantedValues">,
+  room: number,
+): Promise<PackedItem | undefined> {
+  const { view } = services.group;
+  const history = await packHistory(view, { secret, read }, historyAfter);
+  const isTakenOver = readRecord(view, recordTables.takeover, to) !== undefined;
+  const packing = { services, keyring: requireKeyring(services.keys), to, isTakenOver };
+  const pending = { secret, policy, wanted: versionIds ?? [], history: history.update };
+  const item = packedItem(packing, pending, room);
+  const parts = 1 + (item?.item?.document?.values?.length ?? 0);
+  return item && { ...item, bytes: item.bytes + history.bytes + parts * overheadBytes };
+}

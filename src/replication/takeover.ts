@@ -1,0 +1,32 @@
+// The time from a full failover or switchover until its failback. Secrets that are created
+// meanwhile are part of the other region's work, so the failback returns them or names them.
+import { featureLevel, recoveryFeatureLevel } from "../machine/feature-level.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { type PlannedRecords, changeRecords } from "../services/change-records.ts";
+import { recordTables } from "../storage/codecs/record-table.ts";
+import type { ProposingCall } from "../services/operation-call.ts";
+
+export function beginTakeover(records: PlannedRecords, view: StateView, from: string): void {
+  if (featureLevel(view) < recoveryFeatureLevel) return;
+  const known = records.get(recordTables.takeover, from);
+  // A repeated failover continues the first.
+  if (known !== undefined && known.endOrder === undefined) return;
+  records.put(recordTables.takeover, from, { firstOrder: view.counters().nextOrder });
+}
+
+/** Later secrets are this region's own. The record stays while the failback has problems. */
+export function closeTakeover(call: ProposingCall, from: string): Promise<void> {
+  return changeRecords(call, (records) => {
+    const known = records.get(recordTables.takeover, from);
+    if (known === undefined || known.endOrder !== undefined) return;
+    const endOrder = call.deps.group.view.counters().nextOrder;
+    records.put(recordTables.takeover, from, { ...known, endOrder });
+  });
+}
+
+export function endTakeover(call: ProposingCall, from: string): Promise<void> {
+  return changeRecords(call, (records) => {
+    if (records.get(recordTables.takeover, from) === undefined) return;
+    records.remove(recordTables.takeover, from);
+  });
+}
