@@ -67,7 +67,7 @@ export const storedState = {
     failback: "Scheduled deletions return with their date",
     restore: "A later permanent deletion wins; the restored values become orphans",
     emptyRegion: "Scheduled deletions are received",
-    olderRelease: "0.2.0 or earlier does not remember permanent deletions",
+    olderRelease: "With 0.2.0 or earlier, a restore can undo a permanent deletion",
   },
   history: {
     title: "History of secrets",
