@@ -12,9 +12,11 @@ import {
 } from "../contract/health/finding.ts";
 import { defaultMaxLagSeconds } from "../contract/limits.ts";
 import type { ResponseOf } from "../contract/operations.ts";
+import type { QueryView } from "../machine/state-view.ts";
 import type { listRegions } from "../replication/operations/region-handlers.ts";
-import { explanationOf, isBlocking } from "../replication/protection/findings.ts";
+import { explanationOf, isBlocking, type Explanation } from "../replication/protection/findings.ts";
 import type { RegionProtection } from "../replication/protection/region-protection.ts";
+import { unfinishedVersion } from "../secrets/rotation.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { troubledRotations } from "../services/rotation/rotation-counts.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
@@ -91,7 +93,7 @@ async function failedRotations({ group: { view } }: ServiceDeps): Promise<Proble
   const describe = (problemOf: typeof errorOf, state: string) => (name: string) =>
     problemOf(
       `The rotation of ${name} ${state}. ${runOf(name)?.problem ?? ""}`.trim(),
-      `Fix the cause, then run "holdfast rotation retry ${name}".`,
+      `Fix the cause, then run "${nextAttempt(view, name)}".`,
     );
   return [
     ...firstOf(failed, describe(errorOf, "failed"), "have failed"),
@@ -106,10 +108,16 @@ async function overdueRotations({ group: { view }, clock }: ServiceDeps): Promis
     const dueBy = new Date(view.secret(name, "once")?.rotation?.dueBy ?? 0).toISOString();
     return warningOf(
       `The rotation of ${name} was due by ${dueBy}.`,
-      `Fix what "holdfast rotation show ${name}" reports, then run "holdfast rotation run ${name}".`,
+      `Fix what "holdfast rotation show ${name}" reports, then run "${nextAttempt(view, name)}".`,
     );
   };
   return firstOf(overdue, describe, "are overdue");
+}
+
+/** Each of the two commands rejects the other's case. */
+function nextAttempt(view: QueryView, name: string): string {
+  const secret = view.secret(name, "once");
+  return `holdfast rotation ${secret && unfinishedVersion(secret) ? "retry" : "run"} ${name}`;
 }
 
 function firstOf(
@@ -164,6 +172,10 @@ function retainedOrphans({ region: own, orphans = 0, regions = [] }: Evidence["l
   );
 }
 
+function stepOf({ region, command }: Explanation["fixes"][number]): string {
+  return `In ${region}, ${command.startsWith("holdfast ") ? `run "${command}"` : command}.`;
+}
+
 /** From the background assessment, because a new one would read every secret. */
 function readinessProblems(
   { deps, links: { regions = [] }, protection }: Evidence,
@@ -181,7 +193,7 @@ function readinessProblems(
     const verdict = isWanted ? `${region} is not ready to take over. ` : "";
     return found.map(({ kind, count }) => {
       const { summary, fixes } = explanationOf(kind, { from: deps.identity.region, to: region });
-      const steps = fixes.map((fix) => `In ${fix.region}: ${fix.command}.`).join(" ");
+      const steps = fixes.map(stepOf).join(" ");
       const remedy = `${steps} For details, run "holdfast region readiness --to ${region}".`;
       return { region, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };
     });

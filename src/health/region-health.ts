@@ -9,6 +9,7 @@ import {
   notChecked,
   type Finding,
   type NodeReport,
+  type NodeSettings,
 } from "../contract/health/finding.ts";
 import { checkStatus, surveyFrom } from "../contract/health/status-checks.ts";
 import type { StatusResponse } from "../generated/public-contract.ts";
@@ -91,7 +92,9 @@ export class RegionHealth implements HealthSource {
       .members.flatMap(({ grpcAddress = "", httpsAddress = "" }) => [grpcAddress, httpsAddress])
       .map((address) => address.replace(/^https:\/\/|:\d+\/?$/g, "").toLowerCase());
     const fixed = new Set([...own, "localhost", "127.0.0.1", "[::1]"]);
-    return { ...setup, hostNames: setup.hostNames.filter((name) => !fixed.has(name)) };
+    const movable = (names: readonly string[]) => names.filter((name) => !fixed.has(name));
+    const { hostNames, certifiedNames } = setup;
+    return { ...setup, hostNames: movable(hostNames), certifiedNames: movable(certifiedNames) };
   }
 
   /** This region cannot authorize the other's caller, so restricted findings are only counted. */
@@ -145,12 +148,19 @@ function denialOf(call: Call, operation: Needed): string | undefined {
 /** Any member may receive a request or become the leader, so only what all of them have counts. */
 function setupOf({ deps }: Call, byMember: Evidence["reports"]): RegionSetup {
   const reports = [...byMember.values()].filter((report) => report !== undefined);
-  const common = (list: "hostNames" | "ssoProviders"): readonly string[] =>
+  const common = (list: Exclude<keyof NodeSettings, "limits" | "hasBackups">): readonly string[] =>
     (reports[0]?.[list] ?? []).filter((name) => reports.every((each) => each[list].includes(name)));
+  const limits: Record<string, number> = {};
+  for (const [key, value] of reports.flatMap((each) => Object.entries(each.limits))) {
+    limits[key] = Math.min(value, limits[key] ?? Infinity);
+  }
   return {
     webhooks: webhookNames(deps.group.view),
     hostNames: common("hostNames"),
+    certifiedNames: common("certifiedNames"),
+    outboundHosts: common("outboundHosts"),
     ssoProviders: common("ssoProviders"),
+    limits,
     hasBackups: reports.every(({ hasBackups }) => hasBackups),
   };
 }

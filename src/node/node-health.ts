@@ -1,13 +1,18 @@
 // Connects the health checks to a running node.
+import type { NodeSettings } from "../contract/health/finding.ts";
+import { coversName } from "../crypto/certificate-text.ts";
 import { RegionHealth } from "../health/region-health.ts";
+import type { KeyringService } from "../services/unsealing/keyring-service.ts";
+import { ownCertificate } from "./certificates/certificate-check.ts";
+import type { NodeCertificates } from "./certificates/live-certificates.ts";
+import type { Configuration } from "./config/config.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import { statusOf } from "./node-status.ts";
 import type { NodeRegions } from "./open-regions.ts";
-import type { KeyringService } from "../services/unsealing/keyring-service.ts";
-import type { Configuration } from "./config/config.ts";
 
 type CheckedNode = Parameters<typeof statusOf>[0] & {
   readonly configuration: Configuration;
+  readonly certificates: NodeCertificates;
   readonly keys: KeyringService;
   readonly audit: NodeAudit;
   readonly regions: NodeRegions;
@@ -19,15 +24,31 @@ export function nodeHealth(running: () => CheckedNode): RegionHealth {
     status: () => statusOf(running()),
     regions: () => running().regions,
     report: async () => {
-      const { configuration, keys, audit } = running();
-      const { hostNames, backup, console: web } = configuration;
+      const node = running();
       return {
-        unsealing: await keys.restartProblem(),
-        isAuditWritable: audit.health()?.isWritable ?? true,
-        hostNames: hostNames.map((name) => name.toLowerCase()),
-        ssoProviders: web.enabled ? web.sso.map(({ provider }) => provider) : [],
-        hasBackups: backup !== undefined,
+        ...settingsOf(node),
+        unsealing: await node.keys.restartProblem(),
+        isAuditWritable: node.audit.health()?.isWritable ?? true,
       };
     },
   });
+}
+
+function settingsOf({ configuration, certificates }: CheckedNode): NodeSettings {
+  const { backup, rotation, console: web } = configuration;
+  const { requestsPerSecond, connections, quotas } = configuration.limits;
+  const limits = Object.entries({ requestsPerSecond, connections, quotas }).flatMap(
+    ([section, values]) =>
+      Object.entries(values).map(([key, value]) => [`${section}.${key}`, value] as const),
+  );
+  const hostNames = configuration.hostNames.map((name) => name.toLowerCase());
+  const certificate = ownCertificate(certificates.server);
+  return {
+    hostNames,
+    certifiedNames: hostNames.filter((name) => coversName(certificate, name)),
+    outboundHosts: rotation.functionHosts ?? ["*"],
+    ssoProviders: web.enabled ? web.sso.map(({ provider }) => provider) : [],
+    limits: Object.fromEntries(limits),
+    hasBackups: backup !== undefined,
+  };
 }

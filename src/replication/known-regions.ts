@@ -1,4 +1,5 @@
 // Peer regions, and the card with which a region introduces itself to them.
+import type { NodeSettings } from "../contract/health/finding.ts";
 import type { RegionIdentity as HomeIdentity } from "../base/arn.ts";
 import type { EndSignal } from "../base/call-end.ts";
 import { nodeId, type EpochMs, type ClusterId } from "../base/ids.ts";
@@ -101,11 +102,8 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
 }
 
 /** What a region has set up for itself. Replication does not carry it to another. */
-export interface RegionSetup {
+export interface RegionSetup extends NodeSettings {
   readonly webhooks: readonly string[];
-  readonly hostNames: readonly string[];
-  readonly ssoProviders: readonly string[];
-  readonly hasBackups: boolean;
 }
 
 /** A region's own findings, each a message with its remedy, and its setup. */

@@ -75,7 +75,7 @@ describeConsole(
       await screenshot(page, "failback-readiness");
 
       const back = await harness.open("/");
-      await back.getByRole("link", { name: /This region retains \d unreplicated write/ }).click();
+      await back.getByRole("link", { name: `${primary} retains unreplicated writes` }).click();
       const row = back.getByRole("row", { name: /Value AWSCURRENT/ });
       await row.waitFor();
       assert.ok(!JSON.stringify(await trafficOf(back)).includes("never-replicated"));

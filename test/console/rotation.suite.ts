@@ -87,6 +87,9 @@ describeConsole("the rotation screens", (harness) => {
     await shown(dialogOf(page), "The check failed");
     await button(page, "Done").click();
 
+    await page.goto(await harness.url(`/secret/${secretId}?tab=rotation`));
+    await shown(page, /not permitted to log in/);
+
     await page.getByRole("link", { name: "Rotation", exact: true }).first().click();
     await button(page, "Failed").click();
     await shown(page.getByRole("row", { name: secretId }), /not permitted to log in/);

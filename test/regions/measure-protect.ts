@@ -26,6 +26,8 @@ export async function measureProtect(far: FarRegions, secrets: number): Promise<
     killLeaderOnceThere(far, nameOf(Math.floor(secrets / 10))),
   ]);
   assert.ok(protect.stdout.includes(`${secrets} of ${secrets} secrets`));
+  const standIn = ["region", "stand-in", "enable", home];
+  await runHoldfast(standIn, { environment: far.fleet.environment(other) });
   await timed(far, home, ["readiness", "--to", other]);
 
   await far.fleet.stop({ kind: "region", region: home }, "at_once");

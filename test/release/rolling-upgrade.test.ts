@@ -183,6 +183,15 @@ function upgradeFrom(version: Version): void {
     }
   });
 
+  it(`has today's doctor and status check what a region of ${version} reports`, async () => {
+    for (const command of ["doctor", "status"]) {
+      const { Findings } = await runCli(current.cli, [command], fleet.environment(replicaRegion));
+
+      assert.match(JSON.stringify(Findings), /"backups","Status":"warning"/);
+      assert.match(JSON.stringify(Findings), /"rotations","Status":"skipped"[^}]*older release/);
+    }
+  });
+
   it(`can be rolled back while maxFeatureLevel holds the region at level ${featureLevel}`, async () => {
     await underLoad(replicaRegion, primaryRegion, async (load) => {
       await roll(replicaRegion, load, current.server, featureLevel);

@@ -6,6 +6,16 @@ import type { HealthDeps } from "../../src/health/region-health.ts";
 import type { ServiceDeps } from "../../src/services/deps.ts";
 import { holdOf } from "../../src/services/recovery-hold.ts";
 
+const usual: NodeReport = {
+  isAuditWritable: true,
+  hostNames: [],
+  certifiedNames: [],
+  outboundHosts: ["*"],
+  ssoProviders: [],
+  limits: {},
+  hasBackups: false,
+};
+
 export class RegionMachine {
   /** Of the one node that runs. */
   member: ClusterMember = {};
@@ -17,7 +27,6 @@ export class RegionMachine {
 
   constructor({ identity: { region }, group, clock }: ServiceDeps) {
     const nodeId = `${region}-n1`;
-    const usual = { isAuditWritable: true, hostNames: [], ssoProviders: [], hasBackups: false };
     this.healthDeps = {
       report: () => Promise.resolve({ ...usual, ...this.report }),
       status: () => {

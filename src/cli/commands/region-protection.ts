@@ -71,7 +71,7 @@ export const protectionCommands = [
       const verdict = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
       const text =
         `${verdict} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}` +
-        (warnings && `Warnings, which stop no application:\n${warnings}`);
+        (warnings && `Warnings:\n${warnings}`);
       return reply("CheckReadinessResponse", message, { text, isFailure: !ready });
     }, scanTimeout),
 

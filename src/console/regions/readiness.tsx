@@ -43,7 +43,7 @@ export function Readiness({ to, assessed }: ReadinessProps): ReactNode {
             {findings.length > 0 && <Findings findings={findings} />}
             {warnings.length > 0 && (
               <>
-                <StatusIndicator type="info">Warnings, which stop no application:</StatusIndicator>
+                <StatusIndicator type="info">Warnings</StatusIndicator>
                 <Findings findings={warnings} />
               </>
             )}

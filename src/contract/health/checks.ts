@@ -2,7 +2,7 @@
 // metrics, the alert rules and the manual all read this table. The evaluators are typed by it, and
 // a row without a test of its cause and remedy fails test/health. The names are public: JSON output
 // and metric labels.
-import type { PublicOperationName } from "../operations.ts";
+import { readiness, type ReadinessCheck } from "./readiness-checks.ts";
 
 interface Check {
   readonly finds: string;
@@ -277,133 +277,6 @@ const leader = {
     },
   },
 } as const satisfies Readonly<Record<string, RegionCheck>>;
-
-export interface RegionPair {
-  /** The region that might be lost. */
-  readonly from: string;
-  readonly to: string;
-}
-
-export interface ReadinessCheck {
-  /** Default: it would stop an application or lose a write, so the region is not ready. */
-  readonly isWarning?: true;
-  /** What a caller must be allowed to see its examples. */
-  readonly names?: readonly PublicOperationName[];
-  readonly summary: string;
-  /** Where to do what. */
-  readonly fixes: readonly (readonly [where: keyof RegionPair, what: string])[];
-}
-
-const secrets = ["ListSecrets"] as const;
-
-/** By the leader, for a failover from `FROM` to `TO`. In the order in which they are best fixed. */
-const readiness = {
-  unreachable: {
-    summary: "Errors on the link to TO, which could not be checked",
-    fixes: [["from", "holdfast region status"]],
-  },
-  upgrade_needed: {
-    summary: "Regions that accept no replicas from rules until all of their nodes are upgraded",
-    fixes: [["to", "holdfast cluster status"]],
-  },
-  identities_not_shared: {
-    summary: "Regions that lack the principals, policies and keys of FROM",
-    fixes: [
-      ["from", "holdfast region identities share TO"],
-      ["to", "holdfast region identities follow FROM"],
-    ],
-  },
-  target_failing: {
-    summary: "Errors in TO that stop applications now or after a restart",
-    fixes: [["to", "holdfast doctor"]],
-  },
-  no_replica: {
-    names: secrets,
-    summary: "Secrets with no replica in TO",
-    fixes: [["from", "holdfast region protect --to TO"]],
-  },
-  failed_replica: {
-    names: secrets,
-    summary: "Secrets whose replication to TO failed (remove the cause, then retry)",
-    fixes: [["from", "holdfast region compare TO"]],
-  },
-  lagging_replica: {
-    names: secrets,
-    summary: "Secrets whose replica in TO is behind",
-    fixes: [["from", "holdfast region status"]],
-  },
-  key_unusable: {
-    names: ["ListKeys"],
-    summary: "Keys of replicas that are disabled or missing in TO",
-    fixes: [["to", "holdfast key enable KEY"]],
-  },
-  rotation_function_missing: {
-    names: secrets,
-    summary: "Rotations whose function is not registered, or not allowed, in TO",
-    fixes: [["to", "holdfast rotation function register NAME --url URL"]],
-  },
-  rotation_superuser_missing: {
-    names: secrets,
-    summary: "Rotations whose superuser secret (masterarn) has no replica in TO",
-    fixes: [["from", "holdfast region protect --to TO --prefix SUPERUSER"]],
-  },
-  rotation_principal_missing: {
-    names: secrets,
-    summary:
-      "Rotations that read a superuser secret as the configuration file's administrator, who " +
-      "does not exist in TO (configure them again as a user or role)",
-    fixes: [["from", "holdfast secret rotate SECRET --function FUNCTION"]],
-  },
-  stand_in_missing: {
-    summary: "Regions that reject requests which are signed for FROM or use its ARNs",
-    fixes: [["to", "holdfast region stand-in enable FROM"]],
-  },
-  regional_policy: {
-    names: ["ListSecrets", "ListPrincipals", "ListGroups", "ListPolicies", "ListKeys"],
-    summary: "Policies that name FROM and not TO",
-    fixes: [["to", "holdfast region stand-in enable FROM"]],
-  },
-  replica_key_differs: {
-    names: secrets,
-    summary: "Replicas under another key, to which policies that name only FROM grant nothing",
-    fixes: [["from", "holdfast secret replicate SECRET TO=KEY"]],
-  },
-  no_shared_host_name: {
-    summary: "Host names of FROM, none of which TO accepts",
-    fixes: [["to", "restart every node with --host-name NAME, or with NAME in hostNames"]],
-  },
-  host_name_missing: {
-    isWarning: true,
-    summary: "Host names of FROM that TO does not accept",
-    fixes: [["to", "restart every node with --host-name NAME, or with NAME in hostNames"]],
-  },
-  webhook_missing: {
-    isWarning: true,
-    names: ["ListWebhooks"],
-    summary: "Webhooks that TO lacks",
-    fixes: [["to", "holdfast webhook create NAME --url URL"]],
-  },
-  backups_missing: {
-    isWarning: true,
-    summary: "Regions that take no scheduled backups, although FROM does",
-    fixes: [["to", "restart every node with --backup-to DESTINATION, or with a backup section"]],
-  },
-  sso_missing: {
-    isWarning: true,
-    summary: "Single sign-on providers that the console of TO does not offer",
-    fixes: [["to", "restart every node with PROVIDER in console.sso"]],
-  },
-  target_at_risk: {
-    isWarning: true,
-    summary: "Other findings of TO",
-    fixes: [["to", "holdfast doctor"]],
-  },
-  target_not_checked: {
-    isWarning: true,
-    summary: "Regions that report no health or settings until their leader is upgraded",
-    fixes: [["to", "holdfast doctor"]],
-  },
-} as const satisfies Readonly<Record<string, ReadinessCheck>>;
 
 export const healthChecks = { node, client, status, leader, readiness };
 

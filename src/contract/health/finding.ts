@@ -28,14 +28,24 @@ export interface NodeDiagnosis {
   readonly node?: { readonly clusterId: string; readonly isRunning: boolean };
 }
 
+/** What applications rely on in a node's configuration. */
+export interface NodeSettings {
+  readonly hostNames: readonly string[];
+  /** Those of `hostNames` that the server certificate covers. */
+  readonly certifiedNames: readonly string[];
+  /** The outbound allow-list, or `*` if there is none. */
+  readonly outboundHosts: readonly string[];
+  readonly ssoProviders: readonly string[];
+  /** By their keys under `limits`. */
+  readonly limits: Readonly<Record<string, number>>;
+  readonly hasBackups: boolean;
+}
+
 /** What only a member itself knows. The leader collects it. */
-export interface NodeReport {
+export interface NodeReport extends NodeSettings {
   /** Why its configured key would not unseal it after a restart. */
   readonly unsealing?: Problem | undefined;
   readonly isAuditWritable: boolean;
-  readonly hostNames: readonly string[];
-  readonly ssoProviders: readonly string[];
-  readonly hasBackups: boolean;
 }
 
 export function errorOf(message: string, remedy?: string): Problem {

@@ -238,7 +238,7 @@ function expiryProblem(each: MemberSurvey, now: number): Problem | undefined {
   const [problemOf, verb] = expiresAt > now ? [warningOf, "expires"] : [errorOf, "expired"];
   return problemOf(
     `A certificate of ${idOf(each)} ${verb} on ${new Date(expiresAt).toISOString()}.`,
-    'Run "holdfast doctor" with --data-dir or --config on its machine to see which.',
+    'Replace its files. "holdfast doctor" with --data-dir or --config on its machine shows which.',
   );
 }
 

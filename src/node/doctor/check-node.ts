@@ -3,7 +3,6 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import type { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import {
   errorOf,
@@ -25,7 +24,7 @@ import { nodeDirectory } from "../config/node-directory.ts";
 import { isListening, requireFreePorts } from "../launch/preflight.ts";
 import { checkKeyFiles } from "../open-keyring-service.ts";
 import { nodeUri } from "../../consensus/peers/peer-identity.ts";
-import { certificatesIn } from "../../crypto/certificate-text.ts";
+import { certificatesIn, coversName } from "../../crypto/certificate-text.ts";
 import {
   objectionToTexts,
   ownCertificate,
@@ -119,7 +118,7 @@ async function checkKeyPrograms({ unseal, clusterId, region }: Configuration): P
       if (!isKeySourceError(error)) throw error;
       return warningOf(
         `${error.message}.`,
-        "If it also fails in the node's own environment, the node stays sealed after a restart.",
+        "Repair it if it also fails in the node's own environment, or the node stays sealed after a restart.",
       );
     }
   });
@@ -252,9 +251,7 @@ function namesProblem(
   const advertised = advertise && parseAddress(advertise.grpc)?.host;
   const names = [...hostNames, advertised ?? ""].map((name) => name.replace(/^\[|\]$/g, ""));
   const missing = [...new Set(names)].filter(
-    (name) =>
-      name !== "" &&
-      (isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name)) === undefined,
+    (name) => name !== "" && !coversName(certificate, name),
   );
   if (missing.length === 0) return undefined;
   return warningOf(

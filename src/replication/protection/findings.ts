@@ -1,10 +1,6 @@
 // The findings of a readiness assessment: counting them, and what a caller is shown of them.
-import {
-  checksOf,
-  readinessChecks,
-  type CheckOf,
-  type RegionPair,
-} from "../../contract/health/checks.ts";
+import { checksOf, readinessChecks, type CheckOf } from "../../contract/health/checks.ts";
+import type { RegionPair } from "../../contract/health/readiness-checks.ts";
 import type { ReportedFinding } from "../../generated/record-types.ts";
 import { isMet, own, type CallerInState } from "../../services/requirements.ts";
 

@@ -2,7 +2,7 @@
 // secrets, one over the policies, and one question to the other region.
 import { isCovered, patternOf } from "../../access/policy-pattern.ts";
 import { arnIn } from "../../base/arn.ts";
-import type { RegionPair } from "../../contract/health/checks.ts";
+import type { RegionPair } from "../../contract/health/readiness-checks.ts";
 import type {
   KnownRegion,
   ReportedFinding,
@@ -199,7 +199,7 @@ class Survey {
     }
     for (const each of health.failing) findings.add("target_failing", each);
     for (const each of health.atRisk) findings.add("target_at_risk", each);
-    const needed = isTransparent ? setup : { ...setup, hostNames: [] };
+    const needed = isTransparent ? setup : { ...setup, hostNames: [], certifiedNames: [] };
     addSetupFindings(findings, { to, needed, found: health });
   }
 

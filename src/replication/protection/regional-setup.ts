@@ -13,7 +13,7 @@ type Comparison = (setups: Setups) => readonly [kind: FindingKind, examples: rea
 
 function missing(
   { needed, found }: Setups,
-  list: Exclude<keyof RegionSetup, "hasBackups">,
+  list: Exclude<keyof RegionSetup, "hasBackups" | "limits">,
 ): readonly string[] {
   return needed[list].filter((name) => !found[list].includes(name));
 }
@@ -41,6 +41,20 @@ const comparisons: Readonly<Record<NeededKind, readonly [Comparison, ...Comparis
       const isAnyShared = names.length < setups.needed.hostNames.length;
       return [isAnyShared ? "host_name_missing" : "no_shared_host_name", names];
     },
+    (setups) => [
+      "certificate_name_missing",
+      missing(setups, "certifiedNames").filter((name) => setups.found.hostNames.includes(name)),
+    ],
+    (setups) => [
+      "outbound_host_missing",
+      setups.found.outboundHosts.includes("*") ? [] : missing(setups, "outboundHosts"),
+    ],
+    ({ needed, found }) => [
+      "limit_lower",
+      Object.entries(needed.limits)
+        .filter(([key, value]) => (found.limits[key] ?? Infinity) < value)
+        .map(([key, value]) => `limits.${key}: ${value}`),
+    ],
   ],
 };
 

@@ -65,7 +65,12 @@ function healthFrom(health: Fields<"RegionHealth">): TargetHealth {
     atRisk: list(health.atRisk),
     webhooks: list(health.webhooks),
     hostNames: list(health.hostNames),
+    certifiedNames: list(health.certifiedNames),
+    outboundHosts: list(health.outboundHosts),
     ssoProviders: list(health.ssoProviders),
+    limits: Object.fromEntries(
+      (health.limits ?? []).map(({ key, value }) => [key ?? "", value ?? 0]),
+    ),
     hasBackups: health.hasBackups === true,
   };
 }
@@ -97,7 +102,10 @@ export async function answerReadiness(
       atRisk: [...own.atRisk],
       webhooks: [...own.webhooks],
       hostNames: [...own.hostNames],
+      certifiedNames: [...own.certifiedNames],
+      outboundHosts: [...own.outboundHosts],
       ssoProviders: [...own.ssoProviders],
+      limits: Object.entries(own.limits).map(([key, value]) => ({ key, value })),
     },
   };
 }
