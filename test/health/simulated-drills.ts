@@ -1,7 +1,7 @@
 // The drills that need only stored state, or a machine that a test cannot really provide.
 import { randomUUID } from "node:crypto";
 import { epochMs } from "../../src/base/ids.ts";
-import type { ClusterMember } from "../../src/generated/public-contract.ts";
+import type { BackupStatus, ClusterMember } from "../../src/generated/public-contract.ts";
 import {
   decodeLinkAnswer,
   encodeLinkAnswer,
@@ -29,6 +29,10 @@ function members(second: ClusterMember, third: ClusterMember = {}): Step {
 }
 
 const repairMembers = members({});
+
+function backup(change: BackupStatus): Step {
+  return ({ america: { machine } }) => (machine.backup = { ...machine.backup, ...change });
+}
 
 /** Europe responds as another release would. */
 function release(response: LinkAnswer<"readiness">): Step {
@@ -89,6 +93,34 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     cause: members({ reachable: false }, { reachable: false }),
     prints: /^error: There is no quorum: 1 of 3.* Start the others/,
     remedy: repairMembers,
+  },
+  {
+    check: "status/quorum",
+    when: "no tolerance for a failure",
+    cause: members({ reachable: false }),
+    prints: /^warning: 2 of 3 voters are up.* Bring the others back/,
+    remedy: repairMembers,
+  },
+  {
+    check: "status/backups",
+    when: "a failed backup",
+    cause: backup({ failing: true, lastFailure: "The bucket is gone" }),
+    prints: /^error: .* The bucket is gone\. Check that every node can write to \/backups/,
+    remedy: backup({ failing: false }),
+  },
+  {
+    check: "status/backups",
+    when: "an old backup",
+    cause: backup({ ageSeconds: 86_400 }),
+    prints: /^error: The last verified backup is 24 h old.* Look for the cause/,
+    remedy: backup({ ageSeconds: 1 }),
+  },
+  {
+    check: "status/clocks",
+    when: "stored time that is ahead",
+    cause: ({ america }) => (america.machine.storedTimeAheadMs = 3_600_000),
+    prints: /^warning: The region's stored time is 60 min ahead.* ends within 2 h/,
+    remedy: ({ america }) => (america.machine.storedTimeAheadMs = 0),
   },
   {
     check: "status/clocks",

@@ -22,6 +22,7 @@ export class RegionMachine {
   /** Further members, which give no report. */
   others: readonly ClusterMember[] = [];
   backup: BackupStatus = {};
+  storedTimeAheadMs = 0;
   report: Partial<NodeReport> = {};
   readonly healthDeps: Omit<HealthDeps, "regions">;
 
@@ -39,6 +40,7 @@ export class RegionMachine {
           leader: nodeId,
           members: members.map((each) => ({ ...up, ...each })),
           backup: this.backup,
+          storedTimeAheadMs: this.storedTimeAheadMs,
           ...(hold && { hold }),
         };
       },

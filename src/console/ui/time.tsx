@@ -42,7 +42,7 @@ export function formatDuration(ms: number): string {
 }
 
 /** Such as "3 days ago" and "in 2 hours". */
-export function formatRelative(at: number): string {
+function formatRelative(at: number): string {
   const ahead = at - Date.now();
   // The server's clock may be a few seconds ahead of the browser's.
   if (ahead > -60_000 && ahead < 10_000) return "just now";
