@@ -5,18 +5,14 @@ import { decodePurged, purgedTable, newestEntry } from "../machine/history.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { emptied } from "../secrets/commands/delete-secret.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";
-import { grown, isReplica, owedCopy, firstPlacement, homeRegionOf } from "../secrets/placement.ts";
+import { grown, isReplica, owedCopy, firstPlacement } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import type { ProposingCall } from "../services/operation-call.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
-import { orphansOf, storeOrphans } from "./receiving/orphans.ts";
-import { recordsOf } from "./sending/send-identities.ts";
+import { orphansOf, storeOrphans } from "./orphans.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { RecordWrite } from "../machine/change-records.ts";
-import type { Fields } from "../storage/codecs/internal-codec.ts";
-import { textOr } from "../storage/codecs/message-fields.ts";
-import { outcomes } from "./region-wire.ts";
-import type { ReceivedItem } from "./receiving/receive-items.ts";
+import { recordsOf } from "../machine/all-records.ts";
 
 /** The family of the replicated secret with this name and suffix, if it was deleted permanently. */
 export async function deletedFamily(
@@ -43,30 +39,14 @@ export function isFromBackup(view: QueryView, secret: SecretRecord): boolean {
 }
 
 /** Everything that it has: the restore may have been meant to recover that. */
-function allAsOrphans(view: QueryView, secret: SecretRecord, now: EpochMs): readonly RecordWrite[] {
+export function allAsOrphans(
+  view: QueryView,
+  secret: SecretRecord,
+  now: EpochMs,
+): readonly RecordWrite[] {
   const placement = secret.placement ?? firstPlacement(secret.arn);
   const successor = { placement, versions: new Map(), maxVersions: Infinity, isForgotten: true };
   return orphansOf(view, secret, { successor, now });
-}
-
-/** Removes a replica that this region's backup has brought back, and that `from` has deleted. */
-export function receiveDeletion(
-  { view, from, now }: { readonly view: QueryView; readonly from: string; readonly now: EpochMs },
-  { name: named, suffix, family }: Fields<"ParcelItem">,
-): ReceivedItem {
-  const name = textOr(named);
-  const local = view.secret(name);
-  const isMeant = local && arnSuffix(local.arn) === suffix && local.placement?.family === family;
-  if (!isMeant || homeRegionOf(local) !== from || !isFromBackup(view, local)) {
-    return { name, answer: { outcome: outcomes.ITEM_OUTCOME_FAILED }, orphans: [] };
-  }
-  const found = { arn: local.arn, placement: local.placement };
-  return {
-    name,
-    answer: { outcome: outcomes.ITEM_OUTCOME_DONE },
-    placed: { name, found, change: { kind: "removed" } },
-    orphans: allAsOrphans(view, local, now),
-  };
 }
 
 /** Deletes the secrets that came from this region's backup, and that `region` knows as deleted. */

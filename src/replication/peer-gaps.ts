@@ -78,3 +78,11 @@ export async function noteRelease(
     putGaps(records, region, { lacksTables });
   });
 }
+
+/**
+ * Whether this region and `region` have had the same identities at least once, and still follow.
+ */
+export function isSharedWith(view: Pick<StateView, "record">, region: string): boolean {
+  // Epoch 0: told to follow, and nothing has arrived yet.
+  return (identityHome(view)?.epoch ?? 0) > 0 && isParticipant(view, region);
+}

@@ -4,7 +4,14 @@
 import type { TornBatchRecord } from "../generated/record-types.ts";
 import { counterOf, type Fields } from "../storage/codecs/internal-codec.ts";
 import { textOr } from "../storage/codecs/message-fields.ts";
-import type { PendingBatch } from "./sending/batch-groups.ts";
+
+export interface PendingBatch {
+  /** Empty: it stands for batches that could not be examined. */
+  readonly token: string;
+  readonly at: number;
+  /** Its secrets that have, or are to get, a replica which lacks a change. */
+  readonly names: readonly string[];
+}
 
 const maxBatches = 100;
 const maxNames = 20;

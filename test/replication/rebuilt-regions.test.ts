@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { decodeLinkRequest, encodeLinkRequest } from "../../src/replication/region-wire.ts";
 import { applyBootstrap } from "../../src/services/access/first-start.ts";
-import { changeRecords } from "../../src/services/change-records.ts";
+import { changeRecords, type PlannedRecords } from "../../src/services/change-records.ts";
 import { recordTables } from "../../src/storage/codecs/record-table.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
@@ -246,14 +246,19 @@ describe("a region that is upgraded from 0.1.0 while it manages identities", () 
         : deliver(sent.body);
     await europe.push(from);
     const { identityHome, managingService, takeover } = recordTables;
+    const changeHome = (records: PlannedRecords, change: object): void => {
+      const home = records.get(identityHome, "own");
+      assert.ok(home !== undefined);
+      records.put(identityHome, "own", { ...home, ...change });
+    };
     await changeRecords((await europe.pushParts()).call, (records) => {
       records.remove(managingService, "pg");
       records.remove(takeover, from);
-      records.put(identityHome, "own", { ...records.get(identityHome, "own")!, before: undefined });
+      changeHome(records, { before: undefined });
     });
     await changeRecords((await america.pushParts()).call, (records) => {
       const heardFrom = europe.service.clusterId;
-      records.put(identityHome, "own", { ...records.get(identityHome, "own")!, heardFrom });
+      changeHome(records, { heardFrom });
     });
 
     fleet.network = calm;

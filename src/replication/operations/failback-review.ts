@@ -13,7 +13,7 @@ import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
 import type { MoveOptions } from "../move-primaries.ts";
-import { isMatched, type RuleFilter } from "../protection/stored-rules.ts";
+import { isMatched, type RuleFilter } from "../stored-rules.ts";
 import { fetchTargetStatus, isUsableKey } from "../protection/target-status.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
 

@@ -12,15 +12,14 @@ import { knownRegions, requireKnown } from "../known-regions.ts";
 import { explained, isBlocking } from "../protection/findings.ts";
 import type { RegionProtection } from "../protection/region-protection.ts";
 
-import { isSharedWith } from "../protection/target-status.ts";
 import {
   isSameFilter,
   maxRules,
   rulesFor,
   writeStandIn,
   type RuleFilter,
-} from "../protection/stored-rules.ts";
-import { isRebuilt } from "../peer-gaps.ts";
+} from "../stored-rules.ts";
+import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
 
 const { protectionRules: table, protectionCopy, readinessReport } = recordTables;
 

@@ -14,7 +14,7 @@ import { sharedSecrets } from "../document-digests.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
 import { fetchTargetStatus } from "./target-status.ts";
-import { isMatched } from "./stored-rules.ts";
+import { isMatched } from "../stored-rules.ts";
 
 const { protectionRules: table } = recordTables;
 /** Secrets in one Raft entry. */

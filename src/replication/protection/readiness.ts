@@ -16,7 +16,7 @@ import { Findings } from "./findings.ts";
 import { addSetupFindings } from "./regional-setup.ts";
 
 import { isLivePrimary, dependenciesOf, superuserOf } from "./rules.ts";
-import { fetchTargetStatus, isSharedWith, type TargetStatus } from "./target-status.ts";
+import { fetchTargetStatus, type TargetStatus } from "./target-status.ts";
 import { isLinkError, type LinkRequest, type RegionWire } from "../region-wire.ts";
 import {
   copyRegions,
@@ -30,7 +30,8 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { principalIn } from "../../services/principal-codec.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
-import { isMatched, rulesFor } from "./stored-rules.ts";
+import { isMatched, rulesFor } from "../stored-rules.ts";
+import { isSharedWith } from "../peer-gaps.ts";
 
 export interface Readiness {
   /** Secrets whose primary region this is. */

@@ -18,11 +18,10 @@ import {
 } from "../../services/rotation/rotation-functions.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { identityHome } from "../identity-source.ts";
 import type { HealthSource, TargetHealth } from "../known-regions.ts";
 import type { LinkAnswer, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
-import { isParticipant } from "../peer-gaps.ts";
+import { isSharedWith } from "../peer-gaps.ts";
 
 /** Functions, and keys, that one call asks about. */
 const maxNames = 10_000;
@@ -140,14 +139,6 @@ async function keepReport(
     }
     records.put(table, from, { findings, reportedAt: call.deps.clock.now() });
   });
-}
-
-/**
- * Whether this region and `region` have had the same identities at least once, and still follow.
- */
-export function isSharedWith(view: Pick<StateView, "record">, region: string): boolean {
-  // Epoch 0: told to follow, and nothing has arrived yet.
-  return (identityHome(view)?.epoch ?? 0) > 0 && isParticipant(view, region);
 }
 
 /**

@@ -20,7 +20,7 @@ import {
 } from "../../secrets/placement.ts";
 import { type SecretRecord, currentLabel, pendingLabel } from "../../secrets/secret.ts";
 import { isParticipant } from "../peer-gaps.ts";
-import { isMatched, rulesFor } from "../protection/stored-rules.ts";
+import { isMatched, rulesFor } from "../stored-rules.ts";
 
 export interface IncomingSecret {
   /** The sending region. */

@@ -55,9 +55,10 @@ import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../services/cluster/join-tokens.ts";
 import { noteRelease, putLinked } from "../peer-gaps.ts";
-import { copyDigest, storeCopy } from "../protection/rules-copy.ts";
-import { storeOrphans } from "./orphans.ts";
-import { deletedFamily, receiveDeletion } from "../deleted-secrets.ts";
+import { copyDigest, storeCopy } from "../rules-copy.ts";
+import { storeOrphans } from "../orphans.ts";
+import { deletedFamily } from "../deleted-secrets.ts";
+import { receiveDeletion } from "./receive-deletion.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (

@@ -17,7 +17,7 @@ import {
   returnedPlacement,
   isCreatedAgain,
 } from "./judge-document.ts";
-import { orphansOf, type Successor } from "./orphans.ts";
+import { orphansOf, type Successor } from "../orphans.ts";
 import {
   bringsKnownValue,
   incomingDocument,

@@ -20,9 +20,10 @@ import {
   type SourceTerm,
 } from "../identity-source.ts";
 import { identityFormat, linkedTables, type RecordTarget } from "../linked-tables.ts";
-import { maxRevocations, placeOf, recordsOf } from "../sending/send-identities.ts";
+import { maxRevocations, placeOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
 import { beginTakeover } from "../takeover.ts";
+import { recordsOf } from "../../machine/all-records.ts";
 
 type Sender = Pick<KnownRegion, "region" | "clusterId" | "lacksTables">;
 type Piece = Fields<"IdentityPiece">;

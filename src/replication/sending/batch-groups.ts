@@ -8,16 +8,9 @@ import type { HistoryEntry } from "../../secrets/history-entry.ts";
 import { isOwed, isReplica, isSameHomeEpoch, type RegionCopy } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { responseIn } from "../../services/secrets/batch-change.ts";
-import { isMatched, rulesFor } from "../protection/stored-rules.ts";
+import { isMatched, rulesFor } from "../stored-rules.ts";
 import { isEmptied } from "../../secrets/commands/delete-secret.ts";
-
-export interface PendingBatch {
-  /** Empty: it stands for batches that could not be examined. */
-  readonly token: string;
-  readonly at: number;
-  /** Its secrets that have, or are to get, a replica which lacks a change. */
-  readonly names: readonly string[];
-}
+import type { PendingBatch } from "../torn-batches.ts";
 
 export interface BatchGroup {
   /** Pending for the region. */

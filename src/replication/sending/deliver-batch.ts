@@ -22,8 +22,7 @@ import { counterOf, encodeAs, internal, type Fields } from "../../storage/codecs
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom } from "../../storage/codecs/placement-row.ts";
 import { repeatDeletions } from "../deleted-secrets.ts";
-import { batchParts } from "../torn-batches.ts";
-import type { PendingBatch } from "./batch-groups.ts";
+import { batchParts, type PendingBatch } from "../torn-batches.ts";
 
 /** Such as a value whose key is unavailable. The secret is sent again when it changes. */
 const unreadable: ItemAnswer = {

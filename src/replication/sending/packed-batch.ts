@@ -7,8 +7,9 @@ import { WorkSlices } from "../../services/search/work-slices.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { packHistory } from "../shared-history.ts";
-import type { BatchGroup, PendingBatch } from "./batch-groups.ts";
+import type { BatchGroup } from "./batch-groups.ts";
 import { packedItem, type PackedItem, type PendingSecret } from "./packed-item.ts";
+import type { PendingBatch } from "../torn-batches.ts";
 
 /** No further group is added beyond these. */
 const full = { bytes: 1_048_576, secrets: 256 };
@@ -42,6 +43,37 @@ export interface PackedBatch extends Disposable {
 
 type Call = Pick<OperationCall, "deps" | "caller">;
 
+/** How full a batch is. */
+class Fill {
+  #count = 0;
+  #bytes = 0;
+  #group: BatchGroup | undefined;
+  #groupStart = 0;
+
+  /** For values without a label. */
+  get room(): number {
+    return full.bytes - this.#bytes;
+  }
+
+  /** Whether the next secret is to be packed, given its group. */
+  admits(group: BatchGroup): boolean {
+    if (group === this.#group) return true;
+    [this.#group, this.#groupStart] = [group, this.#count];
+    return this.room >= 0 && this.#count < full.secrets;
+  }
+
+  /**
+   * Returns how many secrets stay in the batch. A group that does not fit begins the next batch,
+   * and one that began this batch is split.
+   */
+  add(item: PackedItem | undefined): number {
+    this.#count += 1;
+    this.#bytes += item?.bytes ?? 0;
+    if (this.#bytes <= maxBytes || this.#count === 1) return this.#count;
+    return this.#groupStart > 0 ? this.#groupStart : this.#count - 1;
+  }
+}
+
 /**
  * Packs as many secrets after the first `after` as fit. Decrypting them all takes longer than a
  * follower's election timeout. Throws `node_locked`.
@@ -57,23 +89,16 @@ export async function packBatch(
   const wipeFrom = (first: number): void => {
     for (const item of packed.splice(first)) item?.[Symbol.dispose]();
   };
-  let [bytes, groupStart] = [0, 0];
+  const fill = new Fill();
   try {
     for (const [at, secret] of secrets.slice(after).entries()) {
-      if (secret.group !== secrets[after + at - 1]?.group) groupStart = at;
-      if (groupStart === at && (bytes > full.bytes || at >= full.secrets)) break;
+      if (!fill.admits(secret.group)) break;
       if (slices.isOver()) await slices.rest();
-      const item = await packOne(
-        call,
-        to,
-        { ...secret, ...wanted[after + at] },
-        full.bytes - bytes,
-      );
+      const item = await packOne(call, to, { ...secret, ...wanted[after + at] }, fill.room);
       packed.push(item);
-      bytes += item?.bytes ?? 0;
-      if (bytes <= maxBytes || at === 0) continue;
-      // The group begins the next batch. One that began this batch is split here.
-      wipeFrom(groupStart === 0 ? at : groupStart);
+      const kept = fill.add(item);
+      if (kept === packed.length) continue;
+      wipeFrom(kept);
       break;
     }
   } catch (error) {

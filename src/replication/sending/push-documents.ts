@@ -25,7 +25,7 @@ import {
 import { withdrawSessionKey } from "./session-key.ts";
 import { identitiesFor } from "./send-identities.ts";
 import { isRebuilt } from "../peer-gaps.ts";
-import { sendCopy } from "../protection/rules-copy.ts";
+import { sendCopy } from "../rules-copy.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
 
 export interface PushDeps {

@@ -25,10 +25,11 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { shareSessionKey } from "./session-key.ts";
 import { isRebuilt, putGaps } from "../peer-gaps.ts";
+import { recordsOf } from "../../machine/all-records.ts";
 
 /** A batch exceeds this by one change at most. */
 const maxPieceBytes = 524_288;
-const pageSize = 1_000;
+
 /** This many fit into the response to an offer. */
 export const maxRevocations = 10_000;
 const revocationBatch = 200;
@@ -301,18 +302,4 @@ function deletedSince(
   // Some may have been created again.
   const present = new Set(rows.map(placeOf));
   return gone.filter((place) => !present.has(place));
-}
-
-export async function* recordsOf(
-  view: QueryView,
-  table: string,
-  prefix = "",
-): AsyncGenerator<FoundRecord> {
-  let after: string | undefined;
-  for (;;) {
-    const page = await view.records({ table, prefix, after, limit: pageSize });
-    yield* page;
-    if (page.length < pageSize) return;
-    after = page.at(-1)?.id;
-  }
 }

@@ -1,25 +1,25 @@
 // Orphans: the writes that only this region had when another became the primary. They stay
 // encrypted until an operator adopts or discards them, and are never made current or dropped
 // automatically.
-import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
-import type { EpochMs } from "../../base/ids.ts";
-import type { Orphan } from "../../generated/record-types.ts";
-import type { RecordWrite } from "../../machine/change-records.ts";
-import type { StateView } from "../../machine/state-view.ts";
-import { labelsOn } from "../../secrets/labels.ts";
+import { arnSuffix, storedSecretArn } from "../base/arn.ts";
+import type { EpochMs } from "../base/ids.ts";
+import type { Orphan } from "../generated/record-types.ts";
+import type { RecordWrite } from "../machine/change-records.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { labelsOn } from "../secrets/labels.ts";
 import {
   firstPlacement,
   isKnownTo,
   markOf,
   type DocumentMark,
   type Placement,
-} from "../../secrets/placement.ts";
-import type { SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
-import { pruneAgeMs } from "../../secrets/limits.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { encodeSecret } from "../../storage/codecs/row-codec.ts";
-import { isSameVersion, type OfferedVersion } from "../offered-secret.ts";
-import { propose, type ProposingCall } from "../../services/operation-call.ts";
+} from "../secrets/placement.ts";
+import type { SecretRecord, VersionId, VersionRecord } from "../secrets/secret.ts";
+import { pruneAgeMs } from "../secrets/limits.ts";
+import { recordTables } from "../storage/codecs/record-table.ts";
+import { encodeSecret } from "../storage/codecs/row-codec.ts";
+import { isSameVersion, type OfferedVersion } from "./offered-secret.ts";
+import { propose, type ProposingCall } from "../services/operation-call.ts";
 
 /** Names contain no spaces, so the orphans of one secret have one prefix. */
 function orphanId(orphan: Orphan, versionId: VersionId | undefined): string {

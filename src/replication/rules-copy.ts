@@ -1,20 +1,19 @@
 // Each region keeps a copy of the protection rules and the stand-in that the other has for it. A
 // new cluster of that region, restored or rebuilt, merges the copy in before it may replace it.
 // Merging only adds: a rule too many costs a replica, and one too few leaves secrets unprotected.
-import { refuseCall } from "../../contract/errors/errors.ts";
-import { digestOf } from "../../crypto/digest.ts";
-import type { KnownRegion, ProtectionCopy } from "../../generated/record-types.ts";
-import { featureLevel, recoveryFeatureLevel } from "../../machine/feature-level.ts";
-import type { StateView } from "../../machine/state-view.ts";
-import { standInId } from "../../services/authorization/known-principals.ts";
-import { changeRecords } from "../../services/change-records.ts";
-import type { ProposingCall } from "../../services/operation-call.ts";
-import { bytesOr } from "../../storage/codecs/message-fields.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import type { LinkAnswer, LinkRequest } from "../region-wire.ts";
-import type { PushDeps } from "../sending/push-documents.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
+import { digestOf } from "../crypto/digest.ts";
+import type { KnownRegion, ProtectionCopy } from "../generated/record-types.ts";
+import { featureLevel, recoveryFeatureLevel } from "../machine/feature-level.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { standInId } from "../services/authorization/known-principals.ts";
+import { changeRecords } from "../services/change-records.ts";
+import type { ProposingCall } from "../services/operation-call.ts";
+import { bytesOr } from "../storage/codecs/message-fields.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import type { LinkAnswer, LinkRequest, RegionWire } from "./region-wire.ts";
 import { isSameFilter, maxRules, rulesFor, writeStandIn } from "./stored-rules.ts";
-import { isSharedWith } from "./target-status.ts";
+import { isSharedWith } from "./peer-gaps.ts";
 
 const { protectionCopy: copies, protectionRules, standIn } = recordTables;
 
@@ -56,7 +55,11 @@ export async function storeCopy(
 
 /** Brings the copy in `to` up to date, given the digest that it has reported. */
 export async function sendCopy(
-  { call, clusterId, wire }: PushDeps,
+  {
+    call,
+    clusterId,
+    wire,
+  }: { readonly call: ProposingCall; readonly clusterId: string; readonly wire: RegionWire },
   to: KnownRegion,
   reported: string | null | undefined,
 ): Promise<void> {
@@ -75,7 +78,7 @@ export async function sendCopy(
 }
 
 async function mergeCopy(
-  call: PushDeps["call"],
+  call: ProposingCall,
   region: string,
   { rules: returned, standsIn }: ProtectionCopy,
 ): Promise<void> {

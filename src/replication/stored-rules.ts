@@ -1,10 +1,10 @@
 // A region's protection rules and stand-ins as they are stored, and which secrets a rule matches.
-import type { StoredRule } from "../../generated/record-types.ts";
-import type { StateView } from "../../machine/state-view.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
-import { standInId } from "../../services/authorization/known-principals.ts";
-import type { PlannedRecords } from "../../services/change-records.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import type { StoredRule } from "../generated/record-types.ts";
+import type { StateView } from "../machine/state-view.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
+import { standInId } from "../services/authorization/known-principals.ts";
+import type { PlannedRecords } from "../services/change-records.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 
 const { standIn } = recordTables;
 /** For each other region. */
