@@ -156,6 +156,7 @@ export class RegionLinks {
       link.trouble = undefined;
       link.remote = round;
       if (link.failures >= failuresUntilUnreachable) trail.tell("ReachRegion", { region });
+      if (link.failures > 0) link.comparison.forgetError();
       link.failures = 0;
       return round.hasMore ? 0 : heartbeatMs;
     } catch (error) {
@@ -273,6 +274,11 @@ class ReplicaComparison {
   /** Why the last one did not finish, or what it found that needs an operator. */
   get trouble(): string | undefined {
     return this.#trouble;
+  }
+
+  /** After an outage of the link, which explains an unfinished comparison. It is still retried. */
+  forgetError(): void {
+    if (this.#attempts > 0) this.#trouble = undefined;
   }
 
   /** Called when the backlog is empty. */

@@ -179,6 +179,20 @@ describe("the links of a region", () => {
     assert.equal(links.stateOf(there).trouble, undefined);
   });
 
+  it("report no error once the region is back from an outage that ended a comparison", async () => {
+    const { promise: hungUp, reject: hangUp } = rejectedLater();
+    fleet.network = (sent, deliver) => (sent.call === "compare" ? hungUp : deliver(sent.body));
+    await look();
+    fleet.network = () => hungUp;
+    hangUp(new RegionUnreachable("it is away"));
+    await look();
+
+    fleet.network = (sent, deliver) => deliver(sent.body);
+    await timers.run();
+
+    assert.equal(links.stateOf(there).trouble, undefined);
+  });
+
   it("name a secret that nobody can change, and the command that ends that", async () => {
     await createCopied("db");
     await fleet.settle();
