@@ -2,11 +2,11 @@
 // because the next batch from the source would overwrite them.
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { IdentityHome } from "../generated/record-types.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
+import { identityHomePlace, recordTables } from "../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "./change-records.ts";
 
 /** The ID of the table's only record. */
-export const identityHomeId = "own";
+export const identityHomeId = identityHomePlace.id;
 
 /**
  * Reads through the change's own plan, so the change fails if another region takes over meanwhile.

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { withArnsIn } from "../../src/services/stand-in.ts";
-import type { RegionInProcess } from "./fleet-in-process.ts";
+import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 import { allow, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
 
 let regions: ProtectedFleet;
@@ -45,12 +45,32 @@ describe("a key that is disabled in the region that manages it", () => {
     assert.deepEqual(await readable(), [from, to]);
   });
 
-  it("stays enabled if it was enabled again before that failover", async () => {
+  it("stays enabled if it was enabled again before that failover, until the next disabling", async () => {
     await america.call("DisableKey", { keyId });
     await america.call("EnableKey", { keyId });
     await europe.call("FailOver", {});
+    assert.deepEqual(await readable(), [from, to]);
+
+    await europe.call("DisableKey", { keyId });
+    assert.deepEqual(await readable(), []);
+  });
+
+  it("does not keep its secrets from a failback", async () => {
+    await europe.call("FailOver", {});
+    await europe.call("DisableKey", { keyId });
+    assert.deepEqual(await readable(), []);
+
+    await europe.call("FailBack", {});
+    await regions.settle();
+    await america.call("EnableKey", { keyId });
 
     assert.deepEqual(await readable(), [from, to]);
+    const write = america.call("PutSecretValue", {
+      secretId: "db",
+      secretString: "back",
+      clientRequestToken: versionToken(1),
+    });
+    assert.equal(await outcomeOf(write), "ok");
   });
 
   it("is disabled again, by the same command, in a follower that enabled it", async () => {

@@ -18,6 +18,7 @@ import { recordTables, type RecordTable, readRecord } from "../../storage/codecs
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../identity-home.ts";
 import { putKey } from "../keys/change-key.ts";
+import { putRevocation, revocationCount, revocationId } from "../revocation-records.ts";
 import { removeCredential, removePrincipal, removeProvider } from "./plan-entities.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
 
@@ -92,34 +93,22 @@ function isInForce(count: number): boolean {
   return count % 2 === 1;
 }
 
-function revocationId({ kind, subject }: Pick<Revocation, "kind" | "subject">): string {
-  return `${kind} ${subject}`;
-}
-
 /** Adds a record to the plan for each revocation in it. `view` is the state before the plan. */
 export function recordRevocations(records: PlannedRecords, view: RevokingView, at: EpochMs): void {
-  const home = records.get(identityHome, identityHomeId);
-  if (home === undefined) return;
+  if (records.get(identityHome, identityHomeId) === undefined) return;
   const changes = records.writes.flatMap(
     ({ table: name, id }) => changesIn[name]?.({ records, view, id }) ?? [],
   );
   for (const { count: next, ...change } of changes) {
-    const known = records.get(table, revocationId(change))?.count ?? 0;
-    const count = next(known);
-    if (count > known) records.put(table, revocationId(change), { ...change, count, at });
+    putRevocation(records, { ...change, count: next(revocationCount(records, change)), at });
   }
-  // The fence: a transfer that was prepared without these revocations is rejected.
-  if (changes.length > 0) records.put(identityHome, identityHomeId, home);
 }
 
 /** Recorded in every region: a person has no other record that could hold the count. */
 export function endPersonSessions(records: PlannedRecords, person: string, at: EpochMs): void {
   const { id, kind, subject } = personRevocation(person);
   const count = nextMark(records.get(table, id)?.count, at);
-  records.put(table, id, { kind, subject, holder: "", count, at });
-  // The same fence as in `recordRevocations`.
-  const home = records.get(identityHome, identityHomeId);
-  if (home !== undefined) records.put(identityHome, identityHomeId, home);
+  putRevocation(records, { kind, subject, holder: "", count, at });
 }
 
 /**
@@ -131,9 +120,8 @@ export function mergeRevocation(
   revocation: Revocation,
   level: number,
 ): void {
-  const id = revocationId(revocation);
-  if (revocation.count <= (records.get(table, id)?.count ?? 0)) return;
-  records.put(table, id, revocation);
+  if (revocation.count <= revocationCount(records, revocation)) return;
+  records.put(table, revocationId(revocation), revocation);
   // A newer release may have more kinds.
   if (!Object.hasOwn(kinds, revocation.kind)) return;
   kinds[revocation.kind as Change["kind"]](records, revocation, level);
@@ -150,10 +138,6 @@ const changesIn: Readonly<Record<string, (written: Written) => readonly Change[]
   [accessKey.name]: (written) => credentialChanges("key", accessKey, written),
   [accessToken.name]: (written) => credentialChanges("token", accessToken, written),
   [identityProvider.name]: providerChanges,
-  [kmsKey.name]: ({ records, id }) => {
-    const count = records.get(kmsKey, id)?.stateCount ?? 0;
-    return [{ kind: "kms-key-disabled", holder: "", subject: id, count: () => count }];
-  },
 };
 
 function providerChanges({ records, view, id: holder }: Written): readonly Change[] {

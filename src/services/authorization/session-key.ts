@@ -1,16 +1,22 @@
 // When a region trusts the key with which regions that share identities issue role sessions.
 import type { SessionKey } from "../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { PlannedRecords } from "../change-records.ts";
-import { identityHomeId } from "../identity-home.ts";
+import {
+  identityHomePlace,
+  recordTables,
+  type RecordTable,
+} from "../../storage/codecs/record-table.ts";
+
+interface Records {
+  get<Content>(table: RecordTable<Content>, id: string): Content | undefined;
+}
 
 /** The ID of the only record of table `session-key`. */
 export const sessionKeyId = "shared";
 
 /** Undefined once any region that has the key is forgotten here, or no longer shares identities. */
-export function trustedSessionKey(records: Pick<PlannedRecords, "get">): SessionKey | undefined {
+export function trustedSessionKey(records: Records): SessionKey | undefined {
   const key = records.get(recordTables.sessionKey, sessionKeyId);
-  const home = records.get(recordTables.identityHome, identityHomeId);
+  const home = records.get(recordTables.identityHome, identityHomePlace.id);
   if (key === undefined || home === undefined) return undefined;
   const holders = key.holders.map(({ region }) => region);
   const unlinked = holders.filter(

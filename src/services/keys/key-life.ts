@@ -13,7 +13,6 @@ import { keyIdOf } from "../../secrets/data-keys.ts";
 import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { recordRevocations } from "../access/revocations.ts";
 import { decidingRegion, identityHomeId } from "../identity-home.ts";
 import {
   accepted,
@@ -21,11 +20,11 @@ import {
   requireChangeable,
   requireOwn,
   needKey,
-  putKey,
   type KeyPlan,
 } from "./change-key.ts";
 import { keySearch } from "./find-key.ts";
 import { orphansUnder } from "./key-material-of.ts";
+import { putRevocation, revocationCount } from "../revocation-records.ts";
 import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../search/work-slices.ts";
@@ -62,10 +61,12 @@ function withSharedState(
   const home = records.get(recordTables.identityHome, identityHomeId);
   const isFollower = home !== undefined && decidingRegion(home) !== identity.region;
   if (isFollower && key.linked === true) return key;
-  const counted = { ...key, stateCount: nextStateCount(key) };
-  putKey(records, counted, now);
-  recordRevocations(records, group.view, now);
-  return counted;
+  const name = { kind: "kms-key-disabled", subject: key.id };
+  // Another region may have counted further before a failover.
+  const known = Math.max(key.stateCount ?? 0, revocationCount(records, name));
+  const count = nextStateCount({ ...key, stateCount: known });
+  if (home !== undefined) putRevocation(records, { ...name, holder: "", count, at: now });
+  return { ...key, stateCount: count };
 }
 
 /** AWS: CancelKeyDeletion. */

@@ -92,3 +92,6 @@ export function readRecord<Content>(
   const stored = view.record({ table: table.name, id });
   return stored && table.decode(stored.content);
 }
+
+/** The only record of its table. */
+export const identityHomePlace = { table: recordTables.identityHome.name, id: "own" } as const;
