@@ -12,7 +12,7 @@ import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import { orphansOf, storeOrphans } from "./orphans.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { RecordWrite } from "../machine/change-records.ts";
-import { recordsOf } from "../machine/all-records.ts";
+import { recordsOf } from "../services/all-records.ts";
 
 /** The family of the replicated secret with this name and suffix, if it was deleted permanently. */
 export async function deletedFamily(

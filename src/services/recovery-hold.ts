@@ -13,6 +13,7 @@ import { holdPlace } from "../storage/new-cluster.ts";
 import { nameVisibleTo } from "./stand-in.ts";
 import { neverDue } from "../secrets/queries/index-entries.ts";
 import { resetIdentityCursor } from "./identity-home.ts";
+import { recordsOf } from "./all-records.ts";
 
 type RecordView = Pick<StateView, "record">;
 
@@ -104,14 +105,6 @@ async function scheduled(call: OperationCall, index: "rotation" | "deletion", no
 
 async function allRecords(view: QueryView, table: string): Promise<readonly FoundRecord[]> {
   const found: FoundRecord[] = [];
-  for (;;) {
-    const page = await view.records({
-      table,
-      prefix: "",
-      after: found.at(-1)?.id,
-      limit: pageSize,
-    });
-    found.push(...page);
-    if (page.length < pageSize) return found;
-  }
+  for await (const record of recordsOf(view, table)) found.push(record);
+  return found;
 }

@@ -214,6 +214,19 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     remedy: ({ regions }) => regions.settle(),
   },
   {
+    check: "leader/replication",
+    when: "a region that was rebuilt empty",
+    cause: async ({ regions, europe }) => {
+      await regions.fleet.rebuild(europe);
+      await regions.relink();
+    },
+    prints: /^error: Replication to eu-west-1 fails. eu-west-1 was rebuilt empty/,
+    remedy: async (site) => {
+      await site.holdfast(to, ["region", "identities", "follow", from]);
+      await site.regions.settle();
+    },
+  },
+  {
     check: "leader/orphans",
     when: "a write that a failover replaced",
     cause: async (site) => {

@@ -23,7 +23,7 @@ import { identityFormat, linkedTables, type RecordTarget } from "../linked-table
 import { maxRevocations, placeOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
 import { beginTakeover } from "../takeover.ts";
-import { recordsOf } from "../../machine/all-records.ts";
+import { recordsOf } from "../../services/all-records.ts";
 
 type Sender = Pick<KnownRegion, "region" | "clusterId" | "lacksTables">;
 type Piece = Fields<"IdentityPiece">;

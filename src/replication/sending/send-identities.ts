@@ -25,7 +25,7 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { shareSessionKey } from "./session-key.ts";
 import { isRebuilt, putGaps } from "../peer-gaps.ts";
-import { recordsOf } from "../../machine/all-records.ts";
+import { recordsOf } from "../../services/all-records.ts";
 
 /** A batch exceeds this by one change at most. */
 const maxPieceBytes = 524_288;

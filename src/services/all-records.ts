@@ -1,6 +1,6 @@
 // Walks a table of records, a page at a time.
-import type { FoundRecord } from "./record-place.ts";
-import type { QueryView } from "./state-view.ts";
+import type { FoundRecord } from "../machine/record-place.ts";
+import type { QueryView } from "../machine/state-view.ts";
 
 const pageSize = 1_000;
 

@@ -1,0 +1,112 @@
+// A region on 0.2.0 and one on this build replicate, fail over and fail back with each other.
+
+import { join } from "node:path";
+import { after, before, describe, it } from "mocha";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
+import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { installTimeoutMs } from "../support/installed-package.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../system/test-region.ts";
+import { ownHost, startNode, type InitializedNode } from "./initialized-node.ts";
+import { primaryRegion, replicaRegion, runCli } from "./observations.ts";
+import { hasReleasedCommit, releasedBuild } from "./released-build.ts";
+
+type Region = typeof primaryRegion | typeof replicaRegion;
+
+for (const older of [primaryRegion, replicaRegion]) {
+  describe(`two regions, of which ${older} runs 0.2.0`, function () {
+    this.timeout(120_000);
+    this.bail(true);
+    const nodes = new Map<Region, InitializedNode>();
+    let folder: TemporaryFolder | undefined;
+    let released: string;
+    let HOLDFAST_TOKEN: string;
+
+    const cliOf = (region: Region): string => (region === older ? released : holdfastProgram);
+    const environmentOf = (region: Region) => ({
+      ...nodes.get(region)?.environment(),
+      HOLDFAST_TOKEN,
+    });
+    const holdfast = (region: Region, line: string) =>
+      runCli(cliOf(region), line.split(" "), environmentOf(region));
+
+    async function start(region: Region): Promise<void> {
+      const host = ownHost(region === primaryRegion ? 21 : 22);
+      const init = ["init", "--region", region, "--advertise", host];
+      nodes.set(region, await startNode(cliOf(region), join(folder?.path ?? "", region), init));
+    }
+
+    async function put(region: Region, secretString: string): Promise<void> {
+      using client = new HoldfastClient(optionsFromEnvironment(environmentOf(region)));
+      const changes = ["app/a", "app/b"].map((name) => ({
+        name,
+        action: "put",
+        versions: [{ secretString }],
+      }));
+      await client.changeSecrets({ changes });
+    }
+
+    async function untilHas(region: Region, expected: string): Promise<void> {
+      using client = new HoldfastClient(optionsFromEnvironment(environmentOf(region)));
+      const has = async (secretId: string) =>
+        (await client.getSecretValue({ secretId }).catch(() => undefined))?.secretString ===
+        expected;
+      await until(
+        `${region} has ${expected}`,
+        async () => (await has("app/a")) && has("app/b"),
+        60_000,
+      );
+    }
+
+    before(async function () {
+      if (!hasReleasedCommit("0.2.0")) {
+        console.warn("      not run: the commit of 0.2.0 is missing: git fetch --unshallow");
+        this.skip();
+      }
+      this.timeout(installTimeoutMs);
+      ({ cli: released } = await releasedBuild("0.2.0"));
+      folder = await temporaryFolder();
+      await Promise.all([start(primaryRegion), start(replicaRegion)]);
+      HOLDFAST_TOKEN = nodes.get(primaryRegion)?.environment()["HOLDFAST_TOKEN"] ?? "";
+    });
+
+    after(async () => {
+      for (const node of nodes.values()) await node[Symbol.asyncDispose]();
+      await folder?.[Symbol.asyncDispose]();
+    });
+
+    it("share identities and replicate by a rule", async () => {
+      const { Ticket } = await holdfast(primaryRegion, "region invite");
+      const own = (line: string) =>
+        runCli(cliOf(replicaRegion), line.split(" "), nodes.get(replicaRegion)?.environment());
+      await own(`region join ${String(Ticket)}`);
+      await own(`region identities follow ${primaryRegion} --yes`);
+      await holdfast(primaryRegion, `region identities share ${replicaRegion}`);
+      await put(primaryRegion, "first");
+      await until(
+        "it follows",
+        () => holdfast(replicaRegion, "secret list").then(Boolean, () => false),
+        60_000,
+      );
+      await holdfast(primaryRegion, `region protect --to ${replicaRegion}`);
+      await untilHas(replicaRegion, "first");
+    });
+
+    it("fail over", async () => {
+      await nodes.get(primaryRegion)?.[Symbol.asyncDispose]();
+      await holdfast(replicaRegion, `region failover --to ${replicaRegion} --yes`);
+      await holdfast(replicaRegion, "access user create meanwhile");
+      await put(replicaRegion, "second");
+      await start(primaryRegion);
+      await untilHas(primaryRegion, "second");
+    });
+
+    it("fail back, with the identities", async () => {
+      await holdfast(replicaRegion, "region failback --yes");
+      await holdfast(primaryRegion, "access user delete meanwhile");
+      await put(primaryRegion, "third");
+      await untilHas(replicaRegion, "third");
+    });
+  });
+}
