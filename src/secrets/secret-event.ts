@@ -74,13 +74,15 @@ export function secretEventsOf(
   if (shown === undefined) return [];
   const { name, arn, labels, tags = [] } = shown;
   const isRetagged = before !== undefined && before.tags !== shown.tags;
+  // The document that hands a secret over brings only what the old primary region has announced.
+  const isOfReplica = isReplica(shown) || isReplica(existing(before) ?? shown);
   const events = [kindOf(before, change), rotationKindOf(before, change.secret)]
     .filter((kind) => kind !== undefined)
     .map((kind): SecretEvent => {
       const event = { kind, name, arn, at, labels, tags };
       const movedLabels = kind === "value_changed" ? unusualMoves(before, shown) : undefined;
       const moved = movedLabels === undefined ? event : { ...event, movedLabels };
-      return isReplica(shown) ? { ...moved, isOfReplica: true } : moved;
+      return isOfReplica ? { ...moved, isOfReplica: true } : moved;
     });
   return isRetagged ? events.map((event) => ({ ...event, formerTags: before.tags ?? [] })) : events;
 }

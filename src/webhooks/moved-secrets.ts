@@ -98,7 +98,8 @@ export class MovedSecrets {
   async isOutdated({ index, event: { name } }: IndexedEvent): Promise<boolean> {
     const state = await this.stateOf(name);
     await this.#scan();
-    const departures = (this.#departures.get(name) ?? []).filter((each) => each.index > index);
+    // A change in the same entry as a departure is another region's deletion.
+    const departures = (this.#departures.get(name) ?? []).filter((each) => each.index >= index);
     if (departures.length > 0) {
       return (
         state === undefined || departures.some((each) => each.handedOverAt !== state.changedAt)

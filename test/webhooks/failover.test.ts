@@ -143,6 +143,23 @@ describe("the same webhook in two regions", function () {
     assert.deepEqual(await deliverAll(america), ["webhook.dropped"]);
   });
 
+  it("does not repeat a purge that is the first it hears of the failover", async () => {
+    await failOver();
+    await europe.call("DeleteSecret", { secretId: "app/b", forceDeleteWithoutRecovery: true });
+    await europe.push(from);
+
+    assert.deepEqual(await deliverAll(america), ["webhook.dropped"]);
+  });
+
+  it("announces no change of a tagged secret that is only handed over", async () => {
+    await america.call("TagResource", { secretId: "app/a", tags: [{ key: "team", value: "a" }] });
+    await regions.settle();
+    await america.call("SwitchOver", { to: europe.name });
+    await regions.settle();
+
+    assert.deepEqual(await deliverAll(europe), []);
+  });
+
   it("announces a gap if its last event is about a secret that is gone", async () => {
     setLink("down");
     await failOver();
