@@ -1,8 +1,10 @@
-// `npm run test:regions -- lag | drills | cut | protect | plays`: what several regions promise,
-// measured for as long as you like. Times are printed; it ends with 1 when another promise was
-// broken.
+// `npm run test:regions -- lag | drills | cut | protect | plays | oracle`: what several regions
+// promise, measured for as long as you like. Times are printed; it ends with 1 when another promise
+// was broken.
 import { parseArgs } from "node:util";
 import { FleetPlay } from "../replication/fleet-play.ts";
+import { judge } from "../replication/oracle/oracle.ts";
+import { scriptOf } from "../replication/oracle/script.ts";
 import { drill } from "./drill.ts";
 import { measureCut, measureLag } from "./measure-link.ts";
 import { FarRegions } from "./far-regions.ts";
@@ -84,6 +86,22 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
     }
     const days = Math.round(simulatedMs / 86_400_000);
     console.log(`${plays} seeds from ${first}: ${failed} failed, ${days} simulated days passed`);
+  },
+  oracle: async () => {
+    const [first, plays] = [Number(values.seed), Number(values.plays)];
+    const total = { failed: 0, compared: 0, lost: 0, unsure: 0 };
+    for (let seed = first; seed < first + plays; seed += 1) {
+      const { differences, trace, counts } = await judge(scriptOf(seed));
+      for (const key of ["compared", "lost", "unsure"] as const) total[key] += counts[key];
+      if (plays === 1) console.log([...trace, ...differences].join("\n"));
+      if (differences.length === 0) continue;
+      console.log(`seed ${seed} fails: ${differences[0]}`);
+      total.failed += 1;
+      process.exitCode = 1;
+    }
+    const { failed, compared, lost, unsure } = total;
+    console.log(`${plays} seeds from ${first}: ${failed} failed, ${compared} facts compared`);
+    console.log(`${lost} steps were listed as lost, and ${unsure} answers as unknown`);
   },
 };
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import type { Principal } from "../../src/access/principal.ts";
 import type { Clock } from "../../src/base/clock.ts";
+import type { Entropy } from "../../src/base/entropy.ts";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { clusterId, epochMs, nodeId } from "../../src/base/ids.ts";
 import { RegionClock } from "../../src/consensus/runtime/region-clock.ts";
@@ -135,7 +136,7 @@ export class RegionInProcess {
     this.life = life;
     const { clock } = (this.time = fleet.timeIn(name));
     this.group = new SoloRaftGroup(clock, state);
-    const entropy = numberedEntropy(`${name} ${life}`);
+    const entropy = fleet.entropyOf(`${name} ${life}`);
     const home = { clusterId: clusterId(`cluster-${life}-of-${name}`), region: name };
     const inHand = keyInHand(unsealKeyOf(name.length));
     const keys = new KeyringService({ ...inHand, group: this.group, home, clock, entropy });
@@ -285,6 +286,7 @@ function foundedState(region: string): MemoryState {
 export class FleetInProcess {
   readonly clock = new SetClock();
   readonly #times = new Map<string, RegionTime>();
+  readonly #entropies = new Map<string, Entropy>();
   #regions: readonly RegionInProcess[];
   /** As a calm network does. */
   network: Network = (sent, deliver) => deliver(sent.body);
@@ -315,6 +317,13 @@ export class FleetInProcess {
     const time = this.#times.get(region) ?? new RegionTime(this.clock);
     this.#times.set(region, time);
     return time;
+  }
+
+  /** A new leader continues the sequence, so that it repeats none of its cluster's IDs. */
+  entropyOf(cluster: string): Entropy {
+    const entropy = this.#entropies.get(cluster) ?? numberedEntropy(cluster);
+    this.#entropies.set(cluster, entropy);
+    return entropy;
   }
 
   /** Another node leads the region: with its state, and nothing that the one before remembered. */

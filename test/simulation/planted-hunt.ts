@@ -90,11 +90,11 @@ function describeHunt({ bug, seed, seeds, event, finding }: Hunted): string {
 }
 
 /** The compiled program with one change made to its sources, or two. Returns where it is. */
-function plant(bug: PlantedBug): string {
+export function plant(bug: PlantedBug, parts = ["test/simulation", "test/support"]): string {
   const folder = join(projectRoot, ".setup/planted", bug.name.replaceAll(/[^a-z]+/g, "-"));
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  for (const part of ["src", "test/simulation", "test/support"]) {
+  for (const part of ["src", ...parts]) {
     cpSync(join(compiledRoot, part), join(folder, part), { recursive: true });
   }
   for (const edit of editsOf(bug)) {

@@ -1,0 +1,58 @@
+// Faults that the oracle must find, each with a seed that finds it. A change of the workload moves
+// the seeds.
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { PlantedBug } from "../../simulation/planted-bugs.ts";
+import { plant } from "../../simulation/planted-hunt.ts";
+import type { judge } from "./oracle.ts";
+import type { scriptOf } from "./script.ts";
+
+interface Mutant extends PlantedBug {
+  readonly seed: number;
+  readonly finding: RegExp;
+}
+
+export const mutants: readonly Mutant[] = [
+  {
+    name: "a rebuilt region is trusted by its name",
+    file: "src/replication/peer-gaps.ts",
+    find: "rebuilt: isShared && isEmpty",
+    replace: "rebuilt: false",
+    seed: 8,
+    finding: /the step.s outcome: kms_key_not_found with disasters/,
+  },
+  {
+    name: "a failback overlooks new secrets",
+    file: "src/replication/operations/failback-review.ts",
+    find: "this.#noteIfNew(secret, before);",
+    replace: "return;",
+    seed: 13,
+    finding: /values of \w+\/\w+: \(no\) with disasters/,
+  },
+  {
+    name: "a session is valid only in its region",
+    file: "src/services/access/manage-sessions.ts",
+    find: "const key = deps.access.known.sessionKey();",
+    replace: "const key = undefined;",
+    seed: 1,
+    finding: /session \d+ is accepted: \(no\) with disasters/,
+  },
+];
+
+/** The differences that a seed shows in a copy of the build with the mutant. */
+export async function differencesWith(
+  mutant: PlantedBug,
+  seed: number,
+): Promise<readonly string[]> {
+  const folder = plant(mutant, ["test", "cluster"]);
+  const load = (file: string): Promise<unknown> =>
+    import(pathToFileURL(join(folder, "test/replication/oracle", file)).href);
+  try {
+    const oracle = (await load("oracle.js")) as { judge: typeof judge };
+    const script = (await load("script.js")) as { scriptOf: typeof scriptOf };
+    return (await oracle.judge(script.scriptOf(seed))).differences;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
