@@ -37,6 +37,8 @@ export interface LinkedTable {
   readonly pack: (content: Uint8Array, keyring: Keyring) => Uint8Array | undefined;
   /** Stores a record that another region packed. Throws `MalformedBytesError`. */
   readonly take: (target: RecordTarget, id: string, packed: Uint8Array) => void;
+  /** Called in place of `take` if the record here equals the packed one. */
+  readonly confirm?: LinkedTable["take"];
   /** Whether a follower deletes its record when the source region has none. */
   readonly isRemovable: (target: RecordTarget, content: Uint8Array) => boolean;
 }
@@ -115,6 +117,11 @@ const keys: LinkedTable = {
     };
     const linked = { ...received, state, stateCount, versions, deletion, linked: true };
     putKey(records, withStateCount(linked, received.stateCount), now);
+  },
+  // This region created the key, and now follows another. A change here would reach no region.
+  confirm: ({ records }, id) => {
+    const own = records.get(key, id);
+    if (own !== undefined && own.linked !== true) records.put(key, id, { ...own, linked: true });
   },
   // Values in this region may be encrypted under it.
   isRemovable: () => false,

@@ -36,6 +36,14 @@ describe("a key that is disabled in the region that manages it", () => {
     assert.deepEqual(await readable(), [from, to]);
   });
 
+  it("is no finding of readiness, whose remedy would enable it", async () => {
+    await europe.call("SetStandIn", { region: from, enabled: true });
+    await america.call("DisableKey", { keyId });
+    await regions.settle();
+
+    assert.deepEqual((await america.call("CheckReadiness", { to })).findings, []);
+  });
+
   it("stays disabled after a failover that had not received the change", async () => {
     await america.call("DisableKey", { keyId });
     await europe.call("FailOver", {});
@@ -98,6 +106,16 @@ describe("a key that a follower has disabled", () => {
     await america.call("EnableKey", { keyId });
 
     assert.deepEqual(await readable(), [from]);
+  });
+});
+
+describe("a key whose first region has become a follower", () => {
+  it("is managed by the region that took over, like any other", async () => {
+    await europe.call("FailOver", {});
+    await regions.settle();
+
+    const change = america.call("UpdateKeyDescription", { keyId, description: "only here" });
+    assert.equal(await outcomeOf(change), "identities_elsewhere");
   });
 });
 

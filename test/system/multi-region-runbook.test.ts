@@ -16,28 +16,14 @@ import { regionPlaces } from "../../cluster/local/places.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
+import { runbookCommands } from "./runbook-commands.ts";
 import { LoadBalancer } from "./load-balancer.ts";
 import type { Round } from "./login-program.ts";
-import { projectFolder } from "./plain-client.ts";
 import { clientOfRegion, isHeard } from "./region-recorder.ts";
 import { postgresDatabase, type RotatedDatabase } from "./rotated-database.ts";
 import { until } from "./test-region.ts";
 
 const [lost, survivor] = ["us-east-1", "eu-west-1"] as const;
-
-/** The commands of each section of the runbook, as `[region, ...words]`. */
-function runbookCommands(): Map<string, string[][]> {
-  const page = readFileSync(join(projectFolder(), "docs/multi-region.md"), "utf8");
-  const sections = page
-    .split(/^## /m)
-    .map((section): [string, string[][]] => [
-      section.slice(0, section.indexOf("\n")),
-      [...section.matchAll(/^ *([a-z0-9-]+)\$ holdfast (.+)$/gm)].map(
-        ([, region = "", words = ""]) => [region, ...words.split(" ")],
-      ),
-    ]);
-  return new Map(sections.filter(([, commands]) => commands.length > 0));
-}
 
 describe("the multi-region runbook, under an unchanged AWS SDK application", function () {
   this.timeout(150_000);
@@ -45,6 +31,8 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
 
   const home = mkdtempSync(join(tmpdir(), "holdfast-runbook-"));
   const commands = runbookCommands();
+  // pod-through-disaster.test.ts runs it.
+  commands.delete("Rebuild a region");
   const rounds: Round[] = [];
   const cleanups: (() => unknown)[] = [];
   let database: RotatedDatabase;

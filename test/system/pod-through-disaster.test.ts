@@ -17,6 +17,7 @@ import { ownHost } from "../release/initialized-node.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
 import { Server } from "../support/server-machine.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
+import { runbookCommands } from "./runbook-commands.ts";
 import { LoadBalancer } from "./load-balancer.ts";
 import { until } from "./test-region.ts";
 
@@ -228,6 +229,8 @@ describe("a boto3 program with only a service account token", function () {
     rmSync(join(home, lost), { recursive: true });
     await start(lost);
     await link(lost, survivor);
+    const documented = [[lost, "region", "identities", "follow", survivor]];
+    assert.deepEqual(runbookCommands().get("Rebuild a region"), documented);
     await follow(lost, survivor);
 
     await write(survivor, "third");

@@ -89,9 +89,12 @@ const status = () => node.call("DescribeWebhook", { name: "hook" });
 
 /** Waits until a scan that began after this call has been delivered. */
 async function untilScanned(): Promise<void> {
-  const name = `marker-${tokens}`;
-  await addSecret(name, "2000-01-01");
-  await until("the marker arrives", () => receiver.seen().includes(`secret.expiring ${name}`));
+  // A marker may be the first event of its scan, so a second one follows that scan.
+  for (let markers = 0; markers < 2; markers += 1) {
+    const name = `marker-${tokens}`;
+    await addSecret(name, "2000-01-01");
+    await until("the marker arrives", () => receiver.seen().includes(`secret.expiring ${name}`));
+  }
 }
 
 const seen = (type: string) =>

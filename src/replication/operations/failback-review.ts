@@ -14,7 +14,7 @@ import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
 import type { MoveOptions } from "../move-primaries.ts";
 import { isMatched, type RuleFilter } from "../stored-rules.ts";
-import { fetchTargetStatus, isUsableKey } from "../protection/target-status.ts";
+import { fetchTargetStatus, isDisabledKey } from "../protection/target-status.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
 
 /** For each kind of problem. */
@@ -133,8 +133,8 @@ export class FailbackReview {
   async #unmetNeeds(wire: RegionWire, { region, functions, keys }: Lender): Promise<string[]> {
     const { deps } = this.#call;
     // A key that is disabled in both regions is as it was.
-    const usable = [...keys].filter((id) =>
-      isUsableKey(deps, arnIn(id, region, deps.identity.region)),
+    const usable = [...keys].filter(
+      (id) => !isDisabledKey(deps, arnIn(id, region, deps.identity.region)),
     );
     const request = { functions: [...functions], keys: usable };
     const status = await reached(() =>

@@ -16,7 +16,7 @@ import { Findings } from "./findings.ts";
 import { addSetupFindings } from "./regional-setup.ts";
 
 import { isLivePrimary, dependenciesOf, superuserOf } from "./rules.ts";
-import { fetchTargetStatus, type TargetStatus } from "./target-status.ts";
+import { fetchTargetStatus, type TargetStatus, isDisabledKey } from "./target-status.ts";
 import { isLinkError, type LinkRequest, type RegionWire } from "../region-wire.ts";
 import {
   copyRegions,
@@ -153,7 +153,12 @@ class Survey {
   }
 
   question(): LinkRequest<"readiness"> {
-    return { functions: [...this.#functions.keys()], keys: [...this.#keys], wantsHealth: true };
+    const { from, to } = this.regions;
+    // A key that is disabled here too is meant to be.
+    const keys = [...this.#keys].filter(
+      (id) => !isDisabledKey(this.#call.deps, arnIn(id, to, from)),
+    );
+    return { functions: [...this.#functions.keys()], keys, wantsHealth: true };
   }
 
   /** `status`: the other region's response, or why there is none. */

@@ -109,7 +109,12 @@ export async function answerReadiness(
   };
 }
 
-export function isUsableKey(deps: ServiceDeps, keyId: string): boolean {
+/** Whether this region has the key, and may not use it. */
+export function isDisabledKey(deps: ServiceDeps, keyId: string): boolean {
+  return findKey(keySearch(deps), keyId) !== undefined && !isUsableKey(deps, keyId);
+}
+
+function isUsableKey(deps: ServiceDeps, keyId: string): boolean {
   const key = findKey(keySearch(deps), keyId);
   return key !== undefined && mayDo(key, "use");
 }

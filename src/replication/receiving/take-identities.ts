@@ -19,7 +19,12 @@ import {
   underSource,
   type SourceTerm,
 } from "../identity-source.ts";
-import { identityFormat, linkedTables, type RecordTarget } from "../linked-tables.ts";
+import {
+  identityFormat,
+  linkedTables,
+  type RecordTarget,
+  type LinkedTable,
+} from "../linked-tables.ts";
 import { maxRevocations, placeOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
 import { beginTakeover } from "../takeover.ts";
@@ -225,15 +230,23 @@ function takeRecords(target: RecordTarget, received: readonly Fields<"LinkedReco
     if (table === undefined) continue;
     const [id, content] = [textOr(record.id), bytesOr(record.content)];
     const known = target.view.record({ table: table.name, id });
-    const own = known && table.pack(known.content, target.keyring);
-    const isSame = own !== undefined && hasSameBytes(own, content);
-    own?.fill(0);
-    if (isSame) continue;
-    table.take(target, id, content);
-    if (!target.records.isWritten(table, id)) continue;
+    const isSame = known !== undefined && isPackedAs(target, table, [known.content, content]);
+    (isSame ? table.confirm : table.take)?.(target, id, content);
+    if (isSame || !target.records.isWritten(table, id)) continue;
     (known === undefined ? added : changed).push(placeOf({ table, id }));
   }
   return { changed, added };
+}
+
+function isPackedAs(
+  { keyring }: RecordTarget,
+  table: LinkedTable,
+  [stored, packed]: readonly [Uint8Array, Uint8Array],
+): boolean {
+  const own = table.pack(stored, keyring);
+  const isSame = own !== undefined && hasSameBytes(own, packed);
+  own?.fill(0);
+  return isSame;
 }
 
 function removeGone(target: RecordTarget, gone: readonly string[]): void {

@@ -51,6 +51,7 @@ describe("Dispatcher.call", () => {
       ...operationsOf("Regions"),
       ...operationsOf("Webhooks"),
       ...["CreateConsoleLink", "RedeemConsoleLink", "EndConsoleSession"],
+      "CheckHealth",
       "CheckRotation",
       "ListAuditHeads",
     ];

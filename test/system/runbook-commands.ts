@@ -1,0 +1,17 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { projectFolder } from "./plain-client.ts";
+
+/** The commands of each section of the runbook, as `[region, ...words]`. */
+export function runbookCommands(): Map<string, string[][]> {
+  const page = readFileSync(join(projectFolder(), "docs/multi-region.md"), "utf8");
+  const sections = page
+    .split(/^## /m)
+    .map((section): [string, string[][]] => [
+      section.slice(0, section.indexOf("\n")),
+      [...section.matchAll(/^ *([a-z0-9-]+)\$ holdfast (.+)$/gm)].map(
+        ([, region = "", words = ""]) => [region, ...words.split(" ")],
+      ),
+    ]);
+  return new Map(sections.filter(([, commands]) => commands.length > 0));
+}
