@@ -92,8 +92,13 @@ export class Operator {
     const isLinked = this.state === "healthy" || this.state === "back";
     const serving = this.#fleet.region(this.serving);
     if (isLinked) await this.#fleet.settle();
-    else await orRefused(serving.applyRules(this.serving === from ? to : from));
+    else await this.applyRules();
     for (const region of isLinked ? this.#fleet.regions : [serving]) await deliverEvents(region);
+  }
+
+  async applyRules(): Promise<void> {
+    const { serving } = this;
+    await orRefused(this.#fleet.region(serving).applyRules(serving === from ? to : from));
   }
 
   /** The failback returns what the product has listed. */

@@ -174,7 +174,14 @@ const secrets: StepMakers = [
 ];
 
 const deletions: StepMakers = [
-  onSecret((secretId) => call("DeleteSecret", { secretId, recoveryWindowInDays: 7 }, plain)),
+  onSecret((secretId) => ({
+    text: `Schedule the deletion of ${secretId}`,
+    run: async ({ client, operator }) => {
+      // A rule gives no replica to a deleted secret, so the runs must agree on which came first.
+      await operator.applyRules();
+      return client.deleteSecret({ secretId, recoveryWindowInDays: 7 });
+    },
+  })),
   onSecret((secretId) => call("RestoreSecret", { secretId }, plain)),
   onSecret((secretId) =>
     call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true }, plain),
