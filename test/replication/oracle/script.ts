@@ -59,6 +59,7 @@ class ScriptWriter {
   readonly #kinds: readonly StateKind[];
   readonly #lag: number;
   #isOutage = false;
+  #disastersLeft = 0;
 
   constructor(seed: number) {
     const chance = (this.#chance = new Chance(seed));
@@ -67,7 +68,8 @@ class ScriptWriter {
     );
     this.#lag = chance.strength(0.8);
     for (const make of firstSteps) this.#step(make);
-    for (let left = chance.happens(0.3) ? 2 : 1; left > 0; left -= 1) {
+    this.#disastersLeft = chance.happens(0.3) ? 2 : 1;
+    while (this.#disastersLeft > 0) {
       this.#disaster({
         recovery: chance.pick(recoveries),
         lastContact: chance.pick(["none", "none", "offer", "batch"]),
@@ -97,6 +99,7 @@ class ScriptWriter {
     phase("return");
     if (disaster.recovery === "restart") this.#steps(4);
     phase("failback");
+    this.#disastersLeft -= 1;
     this.#observe();
   }
 
@@ -111,7 +114,7 @@ class ScriptWriter {
   #step(make: StepMaker, state?: StateKind): void {
     const chance = this.#chance;
     const step = make({ chance, number: this.entries.length + 1, earlier: this.#earlier() });
-    if (step.isForOutage === true && !this.#isOutage) return;
+    if (step.isForOutage === true && !(this.#isOutage && this.#disastersLeft === 1)) return;
     const [via, lags] = [chance.pick(["sdk", "cli"] as const), chance.happens(this.#lag)];
     this.entries.push({ at: this.#next(), kind: "step", step, state, via, lags });
   }

@@ -38,7 +38,7 @@ export interface Step {
    * also from the failover to the failback.
    */
   readonly needs?: "synced" | "healthy";
-  /** The script has it only between a failover and its failback. */
+  /** Only between the last failover and its failback: a later disaster may destroy its secret. */
   readonly isForOutage?: true;
   /** A batch as it would be with only these changes. */
   readonly only?: (changes: readonly string[]) => Step;
