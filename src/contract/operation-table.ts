@@ -360,7 +360,7 @@ export const publicRows: {
   SetStandIn: { kind: "write", on: "*", audit: ["region", "enabled"] },
   SwitchOver: { kind: "write", on: "*", audit: ["to", "prefix", "dryRun", "name"] },
   FailOver: { kind: "write", on: "*", audit: ["from", "prefix", "dryRun", "name"] },
-  FailBack: { kind: "write", on: "*", audit: ["prefix", "dryRun", "name", "keepNew"] },
+  FailBack: { kind: "write", on: "*", audit: ["prefix", "dryRun", "name", "keepNew", "takeNew"] },
   ListOrphans: { kind: "read", on: "*", audit: ["prefix"] },
   GetOrphan: {
     kind: "read",

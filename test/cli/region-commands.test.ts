@@ -12,6 +12,7 @@ describe("holdfast region", function () {
   let region: GrpcRegion;
   let folder: string;
   const requests: [operation: string, request: object][] = [];
+  let findings: readonly object[];
   const answers: Readonly<Record<string, (request: { readonly dryRun?: boolean }) => object>> = {
     ListRegions: () => ({
       region: "eu-west-1",
@@ -27,6 +28,7 @@ describe("holdfast region", function () {
       secrets: dryRun === true ? 150 : 75,
       complete: dryRun === true || requests.filter(([name]) => name === "FailOver").length > 2,
     }),
+    CheckReadiness: () => ({ findings }),
     SwitchOver: () => ({ secrets: 0, waiting: ["db"], complete: false }),
     FailBack: () => ({ to: ["us-east-1"], secrets: 1, complete: true }),
     CompareRegion: () => ({ repaired: 1, undecided: ["db"] }),
@@ -35,16 +37,19 @@ describe("holdfast region", function () {
   };
 
   before(async () => {
-    region = await serveRegion((operation, _caller, request) => {
-      requests.push([operation, request]);
-      return Promise.resolve(answers[operation]?.(request) ?? {});
-    });
+    region = await serveRegion(
+      (operation, _caller, request) => {
+        requests.push([operation, request]);
+        return Promise.resolve(answers[operation]?.(request) ?? {});
+      },
+      { status: { region: "eu-west-1", members: [] } },
+    );
     folder = await mkdtemp(join(tmpdir(), "holdfast-cli-"));
     await writeFile(join(folder, "ca.pem"), region.ca);
   });
 
   beforeEach(() => {
-    requests.length = 0;
+    [requests.length, findings] = [0, []];
   });
 
   after(async () => {
@@ -74,7 +79,7 @@ describe("holdfast region", function () {
     );
     assert.match(stdout, /^Secrets moved to eu-west-1: 150\n/);
     assert.match(stdout, /Announced by us-east-1, but not received: app\/late\n/);
-    assert.deepEqual(requests.slice(1), [
+    assert.deepEqual(requests, [
       ["FailOver", { prefix: "app/", dryRun: true }],
       ["FailOver", { prefix: "app/" }],
       ["FailOver", { prefix: "app/" }],
@@ -108,10 +113,20 @@ describe("holdfast region", function () {
     assert.equal(elsewhere.exitCode, 2);
     assert.match(elsewhere.stderr, /Cannot fail over to us-east-1: neither HOLDFAST/);
     const done = requests.filter(([, request]) => !("dryRun" in request));
-    assert.deepEqual(
-      done.map(([name]) => name),
-      ["ListRegions", "ListRegions"],
-    );
+    assert.deepEqual(done, []);
+  });
+
+  it("switches over to a region with errors only by force", async () => {
+    findings = [{ kind: "target_failing", count: 1, summary: "Errors", examples: ["disk: full"] }];
+    const words = ["switchover", "--to", "us-east-1", "--yes", "--wait", "0"];
+    const moves = () => requests.filter(([name]) => name === "SwitchOver").length;
+
+    const { exitCode, stderr } = await run(words);
+
+    assert.deepEqual([exitCode, moves()], [1, 0]);
+    assert.match(stderr, /disk: full[^]*Nothing was moved/);
+    await run([...words, "--force"]);
+    assert.ok(moves() > 0);
   });
 
   it("gives back, joins and shows what it knows", async () => {
@@ -156,6 +171,8 @@ describe("holdfast region", function () {
 
     assert.match(stdout, /Waiting for its replica: db\nIncomplete/);
     assert.equal(exitCode, 1);
-    assert.deepEqual(requests, [["SwitchOver", { to: "us-east-1", prefix: "db", name: "db" }]]);
+    assert.deepEqual(requests.slice(1), [
+      ["SwitchOver", { to: "us-east-1", prefix: "db", name: "db" }],
+    ]);
   });
 });

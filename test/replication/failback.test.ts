@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../src/access/principal.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
+import { policyText } from "../access/example-policy.ts";
 import { assertRefused } from "../services/service-node.ts";
 import type { RegionInProcess } from "./fleet-in-process.ts";
 import { allow, deny, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
@@ -38,14 +39,18 @@ describe("a failback", () => {
   });
 
   for (const move of ["failover", "switchover"]) {
-    it(`takes along what was created after the ${move}, and nothing older`, async () => {
+    it(`takes along on request what was created after the ${move}, and nothing older`, async () => {
       await (move === "failover"
         ? europe.call("FailOver", {})
         : america.call("SwitchOver", { to }));
       await regions.settle();
       await createInEurope("app/new");
-      assert.equal((await europe.call("FailBack", { dryRun: true })).secrets, 2);
-      await assertSucceeds();
+      assert.equal((await europe.call("FailBack", { takeNew: true, dryRun: true })).secrets, 2);
+      assert.match(
+        (await regions.failBack()).problems?.join() ?? "",
+        /: 1 \(app\/new\).*--take-new/,
+      );
+      await assertSucceeds({ takeNew: true });
       assert.equal(await america.value("app/new"), "new app/new");
       assert.equal(await writing(america, "app/new"), "ok");
       assert.equal(await writing(europe, "app/europe"), "ok");
@@ -56,7 +61,7 @@ describe("a failback", () => {
     });
   }
 
-  it("names a new secret that no rule covers, until either remedy is applied", async () => {
+  it("names a new secret until either remedy is applied", async () => {
     await europe.call("FailOver", {});
     await createInEurope("web/one");
     await createInEurope("web/two");
@@ -70,6 +75,44 @@ describe("a failback", () => {
     await regions.settle();
     assert.match((await regions.failBack()).problems?.join() ?? "", /: 1 \(web\/two\)/);
     await assertSucceeds({ keepNew: true });
+    await assertSucceeds();
+  });
+
+  it("takes no secret away from its own policy, or for a caller who may not replicate it", async () => {
+    const operator = await regions.user("operator", allow("holdfast:FailBack"));
+    await regions.settle();
+    await europe.call("FailOver", {});
+    const { arn: secretId = "" } = await createInEurope("app/guarded");
+    const resourcePolicy = policyText({
+      ...deny("secretsmanager:TagResource", secretId),
+      Principal: "*",
+    });
+    await europe.call("PutResourcePolicy", { secretId, resourcePolicy });
+    await createInEurope("app/plain");
+
+    const limited = await europe.call("FailBack", { takeNew: true }, operator);
+    const { problems = [] } = await regions.failBack({ takeNew: true });
+
+    assert.match(limited.problems?.join() ?? "", /have not moved: 2\. /);
+    assert.match(problems.join(), /: 1 \(app\/guarded\).*holdfast secret replicate/);
+  });
+
+  it("names the right region when it is sent to the one that was lost", async () => {
+    await europe.call("FailOver", {});
+    await regions.settle();
+    assert.match(
+      (await america.call("FailBack", {})).problems?.join() ?? "",
+      /^eu-west-1 has taken over/,
+    );
+    await assertSucceeds();
+    assert.deepEqual((await america.call("FailBack", {})).problems, []);
+  });
+
+  it("reports the other region's own errors", async () => {
+    await europe.call("FailOver", {});
+    america.machine.report = { isAuditWritable: false };
+    assert.match((await regions.failBack()).problems?.join() ?? "", /^In us-east-1, audit: /);
+    america.machine.report = {};
     await assertSucceeds();
   });
 

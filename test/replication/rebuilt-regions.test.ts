@@ -1,12 +1,16 @@
 // A region that knows less, because it was rebuilt, restored or upgraded, erases nothing.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { decodeLinkRequest, encodeLinkRequest } from "../../src/replication/region-wire.ts";
+import {
+  decodeLinkRequest,
+  encodeLinkRequest,
+  RegionUnreachable,
+} from "../../src/replication/region-wire.ts";
 import { applyBootstrap } from "../../src/services/access/first-start.ts";
 import { changeRecords, type PlannedRecords } from "../../src/services/change-records.ts";
 import { recordTables } from "../../src/storage/codecs/record-table.ts";
 import { assertRefused } from "../services/service-node.ts";
-import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { orRefused, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 import { allow, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
 
 let regions: ProtectedFleet;
@@ -56,6 +60,7 @@ describe("a primary region that was rebuilt empty", () => {
   });
 
   it("receives no secret, and no failback, before it has the identities", async () => {
+    await assertRefused(regions.europe.call("FailBack", {}), "region_rebuilt");
     await regions.europe.call("FailOver", {});
     await regions.settle();
     assert.equal(await reading(regions.america, "app/db"), "secret_not_found");
@@ -89,6 +94,27 @@ describe("a primary region that was rebuilt empty", () => {
     await regions.america.call("ShareIdentities", { region: to });
     await regions.relink();
     assert.deepEqual(await usersIn(regions.europe), ["user/shop"]);
+  });
+});
+
+describe("a failover from a region that was rebuilt and linked first", () => {
+  it("still names what the lost cluster had announced, and when it was last heard", async () => {
+    await open();
+    const { fleet, america } = regions;
+    await regions.create("app/lost");
+    await america.applyRules(to);
+    const calm = fleet.network;
+    fleet.network = (sent, deliver) =>
+      sent.call === "deliver" ? Promise.reject(new RegionUnreachable("lost")) : deliver(sent.body);
+    await orRefused(america.push(to));
+    const lostAt = fleet.clock.now();
+    fleet.network = calm;
+    fleet.clock.advance(60_000);
+    await fleet.rebuild(america);
+    await regions.relink();
+
+    const { announced, heardAt } = await regions.europe.call("FailOver", {});
+    assert.deepEqual([announced, heardAt], [["app/lost"], lostAt]);
   });
 });
 
@@ -157,6 +183,21 @@ describe("a restored region", () => {
     await regions.compare();
     assert.equal(await regions.america.value("app/db"), "new");
   });
+
+  for (const order of ["at once", "after the deletion has arrived"]) {
+    it(`that takes over does not replace a secret that was created again ${order}`, async () => {
+      const kept = regions.europe.keep();
+      regions.fleet.clock.advance(1_000);
+      await purge("app/db");
+      if (order !== "at once") await regions.settle();
+      await regions.create("app/db", { secretString: "new" });
+      await regions.settle();
+      await (await regions.fleet.restore(regions.europe, kept)).call("FailOver", {});
+      await regions.relink();
+      await regions.compare();
+      for (const region of regions.fleet.regions) assert.equal(await region.value("app/db"), "new");
+    });
+  }
 
   it("keeps a deleted secret that was written since the restore", async () => {
     await restoreAfterPurge(regions.america);

@@ -16,7 +16,7 @@ import type {
 } from "../../generated/public-contract.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
-import { isCallError, UsageError } from "../core/errors.ts";
+import { isCallError, UsageError, CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { findingsText } from "./region-protection.ts";
@@ -27,6 +27,8 @@ interface MoveFlags extends PlanOptions {
   readonly wait: number;
 }
 type FailoverFlags = MoveFlags & { readonly to: string; readonly from?: string };
+
+type FailbackFlags = MoveFlags & { readonly keepNew?: true; readonly takeNew?: true };
 
 /** One call works for some seconds, and the next continues. */
 export const regionTimeout = { deadlineMs: 20_000 };
@@ -48,8 +50,14 @@ export const failoverCommands = [
   )
     .requiredOption("--to <region>", "the new primary region")
     .addOptions(moveOptions)
-    .call(async (client, flags: FailoverFlags) => {
+    .option("--force", "even if that region has errors that stop applications")
+    .call(async (client, flags: FailoverFlags & { readonly force?: true }) => {
       const { to } = flags;
+      await reportReadiness(
+        client,
+        to,
+        flags.force === true || flags.dryRun === true ? "warn" : "fail",
+      );
       await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
       const moved = await move(flags, (scope) => client.switchOver({ to, ...scope }));
       return moveOutput("SwitchOverResponse", flags, moved, movedText(flags, moved, to));
@@ -69,7 +77,7 @@ export const failoverCommands = [
       for (const access of [first, ...otherRegions]) {
         using client = await connect({ ...access, ...regionTimeout });
         try {
-          const { region } = await client.listRegions({});
+          const { region } = await client.clusterStatus();
           if (region === flags.to) return await failOver(client, flags);
         } catch (error) {
           if (!isCallError(error) || error.code !== "unreachable") throw error;
@@ -82,17 +90,40 @@ export const failoverCommands = [
 
   command("region failback", "return secrets to their former primary region, without data loss", "")
     .addOptions(moveOptions)
-    .option("--keep-new", "leave the secrets that were created here since the failover")
-    .call(async (client, { keepNew, ...flags }: MoveFlags & { keepNew?: true }) => {
-      const { to } = await client.failBack({ ...scopeOf(flags), keepNew, dryRun: true });
+    .option("--take-new", "also move the secrets that were created here since the failover")
+    .option("--keep-new", "accept that such secrets stay here")
+    .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags) => {
+      const { to } = await client.failBack({ ...scopeOf(flags), keepNew, takeNew, dryRun: true });
       const back = to.join(", ");
       if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
-      const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew }));
+      const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew, takeNew }));
       const problems = moved.problems.map((each) => `Problem: ${oneLine(each)}\n`).join("");
       const text = movedText(flags, moved, back) + problems;
       return moveOutput("FailBackResponse", flags, { ...moved, to }, text);
     }, regionTimeout),
 ];
+
+const stopping = ["target_failing", "key_unusable"];
+
+/** A switchover is planned, so there is time to repair the other region first. */
+async function reportReadiness(
+  client: HoldfastClient,
+  to: string,
+  ifFailing: "warn" | "fail",
+): Promise<void> {
+  const readiness = await client.checkReadiness({ to }).catch((error: unknown) => {
+    if (!isCallError(error)) throw error;
+    printErr(`Readiness was not checked: ${oneLine(error.message)}\n`);
+  });
+  const { findings = [] } = readiness ?? {};
+  if (findings.length > 0) printErr(`${to} is NOT ready to take over:\n${findingsText(findings)}`);
+  if (ifFailing === "warn" || !findings.some(({ kind = "" }) => stopping.includes(kind))) return;
+  throw new CommandFailure(
+    "region_not_ready",
+    `Nothing was moved: ${to} has errors that stop applications`,
+    "Fix them, or add --force.",
+  );
+}
 
 async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<Output> {
   const { to, from } = flags;

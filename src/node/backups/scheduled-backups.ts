@@ -55,6 +55,7 @@ interface StoredBackup extends CheckedBytes {
 const retry = { firstMs: 5_000, mostMs: 300_000 };
 /** If removing this many backups frees too little, something else is filling the destination. */
 const maxEvictions = 3;
+const listEveryMs = 600_000;
 const proposalTimeoutMs = 10_000;
 /** A dead network mount never returns: a node that is stopping waits this long for it. */
 const closeTimeoutMs = 3_000;
@@ -64,6 +65,7 @@ export class ScheduledBackups {
   readonly #rounds: LeaderRounds;
   /** Aborts the attempt in progress when this node stops leading. */
   #attempt: AbortController | undefined;
+  #listAtMs = 0;
 
   constructor(deps: ScheduledBackupsDeps) {
     this.#deps = deps;
@@ -89,7 +91,7 @@ export class ScheduledBackups {
     try {
       await services.group.readBarrier(this.#caller());
       const waitMs = dueInMs(this.#schedule(), durationMs(settings.every), services.clock.now());
-      if (waitMs > 0) return Math.min(waitMs, lookMs);
+      if (waitMs > 0 && (await this.#isStillStored())) return Math.min(waitMs, lookMs);
       await this.#attemptBackup();
       return 0;
     } catch (error) {
@@ -97,6 +99,23 @@ export class ScheduledBackups {
       if (error instanceof RefusedError) return restMs;
       throw error;
     }
+  }
+
+  /** A destination can be emptied, or become unreachable, long before the next backup is due. */
+  async #isStillStored(): Promise<boolean> {
+    const { settings, services, openStore, log } = this.#deps;
+    const { location } = this.#schedule().verified ?? {};
+    if (location === undefined || services.clock.monotonicMs() < this.#listAtMs) return true;
+    this.#listAtMs = services.clock.monotonicMs() + listEveryMs;
+    const { signal } = (this.#attempt = new AbortController());
+    const names = await openStore(settings, signal)
+      .then((store) => store.list())
+      .catch(() => undefined);
+    if (signal.aborted || names?.includes(basename(location)) === true) return true;
+    log.warn("The last verified backup cannot be found, so another is taken", {
+      address: location,
+    });
+    return false;
   }
 
   async #attemptBackup(): Promise<void> {
@@ -111,6 +130,7 @@ export class ScheduledBackups {
         throw new StoreError(`${backup.name} is stored, but a listing does not show it`);
       }
       await this.#recordSuccess(store.locationOf(backup.name), backup);
+      this.#listAtMs = services.clock.monotonicMs() + listEveryMs;
       step = `The backup is verified, but older ones cannot be removed from ${settings.to}`;
       await this.#prune(store, backup.name, () => settings.keep);
       await this.#clearFailure();

@@ -13,61 +13,68 @@ import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
 import type { MoveOptions } from "../move-primaries.ts";
-import { isMatched, type RuleFilter } from "../stored-rules.ts";
 import { fetchTargetStatus, isDisabledKey } from "../protection/target-status.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
+import type { RequestOf } from "../../contract/operations.ts";
+import { namesOnly } from "../protection/readiness.ts";
+import { isMet, required } from "../../services/requirements.ts";
+import { secretRequirements } from "../../services/secrets/requirements.ts";
 
 /** For each kind of problem. */
 const maxNamed = 20;
 /** Secrets in one Raft entry. */
 const batchSize = 200;
 
-/** The region from which this one took the secret; undefined once it has returned. */
-export function formerPrimary({ arn, placement }: SecretRecord): string | undefined {
+/** The region from which `primary` took the secret; undefined once it has returned. */
+export function formerPrimary(
+  { arn, placement }: SecretRecord,
+  primary: string = regionOf(arn),
+): string | undefined {
   if (placement?.returned === true) return undefined;
-  // A restored primary appears in its own lineage, so skip this region.
-  return placement?.lineage.findLast(({ home }) => home !== regionOf(arn))?.home;
+  // A restored primary appears in its own lineage, so skip it.
+  return placement?.lineage.findLast(({ home }) => home !== primary)?.home;
+}
+
+function mayBeNew(secret: SecretRecord): boolean {
+  return !isEmptied(secret) && secret.placement?.returned !== true;
 }
 
 /** A region that this one took over from. */
 interface Lender extends Takeover {
   readonly region: string;
-  /** Its rules for this region. */
-  readonly rules: readonly RuleFilter[];
+
   /** What the returned secrets need there. */
   readonly functions: Set<string>;
   readonly keys: Set<string>;
 }
 
+type NewSecrets = Pick<RequestOf<"FailBack">, "keepNew" | "takeNew">;
+
 export class FailbackReview {
   readonly #call: OperationCall;
   readonly #lenders: readonly Lender[];
-  readonly #newSecrets: "return" | "keep";
+  readonly #newSecrets: NewSecrets;
   readonly #isVisible: (name: string) => boolean;
   /** New secrets, with the region that each goes to. */
   readonly #added = new Map<string, string>();
   readonly #left = { count: 0, names: [] as string[], region: "" };
   readonly #failures: string[] = [];
+  /** The regions that have yet to return secrets to this one. */
+  readonly #borrowers = new Set<string>();
 
-  private constructor(
-    call: OperationCall,
-    lenders: readonly Lender[],
-    newSecrets: "return" | "keep",
-  ) {
+  private constructor(call: OperationCall, lenders: readonly Lender[], newSecrets: NewSecrets) {
     this.#call = call;
     this.#lenders = lenders;
     this.#newSecrets = newSecrets;
     this.#isVisible = nameVisibleTo(call);
   }
 
-  static async begin(call: OperationCall, newSecrets: "return" | "keep"): Promise<FailbackReview> {
+  static async begin(call: OperationCall, newSecrets: NewSecrets): Promise<FailbackReview> {
     const { view } = call.deps.group;
     const lenders = (await knownRegions(view)).flatMap(({ region }): Lender[] => {
       const takeover = readRecord(view, recordTables.takeover, region);
-      const rules = readRecord(view, recordTables.protectionCopy, region)?.rules ?? [];
-      return takeover
-        ? [{ ...takeover, region, rules, functions: new Set(), keys: new Set() }]
-        : [];
+
+      return takeover ? [{ ...takeover, region, functions: new Set(), keys: new Set() }] : [];
     });
     return new FailbackReview(call, lenders, newSecrets);
   }
@@ -80,8 +87,8 @@ export class FailbackReview {
     const before = isReplica(secret) ? homeRegionOf(secret) : formerPrimary(secret);
     const copy = secret.placement?.copies.find(({ region }) => region === before);
     if (copy !== undefined) this.#noteFailure(secret.name, copy);
-    if (isReplica(secret)) this.#noteNeeds(secret, copy);
-    else if (copy?.task !== "copy" && this.#mayBeNew(secret)) this.#noteIfNew(secret, before);
+    if (isReplica(secret)) this.#noteReplica(secret, copy);
+    else if (copy?.task !== "copy" && mayBeNew(secret)) this.#noteIfNew(secret, before);
   }
 
   /** Gives the new secrets a replica, with which the next call returns them. */
@@ -97,15 +104,30 @@ export class FailbackReview {
     return this.#added;
   }
 
-  problems(): readonly string[] {
+  /** `destinations`: where this call has returned secrets to. */
+  problems(destinations: readonly string[]): readonly string[] {
+    const isMisdirected = destinations.length + this.#lenders.length === 0;
+    const elsewhere = [...(isMisdirected ? this.#borrowers : [])].map(
+      (region) =>
+        `${region} has taken over secrets of this region. Run "holdfast region failback" there.`,
+    );
+    return [...this.#failures, ...this.#leftBehind(), ...elsewhere];
+  }
+
+  #leftBehind(): readonly string[] {
     const { count, names, region } = this.#left;
-    if (count === 0) return this.#failures;
+    if (count === 0) return [];
+    const remedy =
+      this.#newSecrets.takeNew === true
+        ? "They have replicas, a policy that names only this region, or you may not replicate them. " +
+          `To move one, run "holdfast secret replicate NAME ${region}" and ` +
+          `"holdfast region switchover --to ${region} --secret NAME".`
+        : `To move them under the policies of ${region}, run "holdfast region failback --take-new".`;
     const left =
       `Secrets that were created here since the failover and have not moved: ${count}` +
-      `${names.length === 0 ? "" : ` (${names.join(", ")})`}. To move one, run "holdfast secret ` +
-      `replicate NAME ${region}" and "holdfast region switchover --to ${region} --secret NAME". ` +
+      `${names.length === 0 ? "" : ` (${names.join(", ")})`}. ${remedy} ` +
       'To leave them here, run "holdfast region failback --keep-new".';
-    return [...this.#failures, left];
+    return [left];
   }
 
   /** Asks the regions what the returned secrets lack there. Throws `region_unreachable`. */
@@ -136,7 +158,7 @@ export class FailbackReview {
     const usable = [...keys].filter(
       (id) => !isDisabledKey(deps, arnIn(id, region, deps.identity.region)),
     );
-    const request = { functions: [...functions], keys: usable };
+    const request = { functions: [...functions], keys: usable, wantsHealth: true };
     const status = await reached(() =>
       fetchTargetStatus(wire, requireKnown(this.#call, region), request),
     ).catch((error: unknown) => {
@@ -145,8 +167,9 @@ export class FailbackReview {
         throw error;
       }
     });
-    const { missingFunctions = [], unusableKeys = [] } = status ?? {};
+    const { missingFunctions = [], unusableKeys = [], health } = status ?? {};
     return [
+      ...(health?.failing ?? []).map((finding) => `In ${region}, ${finding}`),
       ...missingFunctions
         .slice(0, maxNamed)
         .map(
@@ -157,7 +180,7 @@ export class FailbackReview {
         .slice(0, maxNamed)
         .map(
           (id) =>
-            `The key ${id} is not usable in ${region}, so its secrets cannot be read there. Enable it there.`,
+            `The key ${id} is not usable in ${region}, so its secrets cannot be read there. Enable it there, after "holdfast key cancel-deletion" if it is pending deletion.`,
         ),
     ];
   }
@@ -166,8 +189,14 @@ export class FailbackReview {
     if (failure === undefined || this.#failures.length >= maxNamed) return;
     const cause = this.#isVisible(name) ? `${name}: ${failure}` : "a secret that you may not list.";
     this.#failures.push(
-      `${region} has rejected ${cause} Fix the cause, then run "holdfast region compare ${region}".`,
+      `${region} has rejected ${cause} Fix the cause, which "holdfast region readiness --to ${region}" may name, then run "holdfast region compare ${region}".`,
     );
+  }
+
+  #noteReplica(secret: SecretRecord, copy: RegionCopy | undefined): void {
+    const home = homeRegionOf(secret);
+    if (formerPrimary(secret, home) === regionOf(secret.arn)) this.#borrowers.add(home);
+    this.#noteNeeds(secret, copy);
   }
 
   #noteNeeds(secret: SecretRecord, copy: RegionCopy | undefined): void {
@@ -181,28 +210,30 @@ export class FailbackReview {
     }
   }
 
-  #mayBeNew(secret: SecretRecord): boolean {
-    return (
-      this.#newSecrets === "return" && !isEmptied(secret) && secret.placement?.returned !== true
-    );
-  }
-
   #noteIfNew(secret: SecretRecord, before: string | undefined): void {
     const { name, order, placement } = secret;
-    // Created over a tombstone, it has that secret's order and placement.
+    // Created over a tombstone, it has that secret's order and placement, and so its policies.
     const isSuccessor = before !== undefined && placement?.protection?.origin === before;
-    const lenders = this.#lenders.filter(({ region, firstOrder, endOrder = Infinity }) =>
+    const lender = this.#lenders.find(({ region, firstOrder, endOrder = Infinity }) =>
       isSuccessor ? region === before : firstOrder <= order && order < endOrder,
     );
-    const covering = lenders.find(({ rules }) => isMatched(rules, secret));
-    // One that was replicated from here may be this region's own.
-    if (covering !== undefined && (isSuccessor || placement === undefined)) {
-      this.#added.set(name, covering.region);
-    } else if (lenders[0] !== undefined) this.#noteLeft(secret, lenders[0].region);
+    if (lender === undefined) return;
+    if (isSuccessor || this.#isTaken(secret, lender.region)) this.#added.set(name, lender.region);
+    else this.#noteLeft(secret, lender.region);
+  }
+
+  /** Moving a secret changes which policies apply to it, so that is never done unasked. */
+  #isTaken({ name, arn, placement }: SecretRecord, to: string): boolean {
+    if (this.#newSecrets.takeNew !== true || placement !== undefined) return false;
+    const call = this.#call;
+    const policy = call.deps.group.view.resourcePolicy(name) ?? "";
+    if (namesOnly(policy, { from: regionOf(arn), to })) return false;
+    const request = { secretId: arn, addReplicaRegions: [{ region: to }] };
+    return isMet(call, required(secretRequirements, call, "ReplicateSecretToRegions", request));
   }
 
   #noteLeft({ name, deletion }: SecretRecord, region: string): void {
-    if (deletion !== undefined) return;
+    if (deletion !== undefined || this.#newSecrets.keepNew === true) return;
     this.#left.count += 1;
     this.#left.region = region;
     if (this.#left.names.length < maxNamed && this.#isVisible(name)) this.#left.names.push(name);

@@ -14,21 +14,24 @@ import { FailbackReview, formerPrimary } from "./failback-review.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
 import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
 import { isReplica } from "../../secrets/placement.ts";
+import { identityHome } from "../identity-source.ts";
+import { requireNotRebuilt } from "../peer-gaps.ts";
 
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
-  return async (call, { keepNew, ...scope }) => {
+  return async (call, { keepNew, takeNew, ...scope }) => {
     const options = optionsOf(scope);
     const isFollower = probing(call, wire);
-    const review = await FailbackReview.begin(call, keepNew === true ? "keep" : "return");
+    const review = await FailbackReview.begin(call, { keepNew, takeNew });
     const isFull = movesAll({ ...options, mode: "carry_out" });
     const lenders = isFull ? review.regions : [];
     for (const region of lenders) await isFollower(region);
+    requireSourceIntact(call);
     const moved = await returnSecrets(call, options, { review, isFollower });
     const isConfirmed =
       !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));
     const complete = moved.isComplete && isConfirmed;
     const unmet = complete && isFull ? await review.checkRegions(wire, isFollower) : [];
-    const problems = [...review.problems(), ...unmet];
+    const problems = [...review.problems(moved.to), ...unmet];
     if (complete && movesAll(options)) await finish(call, lenders, problems);
     return {
       to: [...new Set([...lenders, ...moved.to])].sort(),
@@ -38,6 +41,12 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
       problems,
     };
   };
+}
+
+/** Before its failover there is nothing to return, and that must not read as success. */
+function requireSourceIntact(call: OperationCall): void {
+  const source = identityHome(call.deps.group.view)?.region;
+  if (source !== undefined) requireNotRebuilt(call, source);
 }
 
 async function returnSecrets(

@@ -24,6 +24,7 @@ import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
 import { beginTakeover, endTakeover } from "../takeover.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { nameVisibleTo } from "../../services/stand-in.ts";
+import { isRebuilt } from "../peer-gaps.ts";
 
 export interface MovingDeps {
   readonly links: RegionLinks;
@@ -67,7 +68,9 @@ function failOver({ links }: MovingDeps): Handler<"FailOver"> {
       await takeOverIdentities(call, from);
     }
     const { secrets, isComplete } = await takeOverPrimaries(call, from, options);
-    const { names, torn, heardAt } = lastContact(group.view, from, links.stateOf(from).heardAt);
+    // Contact with a rebuilt region says nothing of the writes of its predecessor.
+    const contact = isRebuilt(group.view, from) ? undefined : links.stateOf(from).heardAt;
+    const { names, torn, heardAt } = lastContact(group.view, from, contact);
     const isVisible = nameVisibleTo(call);
     const announced = names.filter((name) => isInScope(options, name) && isVisible(name));
     const tornBatches = torn.map(({ token, at, missing, names: lacking }) =>

@@ -54,7 +54,7 @@ import {
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../services/cluster/join-tokens.ts";
-import { noteRelease, putLinked } from "../peer-gaps.ts";
+import { noteRelease, putLinked, isRebuilt } from "../peer-gaps.ts";
 import { copyDigest, storeCopy } from "../rules-copy.ts";
 import { storeOrphans } from "../orphans.ts";
 import { deletedFamily } from "../deleted-secrets.ts";
@@ -77,10 +77,11 @@ export const linkHandlers: {
     const { view, call } = await prepareLeaderCall(deps);
     deps.onHeard(from.region);
     const names = (secrets ?? []).map(({ name }) => textOr(name));
-    // A backlog without names is a probe, which leaves the last announcement on record.
+    // A backlog without names is a probe, which leaves the last announcement on record. So does a
+    // rebuilt region: the failover must still name what its predecessor did not deliver.
     const isAnnouncement = names.length > 0 || counterOf(owed, "a count of documents") === 0;
     const missing = new Set([...names, ...(failed ?? []).slice(0, maxNamedFailures)]);
-    if (isAnnouncement) {
+    if (isAnnouncement && !isRebuilt(view, from.region)) {
       await noteAnnounced(call, from.region, [...missing]);
       await noteRelease(call, from, offer);
     }

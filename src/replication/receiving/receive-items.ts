@@ -36,6 +36,7 @@ import {
   isReplica,
   owedCopy,
   withNewHome,
+  owedByNewHome,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { decodeOrigin, principalIn } from "../../services/principal-codec.ts";
@@ -87,9 +88,7 @@ function receiveDocument(
   const name = textOr(item.name);
   const document = incomingDocument(item.document ?? {});
   requireAnnounced(context, item, document);
-  if (isRevived(context, local, document)) {
-    return { name, answer: { ...failed(wasDeleted), deleted: true }, orphans: [] };
-  }
+  if (isRevived(context, local, document)) return rejectRevived(context, local, document);
   if (isCreatedAgain(context, local, document)) return acceptDocument(context, local, document);
   const isByHolder = isFromHolder(context, local, document);
   const judged = judgeDocument(local, { ...incomingSecret(context, local, item), isByHolder });
@@ -105,13 +104,27 @@ function receiveDocument(
 }
 
 function isRevived(
-  { isDeleted }: ReceiveContext,
+  { isDeleted, region }: ReceiveContext,
   local: SecretRecord | undefined,
-  { placement }: IncomingDocument,
+  { secret, placement }: IncomingDocument,
 ): boolean {
-  // A later secret of the same family replaces it by its mark.
-  const isKnown = local?.placement?.family === placement.family;
-  return isDeleted && !isKnown;
+  if (!isDeleted || local?.placement?.family !== placement.family) return isDeleted;
+  // A successor of the same family has taken the name. Only its primary can outbid the sender.
+  return arnSuffix(local.arn) !== arnSuffix(secret.arn) && local.placement.home === region;
+}
+
+/** If the sender has taken the deleted secret over, its successor here starts a later epoch. */
+function rejectRevived(
+  { region, now }: ReceiveContext,
+  local: SecretRecord | undefined,
+  { secret: { name }, placement: incoming }: IncomingDocument,
+): ReceivedItem {
+  const rejected = { name, answer: { ...failed(wasDeleted), deleted: true }, orphans: [] };
+  const own = local?.placement;
+  if (own?.family !== incoming.family || compareMarks(incoming, own) < 0) return rejected;
+  const home = { home: region, grantedBy: region, copies: owedByNewHome(own.copies, now) };
+  const placement = withNewHome({ ...own, supersededBy: incoming }, home);
+  return { ...rejected, placed: placedSecret(name, local, { kind: "placed", placement }) };
 }
 
 const wasDeleted =

@@ -1,4 +1,4 @@
-import { fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { rmSync, fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -217,6 +217,16 @@ describe("scheduled backups", function () {
     faults = () => ({});
     await round(300_000);
     assert.deepEqual([sequences(), status()?.failing], [[1, 2], false]);
+  });
+
+  it("are taken again within the interval if the last one disappears", async () => {
+    const { round } = scheduleOn(first);
+    await round(0);
+    rmSync(join(folder.path, files()[0] ?? ""));
+
+    await round(600_000);
+
+    assert.deepEqual([sequences(), status()?.failing], [[2], false]);
   });
 
   describe("in a destination that is full", () => {

@@ -212,7 +212,7 @@ export class Operator {
 
   /** Whether the command exits with 0, if need be with `--keep-new`. */
   async #tryFailBack(): Promise<boolean> {
-    const problems = await this.#runFailBack({});
+    const problems = await this.#runFailBack({ takeNew: true });
     if (problems?.some((problem) => problem.includes("--keep-new")) !== true) {
       return problems?.length === 0;
     }
