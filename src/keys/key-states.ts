@@ -56,14 +56,18 @@ export function nextStateCount(key: Key): number {
 
 /**
  * Applies another region's count, if it is higher. It enables only a key that a count had disabled,
- * and never cancels a deletion.
+ * and then cancels its deletion, which a backup may have brought back.
  */
 export function withStateCount(key: Key, stateCount = 0): Key {
   if (stateCount <= (key.stateCount ?? 0)) return key;
   const counted = { ...key, stateCount };
-  if (!mayDo(key, "change")) return counted;
-  if (isDisabledEverywhere(counted)) return { ...counted, state: "Disabled" };
-  return isDisabledEverywhere(key) ? { ...counted, state: "Enabled" } : counted;
+  if (isDisabledEverywhere(counted)) {
+    return mayDo(key, "change") ? { ...counted, state: "Disabled" } : counted;
+  }
+  const isRevocable = mayDo(key, "change") || mayDo(key, "cancel_deletion");
+  return isDisabledEverywhere(key) && isRevocable
+    ? { ...counted, state: "Enabled", deletion: undefined }
+    : counted;
 }
 
 const dayMs = 24 * 3_600_000;

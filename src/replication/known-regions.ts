@@ -85,6 +85,7 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
     agreementKey: bytesOr(card.agreementKey),
     signingKey: bytesOr(card.signingKey),
     knownSince: now,
+    formerKeys: [],
   };
   if (known.region === own.region) {
     throw refuseCall("region_join_impossible", { reason: "same_region" });

@@ -13,6 +13,8 @@ import { refuseCall } from "../contract/errors/errors.ts";
 
 const { region: regions, identityHome: homes } = recordTables;
 
+const maxFormerKeys = 8;
+
 type Gaps = Pick<KnownRegion, "rebuilt" | "lacksTables">;
 
 /**
@@ -20,14 +22,14 @@ type Gaps = Pick<KnownRegion, "rebuilt" | "lacksTables">;
  * cluster that started empty.
  */
 export function putLinked(records: PlannedRecords, card: KnownRegion): void {
-  const {
-    signingKey = card.signingKey,
-    rebuilt,
-    lacksTables,
-  } = records.get(regions, card.region) ?? {};
+  const { signingKey, formerKeys, rebuilt, lacksTables } =
+    records.get(regions, card.region) ?? card;
+  const trusted = rebuilt === true ? formerKeys : [...formerKeys, signingKey];
+  const others = trusted.filter((key) => !hasSameBytes(key, card.signingKey));
   const isShared = records.get(homes, identityHomeId)?.regions.includes(card.region) === true;
-  const isEmpty = rebuilt === true || !hasSameBytes(signingKey, card.signingKey);
-  records.put(regions, card.region, { ...card, rebuilt: isShared && isEmpty, lacksTables });
+  const isEmpty = others.length === trusted.length;
+  const past = { formerKeys: others.slice(-maxFormerKeys), lacksTables };
+  records.put(regions, card.region, { ...card, ...past, rebuilt: isShared && isEmpty });
 }
 
 export function putGaps(records: PlannedRecords, region: string, gaps: Gaps): void {

@@ -175,6 +175,23 @@ describe("a failback", () => {
     await assertSucceeds();
   });
 
+  it("leaves an orphan under a Deny that was lost with it", async () => {
+    const dev = await regions.user("dev", allow("*"));
+    await regions.settle();
+    const statement = { ...deny("secretsmanager:GetSecretValue"), Principal: { AWS: dev.arn } };
+    await america.call("PutResourcePolicy", {
+      secretId: "app/db",
+      resourcePolicy: policyText(statement),
+    });
+    await writing(america, "app/db");
+    await europe.call("FailOver", {});
+    await assertSucceeds();
+
+    const id = await america.orphanWith("app/db", "next");
+    await assertRefused(america.call("GetOrphan", { id }, dev), "access_denied");
+    await assertRefused(america.call("AdoptOrphan", { id }, dev), "access_denied");
+  });
+
   describe("after a lost secret was created again", () => {
     async function createTwice(name: string): Promise<void> {
       const application = await regions.user("application", allow("*"));

@@ -134,6 +134,24 @@ describe("scheduling a key's deletion", () => {
     assert.deepEqual(await readable(), [from, to]);
   });
 
+  it("does not return with a backup, once it is cancelled and the key enabled", async () => {
+    await america.call("ScheduleKeyDeletion", { keyId, force: true });
+    const kept = america.keep();
+    await america.call("CancelKeyDeletion", { keyId });
+    await america.call("EnableKey", { keyId });
+    await regions.settle();
+    await europe.call("FailOver", {});
+
+    america = await regions.fleet.restore(america, kept);
+    await regions.relink();
+
+    assert.equal(
+      (await america.call("DescribeKey", { keyId })).keyMetadata?.deletionDate,
+      undefined,
+    );
+    assert.deepEqual(await readable(), [from, to]);
+  });
+
   it("names no replica to a caller who may not see the secret", async () => {
     const user = await regions.user("keys", allow("kms:*"));
 

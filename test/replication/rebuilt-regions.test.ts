@@ -90,11 +90,62 @@ describe("a primary region that was rebuilt empty", () => {
     assert.equal(await europe.value("app/later"), "app/later");
   });
 
+  it("is failed back to only when the disabled key that the failback names is enabled", async () => {
+    const { america, europe } = regions;
+    await europe.call("FailOver", {});
+    const { kmsKeyId: keyId = "" } = await europe.call("DescribeSecret", { secretId: "app/db" });
+    await europe.call("DisableKey", { keyId });
+    await america.call("FollowIdentities", { region: to });
+    await regions.settle();
+    assert.match(
+      (await regions.failBack()).problems?.join() ?? "",
+      new RegExp(`Enable its key ${keyId}`),
+    );
+
+    await america.call("EnableKey", { keyId });
+    await regions.settle();
+    await regions.compare();
+    assert.deepEqual((await regions.failBack()).problems, []);
+    assert.equal(await america.value("app/db"), "app/db");
+  });
+
+  it("is told by its own status what to do", async () => {
+    assert.equal((await regions.america.push(to)).awaitsRebuild, true);
+  });
+
   it("still counts as rebuilt after it is linked a second time", async () => {
     await regions.america.call("ShareIdentities", { region: to });
     await regions.relink();
     assert.deepEqual(await usersIn(regions.europe), ["user/shop"]);
   });
+});
+
+describe("a region that is restored from a backup of before its rebuild", () => {
+  for (const failsOver of [true, false]) {
+    it(`gets the later identities ${failsOver ? "after" : "without"} a failover`, async () => {
+      await open();
+      const kept = regions.america.keep();
+      regions.fleet.clock.advance(1_000);
+      await regions.europe.call("FailOver", {});
+      await regions.fleet.rebuild(regions.america);
+      await regions.relink();
+      await regions.america.call("FollowIdentities", { region: to });
+      await regions.settle();
+      await regions.settle();
+      await regions.failBack();
+      await regions.america.call("DeletePrincipal", { principal: "user/shop" });
+      await regions.user("later", allow("*"));
+      await regions.settle();
+      if (failsOver) await regions.europe.call("FailOver", {});
+
+      await regions.fleet.restore(regions.america, kept);
+      await regions.relink();
+      await regions.compare();
+      for (const region of regions.fleet.regions) {
+        assert.deepEqual(await usersIn(region), ["user/later"]);
+      }
+    });
+  }
 });
 
 describe("a failover from a region that was rebuilt and linked first", () => {

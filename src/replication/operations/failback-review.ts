@@ -54,6 +54,7 @@ export class FailbackReview {
   readonly #call: OperationCall;
   readonly #lenders: readonly Lender[];
   readonly #newSecrets: NewSecrets;
+  readonly #hasLentIdentities: boolean;
   readonly #isVisible: (name: string) => boolean;
   /** New secrets, with the region that each goes to. */
   readonly #added = new Map<string, string>();
@@ -67,6 +68,7 @@ export class FailbackReview {
     this.#lenders = lenders;
     this.#newSecrets = newSecrets;
     this.#isVisible = nameVisibleTo(call);
+    this.#hasLentIdentities = identityHome(call.deps.group.view)?.lent === true;
   }
 
   static async begin(call: OperationCall, newSecrets: NewSecrets): Promise<FailbackReview> {
@@ -86,7 +88,7 @@ export class FailbackReview {
   visit(secret: SecretRecord): void {
     const before = isReplica(secret) ? homeRegionOf(secret) : formerPrimary(secret);
     const copy = secret.placement?.copies.find(({ region }) => region === before);
-    if (copy !== undefined) this.#noteFailure(secret.name, copy);
+    if (copy !== undefined) this.#noteFailure(secret, copy);
     if (isReplica(secret)) this.#noteReplica(secret, copy);
     else if (copy?.task !== "copy" && mayBeNew(secret)) this.#noteIfNew(secret, before);
   }
@@ -185,17 +187,24 @@ export class FailbackReview {
     ];
   }
 
-  #noteFailure(name: string, { region, failure }: RegionCopy): void {
+  #noteFailure({ name, kmsKeyId }: SecretRecord, { region, failure }: RegionCopy): void {
     if (failure === undefined || this.#failures.length >= maxNamed) return;
-    const cause = this.#isVisible(name) ? `${name}: ${failure}` : "a secret that you may not list.";
+    const isVisible = this.#isVisible(name);
+    const fix =
+      isVisible && kmsKeyId !== undefined && isDisabledKey(this.#call.deps, kmsKeyId)
+        ? `Enable its key ${kmsKeyId} until it has moved`
+        : `Fix the cause, which "holdfast region readiness --to ${region}" may name`;
+    const cause = isVisible ? `${name}: ${failure}` : "a secret that you may not list.";
     this.#failures.push(
-      `${region} has rejected ${cause} Fix the cause, which "holdfast region readiness --to ${region}" may name, then run "holdfast region compare ${region}".`,
+      `${region} did not receive ${cause} ${fix}, then run "holdfast region compare ${region}".`,
     );
   }
 
   #noteReplica(secret: SecretRecord, copy: RegionCopy | undefined): void {
     const home = homeRegionOf(secret);
-    if (formerPrimary(secret, home) === regionOf(secret.arn)) this.#borrowers.add(home);
+    // A switchover of single secrets may be meant to last.
+    const isOnLoan = secret.placement?.grantedBy === home || this.#hasLentIdentities;
+    if (isOnLoan && formerPrimary(secret, home) === regionOf(secret.arn)) this.#borrowers.add(home);
     this.#noteNeeds(secret, copy);
   }
 

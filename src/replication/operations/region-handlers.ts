@@ -122,8 +122,7 @@ function identityTrouble(
   if (!isFollowed || remote?.sharesIdentities !== false) return undefined;
   return (
     `This region follows the identities of ${region}, which does not share them: ` +
-    'run "holdfast region identities share" there. If this region was rebuilt, ' +
-    `run "holdfast region failover --to ${region}" there instead.`
+    'run "holdfast region identities share" there.'
   );
 }
 

@@ -100,6 +100,7 @@ export const linkHandlers: {
       ),
       hasOrphans: (await view.records({ ...anyOrphan, limit: 1 })).length > 0,
       protectionDigest: copyDigest(view, from.region),
+      isRebuilt: isRebuilt(view, from.region),
     };
   },
 

@@ -50,9 +50,14 @@ export interface PushRound {
   readonly hasOrphans: boolean;
   /** Whether it counts this region among those that share its identities. */
   readonly sharesIdentities: boolean;
+  /** Whether it has shared identities that this region lost with its disks. */
+  readonly awaitsRebuild: boolean;
 }
 
-type RemoteState = Pick<PushRound, "addresses" | "hasOrphans" | "sharesIdentities">;
+type RemoteState = Pick<
+  PushRound,
+  "addresses" | "hasOrphans" | "sharesIdentities" | "awaitsRebuild"
+>;
 
 /** One offer covers several batches. */
 const maxOffered = 1_024;
@@ -129,6 +134,7 @@ async function offerSecrets(
       addresses: offer.addresses ?? [],
       hasOrphans: offer.hasOrphans === true,
       sharesIdentities: Boolean(offer.identities),
+      awaitsRebuild: offer.isRebuilt === true,
     },
     identities: offer.identities,
     protectionDigest: offer.protectionDigest,

@@ -153,7 +153,7 @@ export class RegionLinks {
       const round = await this.#push(region, link);
       if (round === undefined) return heartbeatMs;
       link.heardAt = clock.now();
-      link.trouble = undefined;
+      link.trouble = round.awaitsRebuild ? rebuildSteps(region) : undefined;
       link.remote = round;
       if (link.failures >= failuresUntilUnreachable) trail.tell("ReachRegion", { region });
       if (link.failures > 0) link.comparison.forgetError();
@@ -339,6 +339,13 @@ class ReplicaComparison {
       this.#retryAtMs = clock.monotonicMs() + delayMs;
     }
   }
+}
+
+function rebuildSteps(survivor: string): string {
+  return (
+    `This region was rebuilt, and ${survivor} has its identities. If this was the primary region, ` +
+    `run "holdfast region failover --to ${survivor}" there. Then run "holdfast region identities follow ${survivor}" here.`
+  );
 }
 
 function describeComparison(

@@ -1,5 +1,5 @@
-// What the operations on an orphan require. Access to it follows access to its secret: the current
-// tags and policy, or the last ones if the secret is gone.
+// What the operations on an orphan require. Its value is guarded by the tags and policy of its
+// secret, and by the retained ones: a failover may have lost a Deny together with the value.
 import { storedSecretArn } from "../../base/arn.ts";
 import type { OperationName } from "../../contract/operations.ts";
 import { keyRefOf } from "../../crypto/sealed-blob.ts";
@@ -17,28 +17,31 @@ import {
   type Requirement,
   type Requirements,
   type Scope,
+  isMet,
 } from "../requirements.ts";
 import { requireOwner } from "../secrets/ownership.ts";
 
 const { orphan: table } = recordTables;
 const pageSize = 100;
 
-/** Another operation's action on the orphan's secret. */
-type OnSecret = (operation: OperationName, context?: Scope["context"]) => Permission;
+/** Another operation's action on the orphan's secret: as it is, then as it was retained. */
+type OnSecret = (operation: OperationName, context?: Scope["context"]) => readonly Permission[];
 
 /** The operation's action on `*` and on the secret, then `further`. */
 function onOrphan(
   further: (scope: Scope, orphan: Orphan, onSecret: OnSecret) => Iterable<Permission>,
+  by: "current" | "both" = "both",
 ): Requirements<"GetOrphan", Promise<Iterable<Requirement>>> {
   return async (scope, { id }) => {
     const orphan = id === undefined ? undefined : scope.records.get(table, id);
     if (orphan === undefined) return [own(scope)];
-    const resource = await secretOfOrphan(scope.deps.group.view, orphan);
+    const all = await secretsOfOrphan(scope.deps.group.view, orphan);
+    const resources = by === "current" ? all.slice(0, 1) : all;
     return (function* () {
       yield own(scope);
-      yield own(scope, resource);
+      for (const resource of resources) yield own(scope, resource);
       yield* further(scope, orphan, (operation, context = {}) =>
-        own({ operation, context }, resource),
+        resources.map((resource) => own({ operation, context }, resource)),
       );
     })();
   };
@@ -53,21 +56,24 @@ function toDecryptOrphan(
 
 export const orphanRequirements = {
   GetOrphan: onOrphan(function* (scope, orphan, onSecret) {
-    yield onSecret("GetSecretValue", { versionId: orphan.versionId });
+    yield* onSecret("GetSecretValue", { versionId: orphan.versionId });
     if (orphan.settings === undefined) yield* toDecryptOrphan(scope, orphan);
-    else yield onSecret("DescribeSecret");
+    else yield* onSecret("DescribeSecret");
     if (orphan.settings !== undefined && orphan.policy !== undefined) {
-      yield onSecret("GetResourcePolicy");
+      yield* onSecret("GetResourcePolicy");
     }
   }),
   AdoptOrphan: onOrphan(function* (scope, orphan, onSecret) {
-    yield onSecret("PutSecretValue");
+    yield* onSecret("PutSecretValue");
     const secret = scope.deps.group.view.secret(orphan.name);
     if (secret === undefined) return;
+    const reading = onSecret("GetSecretValue", { versionId: orphan.versionId });
+    // A caller who can then read the value must be allowed to read the orphan.
+    if (isMet(scope, reading.slice(0, 1))) yield* reading.slice(1);
     // A managed secret's own orphan is its service's value, which an operator may put back.
     if (secret.arn !== orphan.arn) {
       // The value passes to those who may read another secret.
-      yield onSecret("GetSecretValue", { versionId: orphan.versionId });
+      yield* reading;
       const target = { named: secret.name, arn: secret.arn, secret };
       yield own({ operation: "PutSecretValue", context: {} }, target);
       requireOwner(scope, secret);
@@ -77,23 +83,30 @@ export const orphanRequirements = {
     yield* toDecryptOrphan(scope, orphan);
     yield* toEncrypt(scope, secret.kmsKeyId, { ...orphan, arn: secret.arn });
   }),
-  // A deleted secret's settings protect its orphaned values, and discarding them lifts that.
-  DiscardOrphan: onOrphan((_scope, { settings }, onSecret) =>
-    settings === undefined ? [] : [onSecret("DeleteResourcePolicy"), onSecret("UntagResource")],
+  // Retained settings protect the orphaned values, and discarding them lifts that.
+  DiscardOrphan: onOrphan(
+    (_scope, { settings }, onSecret) =>
+      settings === undefined
+        ? []
+        : [...onSecret("DeleteResourcePolicy"), ...onSecret("UntagResource")],
+    "current",
   ),
 };
 
-/** The resource to authorize. */
-async function secretOfOrphan(
+/** The resources to authorize: the secret as it is, and with its retained settings. */
+async function secretsOfOrphan(
   view: QueryView,
   { name, arn }: Pick<Orphan, "name" | "arn">,
-): Promise<Resource> {
+): Promise<readonly Resource[]> {
   const resource = { named: name, arn: storedSecretArn(arn) };
   const { settings, policy } = (await lastSettings(view, { name, arn })) ?? {};
   const secret = view.secret(name);
   const kept = settings && decodeSecret(settings);
-  if (secret?.arn === resource.arn && !wasOverwritten(kept, secret)) return { ...resource, secret };
-  return kept === undefined ? resource : { ...resource, secret: kept, keptPolicy: policy };
+  const retained = kept === undefined ? [] : [{ ...resource, secret: kept, keptPolicy: policy }];
+  if (secret?.arn === resource.arn && !wasOverwritten(kept, secret)) {
+    return [{ ...resource, secret }, ...retained];
+  }
+  return retained.length === 0 ? [resource] : retained;
 }
 
 /** A promoted replica keeps its ARN, and so does the replica that later overwrites it. */
