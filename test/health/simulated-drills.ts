@@ -221,10 +221,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
       await regions.relink();
     },
     prints: /^error: Replication to eu-west-1 fails. eu-west-1 was rebuilt empty/,
-    remedy: async (site) => {
-      await site.holdfast(to, ["region", "identities", "follow", from]);
-      await site.regions.settle();
-    },
+    remedy: (site) => site.holdfast(to, ["region", "identities", "follow", from]),
   },
   {
     check: "leader/orphans",

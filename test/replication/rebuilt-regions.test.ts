@@ -76,7 +76,6 @@ describe("a primary region that was rebuilt empty", () => {
     await regions.europe.call("FailOver", { from });
     await regions.america.call("FollowIdentities", { region: to });
     await regions.settle();
-    await regions.settle();
     assert.equal(await troubleIn(regions.europe), "");
     const { complete, problems } = await regions.failBack();
     assert.deepEqual([complete, problems], [true, []]);
@@ -130,7 +129,6 @@ describe("a region that is restored from a backup of before its rebuild", () => 
       await regions.fleet.rebuild(regions.america);
       await regions.relink();
       await regions.america.call("FollowIdentities", { region: to });
-      await regions.settle();
       await regions.settle();
       await regions.failBack();
       await regions.america.call("DeletePrincipal", { principal: "user/shop" });
@@ -323,7 +321,6 @@ describe("a region that is upgraded from 0.1.0 while it manages identities", () 
     await america.call("RegisterManagingService", { name: "pg", principal: "user/shop" });
     await regions.settle();
     await america.call("SwitchOver", { to });
-    await regions.settle();
     await regions.settle();
     // What 0.1.0 sends, and what it does not store.
     const calm = fleet.network;

@@ -86,7 +86,8 @@ export async function pushRound(
   const identities = await identitiesFor(deps, to, offer.identities);
   if (identities === undefined) return deliverSecrets(deps, to, offer);
   // Identities go first, because secrets refer to them.
-  const isWhole = identities.isWhole === true;
+  // The next round learns that a rebuilt region has them.
+  const isWhole = identities.isWhole === true && !isRebuilt(deps.call.deps.group.view, to.region);
   await deliver(deps, to, { position, items: [], identities });
   // Do not wait for further identity changes: a stream of them would starve the secrets.
   if (isWhole) return deliverSecrets(deps, to, await offerSecrets(deps, to, after));
