@@ -1,6 +1,8 @@
 // Each region keeps a copy of the protection rules and the stand-in that the other has for it. A
 // new cluster of that region, restored or rebuilt, merges the copy in before it may replace it.
-// Merging only adds: a rule too many costs a replica, and one too few leaves secrets unprotected.
+// In doubt a rule stays: one too many costs a replica, and one too few leaves secrets unprotected.
+import { without } from "../base/objects.ts";
+
 import { refuseCall } from "../contract/errors/errors.ts";
 import { digestOf } from "../crypto/digest.ts";
 import type { KnownRegion, ProtectionCopy } from "../generated/record-types.ts";
@@ -28,8 +30,8 @@ function digestOfCopy(content: Uint8Array): string {
 /** For the response to an offer from `region`. */
 export function copyDigest(view: StateView, region: string): string | undefined {
   if (!keepsCopy(view, region)) return undefined;
-  const stored = view.record({ table: copies.name, id: region });
-  return stored === undefined ? "" : digestOfCopy(stored.content);
+  const stored = readRecord(view, copies, region);
+  return stored ? digestOfCopy(copies.encode(without(stored, "newestCreatedAt"))) : "";
 }
 
 /** Throws `identities_not_shared` and `MalformedBytesError`. */
@@ -48,7 +50,9 @@ export async function storeCopy(
     if (known !== undefined && ![clusterId, request.mergedFrom].includes(known.clusterId)) {
       return { earlier: copies.encode(known) };
     }
-    records.put(copies, region, { ...copy, clusterId });
+    const times = copy.rules.map(({ createdAt }) => createdAt);
+    const newestCreatedAt = Math.max(known?.newestCreatedAt ?? 0, ...times);
+    records.put(copies, region, { ...copy, clusterId, newestCreatedAt });
     return {};
   });
 }
@@ -80,13 +84,20 @@ export async function sendCopy(
 async function mergeCopy(
   call: ProposingCall,
   region: string,
-  { rules: returned, standsIn }: ProtectionCopy,
+  { rules: returned, standsIn, newestCreatedAt = 0 }: ProtectionCopy,
 ): Promise<void> {
   const isChanged = await changeRecords(call, (records) => {
     const own = records.get(protectionRules, region)?.rules ?? [];
     const added = returned.filter((rule) => !own.some((each) => isSameFilter(each, rule)));
-    const rules = [...own, ...added].slice(0, maxRules);
-    if (added.length > 0) records.put(protectionRules, region, { rules });
+    // The copy has had every rule up to its newest, so it lacks one of those only by a removal.
+    const kept = own.filter(
+      (rule) =>
+        rule.createdAt > newestCreatedAt || returned.some((each) => isSameFilter(each, rule)),
+    );
+    const rules = [...kept, ...added].slice(0, maxRules);
+    if (added.length > 0 || kept.length < own.length) {
+      records.put(protectionRules, region, { rules });
+    }
     if (standsIn) writeStandIn(records, region, [region]);
     return records.writes.length > 0;
   });

@@ -107,7 +107,7 @@ export const storedState = {
     scope: "copied",
     failover: "The survivor's own apply",
     failback: "The lost region's own apply again",
-    restore: "The other region's copy is merged in",
+    restore: "Brought up to date from the other region's copy",
     emptyRegion: "Received from the survivor",
     olderRelease: "0.2.0 or earlier keeps no copy",
   },

@@ -148,6 +148,16 @@ describe("a secret that has a replica only by a rule", () => {
     assert.equal(await outcomeOf(europe.call("DeleteSecret", { secretId })), "ok");
   });
 
+  it("gets its replica even if it was scheduled for deletion first", async () => {
+    await regions.create("web/old");
+    await america.call("DeleteSecret", { secretId: "web/old" });
+    await regions.protect({ prefix: "web/" });
+    await regions.settle();
+    await europe.call("FailOver", {});
+    await europe.call("RestoreSecret", { secretId: "web/old" });
+    assert.equal(await europe.value("web/old"), "web/old");
+  });
+
   it("is purged from both regions when its recovery window ends", async () => {
     await america.call("DeleteSecret", { secretId, recoveryWindowInDays: 7 });
     await regions.settle();

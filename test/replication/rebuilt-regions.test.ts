@@ -248,6 +248,32 @@ describe("a restored region", () => {
     });
   }
 
+  it("deletes a secret again whose key is disabled", async () => {
+    const { kmsKeyId: keyId } = await regions.america.call("DescribeSecret", {
+      secretId: "app/db",
+    });
+    await regions.america.call("DisableKey", { keyId });
+    await regions.settle();
+    await restoreAfterPurge(regions.america);
+    await regions.relink();
+    await regions.compare();
+    assert.equal(await reading(regions.america, "app/db"), "secret_not_found");
+  });
+
+  it("reports a secret whose key is disabled and whose value the replica lacks", async () => {
+    const { kmsKeyId: keyId } = await regions.america.call("DescribeSecret", {
+      secretId: "app/db",
+    });
+    const value = { secretString: "unsent", clientRequestToken: versionToken(7) };
+    await regions.america.call("PutSecretValue", { secretId: "app/db", ...value });
+    await regions.america.call("DisableKey", { keyId });
+    await regions.fleet.restore(regions.america, regions.america.keep());
+    await regions.relink();
+    await regions.compare();
+    const { findings = [] } = await regions.america.call("CheckReadiness", { to });
+    assert.ok(findings.some(({ kind }) => kind === "failed_replica"));
+  });
+
   it("keeps a deleted secret that was written since the restore", async () => {
     await restoreAfterPurge(regions.america);
     const value = { secretString: "wanted", clientRequestToken: versionToken(7) };
@@ -301,6 +327,23 @@ describe("a restored region", () => {
     await regions.america.call("UnprotectRegion", { to, prefix: "web/" });
     await regions.settle();
     assert.equal((await regions.america.call("ListProtection", {})).rules?.length, 1);
+  });
+
+  it("removes a rule again, and keeps those that the other region has not heard of", async () => {
+    await regions.protect({ prefix: "web/" });
+    await regions.settle();
+    const kept = regions.america.keep();
+    await regions.america.call("UnprotectRegion", { to, prefix: "web/" });
+    await regions.settle();
+    await regions.fleet.restore(regions.america, kept);
+    regions.fleet.clock.advance(1_000);
+    await regions.america.call("ProtectRegion", { to, prefix: "new/" });
+    await regions.relink();
+    const { rules = [] } = await regions.america.call("ListProtection", {});
+    assert.deepEqual(
+      rules.map(({ prefix }) => prefix),
+      ["app/", "new/"],
+    );
   });
 
   it("loses the restore's own administrator if it follows another region", async () => {

@@ -38,7 +38,8 @@ export function withRuleReplica(
   secret: SecretRecord,
   { region, keyring, now }: RuleTarget,
 ): Placement | undefined {
-  if (!isLivePrimary(secret)) return undefined;
+  // A secret that is scheduled for deletion can still be restored, so it is protected too.
+  if (isReplica(secret) || isEmptied(secret)) return undefined;
   const { arn } = secret;
   const placement = secret.placement ?? {
     ...firstPlacement(arn),

@@ -114,8 +114,9 @@ export async function deliver(
   await auditSending(call.deps, to.region, items);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
   const remaining = [...(answers ?? [])];
-  const responses = items.map(({ item, lacksUnreadable }) => {
+  const responses = items.map(({ item, lacksUnreadable, isInquiry }) => {
     const answer = item === undefined ? unreadable : (remaining.shift() ?? {});
+    if (isInquiry === true && answer.outcome === outcomes.ITEM_OUTCOME_AGAIN) return unreadable;
     const isPartial = answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL;
     return lacksUnreadable && isPartial ? unreadable : answer;
   });

@@ -34,6 +34,8 @@ export interface PackedItem extends Disposable {
   readonly item: Fields<"ParcelItem"> | undefined;
   /** Complete except for unlabelled values that cannot be decrypted. */
   readonly lacksUnreadable: boolean;
+  /** Sent without values, only to learn whether its secret was deleted after the backup. */
+  readonly isInquiry?: boolean;
   readonly bytes: number;
 }
 
@@ -81,9 +83,11 @@ export function packedItem(
     const { versions } = offerOf(secret);
     return { ...packed, ...nothing, item: { ...about, removed: true, lineage, versions } };
   }
-  const values = packedValues(deps, { secret, wanted }, maxBytes);
+  const fromBackup = isFromBackup(deps.services.group.view, secret);
+  const values = orInquiry(packedValues(deps, { secret, wanted }, maxBytes), { fromBackup });
   if (values === "changed") return undefined;
   if (values === "unreadable") return { ...packed, ...nothing, item: undefined };
+
   const row = encodeSecret({ ...secret, placement: sentPlacement(secret, placement, deps.to) });
   return {
     item: {
@@ -94,13 +98,15 @@ export function packedItem(
         overwrites: copy.overwrites === true,
         overwrittenBy: copy.overwrittenBy,
         takenOver: deps.isTakenOver,
-        fromBackup: isFromBackup(deps.services.group.view, secret),
+        fromBackup,
         values: values.plain,
         valueless: values.valueless,
       },
       ...about,
     },
     lacksUnreadable: values.lacksUnreadable,
+    isInquiry: values === noValues,
+
     bytes: row.length + (policy?.length ?? 0) + values.bytes,
     [Symbol.dispose]: () => {
       for (const { value } of values.plain) value?.fill(0);
@@ -137,6 +143,15 @@ interface PackedValues {
   readonly valueless: string[];
   readonly lacksUnreadable: boolean;
   readonly bytes: number;
+}
+
+const noValues: PackedValues = { plain: [], valueless: [], lacksUnreadable: true, bytes: 0 };
+
+function orInquiry(
+  values: ReturnType<typeof packedValues>,
+  { fromBackup }: { readonly fromBackup: boolean },
+): typeof values {
+  return values === "unreadable" && fromBackup ? noValues : values;
 }
 
 function packedValues(
