@@ -177,6 +177,24 @@ describe("a rotated secret whose primary region is restored from an older backup
     assert.equal(await europe.value(secretId), "third");
   });
 
+  it("keeps that value if it switches over before the regions are compared", async () => {
+    await fleet.settle();
+    const backup = america.keep();
+    fleet.clock.advance(1_000);
+    await write(america, 3, "third");
+    await fleet.settle();
+    america = await fleet.restore(america, backup);
+    await fleet.introduce(europe, america);
+
+    assert.equal((await america.call("SwitchOver", { to: "eu-west-1" })).secrets, 1);
+    await fleet.settle();
+    for (const region of [america, europe]) assert.equal(await region.value(secretId), "third");
+
+    await europe.call("FailBack", {});
+    await fleet.settle();
+    await write(america, 4, "fourth");
+  });
+
   for (const changes of [1, 3]) {
     it(`retains ${changes} changes of settings since the restore as an orphan`, async () => {
       for (let count = 1; count <= changes; count += 1) {

@@ -1,6 +1,6 @@
 // Decides whether a region accepts another region's version of a secret. Every case asks which of
 // the two is later, and whether a write would be lost.
-import { arnSuffix } from "../../base/arn.ts";
+import { arnSuffix, regionOf } from "../../base/arn.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
 import { isSameVersion } from "../offered-secret.ts";
 import type { ReceiveContext } from "./receive-items.ts";
@@ -15,6 +15,7 @@ import {
   markOf,
   type DocumentMark,
   type Placement,
+  owedByNewHome,
   owedCopy,
   withNewHome,
 } from "../../secrets/placement.ts";
@@ -154,9 +155,9 @@ function isReplicaOf(
 ): boolean {
   if (placement?.home !== from || placement.supersededBy !== undefined) return false;
   const isSame = arnSuffix(arn) === arnSuffix(incoming.secret.arn);
-  return (
-    isSame && incoming.placement.home === from && incoming.placement.family === placement.family
-  );
+  const { home, grantedBy, family } = incoming.placement;
+  const isHandedOver = home === regionOf(arn) && grantedBy === from;
+  return isSame && (home === from || isHandedOver) && family === placement.family;
 }
 
 function isAhead(local: SecretRecord, { labels, versions }: SecretRecord): boolean {
@@ -169,20 +170,26 @@ function isAhead(local: SecretRecord, { labels, versions }: SecretRecord): boole
   });
 }
 
-/** The placement with which the replica is sent back. Nothing while it is on its way already. */
+/**
+ * The placement with which the replica is sent back. Nothing while it is on its way already. If the
+ * restored region is handing the secret over, the replica becomes the primary as it is.
+ */
 export function returnedPlacement(
   { from, region, now }: ReceiveContext,
   placement: Placement,
   incoming: Placement,
 ): Placement | undefined {
+  const outbid = { ...placement, supersededBy: incoming };
+  if (incoming.home === region) {
+    const copies = owedByNewHome(placement.copies, now);
+    return withNewHome(outbid, { home: region, grantedBy: from, copies });
+  }
   const primary = placement.copies.find((copy) => copy.region === from);
+
   if (primary?.task === "lead") return undefined;
   const copies = [
     ...placement.copies.filter((copy) => copy !== primary),
     owedCopy(primary ?? { region: from, kmsKeyId: undefined }, "lead", now),
   ];
-  return withNewHome(
-    { ...placement, supersededBy: incoming },
-    { home: from, grantedBy: region, copies },
-  );
+  return withNewHome(outbid, { home: from, grantedBy: region, copies });
 }

@@ -37,6 +37,7 @@ import {
   owedCopy,
   withNewHome,
   owedByNewHome,
+  type Placement,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { decodeOrigin, principalIn } from "../../services/principal-codec.ts";
@@ -93,14 +94,27 @@ function receiveDocument(
   const isByHolder = isFromHolder(context, local, document);
   const judged = judgeDocument(local, { ...incomingSecret(context, local, item), isByHolder });
   if (local?.placement !== undefined && hasNewerCredential(context, local, { document, judged })) {
-    const placement = returnedPlacement(context, local.placement, document.placement);
-    const placed = placement && placedSecret(name, local, { kind: "placed", placement });
-    return { name, answer: failed(isReturning), orphans: [], ...(placed && { placed }) };
+    return keepCredential(
+      context,
+      local,
+      returnedPlacement(context, local.placement, document.placement),
+    );
   }
   if (judged.kind !== "take") {
     return { name, answer: responseTo(judged, context, name), orphans: [] };
   }
   return acceptDocument(context, local, document);
+}
+
+function keepCredential(
+  { region }: ReceiveContext,
+  local: SecretRecord,
+  placement: Placement | undefined,
+): ReceivedItem {
+  const { name } = local;
+  const placed = placement && placedSecret(name, local, { kind: "placed", placement });
+  const answer = placement?.home === region ? done : failed(isReturning);
+  return { name, answer, orphans: [], ...(placed && { placed }) };
 }
 
 function isRevived(
