@@ -322,9 +322,14 @@ export class FleetPlay {
       if (await this.#isKept(written)) kept.push(written);
     }
     this.#acknowledged = kept;
+    // The backup may also have a replica that was removed since, and creates it again.
+    const held = this.#fleet.regions.flatMap(({ name: at, group }) =>
+      at === region.name ? [] : names.map((name) => `${at} ${group.view.secret(name)?.arn}`),
+    );
     for (const key of this.#marks.keys()) {
-      if (key.startsWith(`${region.name} `)) this.#marks.delete(key);
+      if (!held.includes(key)) this.#marks.delete(key);
     }
+
     if (this.#chance.happens(0.5)) await this.#resume(restored);
   }
 
