@@ -91,7 +91,8 @@ async function laggingRegions({ view, now }: Scan): Promise<readonly Condition[]
 async function overdueRotations(scan: Scan): Promise<readonly Condition[]> {
   const { now } = scan;
   const found = new Map<string, Condition>();
-  for (const index of ["rotation-failed", "rotation"] as const) {
+  // A rotation that fails between two passes changes its index, and would seem to have ended.
+  for (const index of ["rotation-failed", "rotation", "rotation-failed"] as const) {
     for await (const [secret, term] of ownSecrets(scan, index, "")) {
       if (found.size >= maxConditions || Number(term) > now + hourMs) break;
       const { name, arn, tags = [] } = secret;
