@@ -2,7 +2,6 @@
 // new cluster of that region, restored or rebuilt, merges the copy in before it may replace it.
 // In doubt a rule stays: one too many costs a replica, and one too few leaves secrets unprotected.
 import { without } from "../base/objects.ts";
-
 import { refuseCall } from "../contract/errors/errors.ts";
 import { digestOf } from "../crypto/digest.ts";
 import type { KnownRegion, ProtectionCopy } from "../generated/record-types.ts";

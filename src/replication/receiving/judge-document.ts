@@ -185,7 +185,6 @@ export function returnedPlacement(
     return withNewHome(outbid, { home: region, grantedBy: from, copies });
   }
   const primary = placement.copies.find((copy) => copy.region === from);
-
   if (primary?.task === "lead") return undefined;
   const copies = [
     ...placement.copies.filter((copy) => copy !== primary),

@@ -87,7 +87,6 @@ export function packedItem(
   const values = orInquiry(packedValues(deps, { secret, wanted }, maxBytes), { fromBackup });
   if (values === "changed") return undefined;
   if (values === "unreadable") return { ...packed, ...nothing, item: undefined };
-
   const row = encodeSecret({ ...secret, placement: sentPlacement(secret, placement, deps.to) });
   return {
     item: {
@@ -106,7 +105,6 @@ export function packedItem(
     },
     lacksUnreadable: values.lacksUnreadable,
     isInquiry: values === noValues,
-
     bytes: row.length + (policy?.length ?? 0) + values.bytes,
     [Symbol.dispose]: () => {
       for (const { value } of values.plain) value?.fill(0);
