@@ -85,13 +85,15 @@ async function mergeCopy(
   region: string,
   { rules: returned, standsIn, newestCreatedAt = 0 }: ProtectionCopy,
 ): Promise<void> {
+  // Only a rule from the backup can have been removed since.
+  const backupAt = call.deps.group.view.forgottenTimes().at(-1)?.after ?? 0;
+  const seenUntil = Math.min(newestCreatedAt, backupAt);
   const isChanged = await changeRecords(call, (records) => {
     const own = records.get(protectionRules, region)?.rules ?? [];
     const added = returned.filter((rule) => !own.some((each) => isSameFilter(each, rule)));
     // The copy has had every rule up to its newest, so it lacks one of those only by a removal.
     const kept = own.filter(
-      (rule) =>
-        rule.createdAt > newestCreatedAt || returned.some((each) => isSameFilter(each, rule)),
+      (rule) => rule.createdAt > seenUntil || returned.some((each) => isSameFilter(each, rule)),
     );
     const rules = [...kept, ...added].slice(0, maxRules);
     if (added.length > 0 || kept.length < own.length) {

@@ -346,6 +346,21 @@ describe("a restored region", () => {
     );
   });
 
+  it("keeps a rule of after the restore, though a wrong clock dated another later", async () => {
+    const kept = regions.america.keep();
+    const { protectionCopy } = recordTables;
+    await changeRecords((await regions.europe.pushParts()).call, (records) => {
+      const copy = records.get(protectionCopy, from);
+      assert.ok(copy?.newestCreatedAt !== undefined);
+      records.put(protectionCopy, from, { ...copy, newestCreatedAt: 2 * copy.newestCreatedAt });
+    });
+    await regions.fleet.restore(regions.america, kept);
+    regions.fleet.clock.advance(1_000);
+    await regions.america.call("ProtectRegion", { to, prefix: "new/" });
+    await regions.relink();
+    assert.equal((await regions.america.call("ListProtection", {})).rules?.length, 2);
+  });
+
   it("loses the restore's own administrator if it follows another region", async () => {
     const restored = await regions.fleet.restoreOnHold(regions.europe, regions.europe.keep());
     const users = [{ name: "admin-1234", policies: [], groups: [], tags: [] }];
