@@ -2,6 +2,7 @@
 // an error. Numbers and booleans keep their source text, because policies compare strings.
 import { tokenAt } from "../base/json-tokens.ts";
 import { positionIn } from "../base/text.ts";
+import { jsonIfAny } from "../base/json-object.ts";
 
 export type PolicyJson = PolicyText | PolicyLiteral | PolicyList | PolicyObject;
 
@@ -136,7 +137,7 @@ class JsonReader {
     const { end } = tokenAt(this.#text, start);
     if (end > this.#text.length) throw this.#trouble("the string is not terminated");
     this.#at = end;
-    const text = parsedString(this.#text.slice(start, end));
+    const text = jsonIfAny(this.#text.slice(start, end)) as string | undefined;
     if (text === undefined) throw new JsonTrouble(start, "the string is not valid JSON");
     if (halfSurrogate.test(text)) {
       throw new JsonTrouble(start, "the string has an unpaired surrogate");
@@ -175,13 +176,4 @@ export function shownText(text: string, most = 60): string {
   return JSON.stringify(
     characters.length > most ? `${characters.slice(0, most).join("")}...` : text,
   );
-}
-
-function parsedString(literal: string): string | undefined {
-  try {
-    return JSON.parse(literal) as string;
-  } catch {
-    // A control character or an invalid escape. The caller reports the position.
-    return undefined;
-  }
 }

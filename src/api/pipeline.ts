@@ -21,7 +21,7 @@ import type { NodeMetrics } from "../observability/node-metrics.ts";
 import { callerOf, type Caller, type Origin } from "../services/authorization/caller.ts";
 import { wipeBinary } from "../services/dispatch/dispatcher.ts";
 import type { RateLimits } from "../services/rate-limits.ts";
-import { withArnsIn } from "../services/stand-in.ts";
+import { withArnsIn } from "../services/regions/stand-in.ts";
 import type { AuditGate } from "./audit-gate.ts";
 import {
   decisionIn,

@@ -4,6 +4,7 @@ import { constants, statSync } from "node:fs";
 import { mkdir, open, readdir, readFile, rm, stat, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { filesOfNode, parseTrailFileName, trailFileName, type TrailEnd } from "./trail-files.ts";
+import { syncFolder } from "../base/whole-file.ts";
 
 // The minimal file system interface that the audit log needs, so that a test can simulate a full,
 // slow or failed disk.
@@ -92,15 +93,6 @@ async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.length;) {
     const { bytesWritten } = await file.write(bytes, at);
     at += bytesWritten;
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, "r");
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
   }
 }
 

@@ -32,6 +32,8 @@ export const clusterId = (value: string): ClusterId => {
 export const logIndex = (value: number): LogIndex => counter(value) as LogIndex;
 export const term = (value: number): Term => counter(value) as Term;
 export const epochMs = (value: number): EpochMs => counter(value) as EpochMs;
+export const optionalTime = (value: number | undefined): EpochMs | undefined =>
+  value === undefined ? undefined : epochMs(value);
 
 function counter(value: number): number {
   assert(Number.isSafeInteger(value), "a counter is a safe integer");

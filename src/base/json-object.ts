@@ -42,12 +42,20 @@ export function* repeatedKeys(
 }
 
 export function isJson(text: string): boolean {
+  return jsonIfAny(text) !== undefined;
+}
+
+/** Undefined unless the string is JSON. */
+export function jsonIfAny(text: string): unknown {
   try {
-    JSON.parse(text);
-    return true;
+    return JSON.parse(text);
   } catch {
-    return false;
+    return undefined;
   }
+}
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** A string's content, and any other value as it is written. */

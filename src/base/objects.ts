@@ -18,3 +18,7 @@ export function without<Content extends object, Name extends keyof Content>(
   const { [member]: dropped, ...rest } = record;
   return dropped === undefined ? { ...rest } : rest;
 }
+
+export function byName(one: { readonly name: string }, other: { readonly name: string }): number {
+  return Number(one.name > other.name) - Number(one.name < other.name);
+}

@@ -3,6 +3,7 @@
 import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { privateFileFault } from "../base/private-file.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
+import { errorCode } from "../base/errors.ts";
 
 const hexDigits = 2 * keyBytes;
 /** Large enough for the hexadecimal digits in UTF-16, with surrounding white space. */
@@ -41,7 +42,7 @@ function openKeyFile(path: string): number {
     // Without O_NONBLOCK, a FIFO at this path would block the process forever.
     return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (cause) {
-    const code = errorCode(cause);
+    const code = errorCode(cause) ?? "unknown error";
     if (code === "ENOENT") throw refusal(path, "there is no such file", cause);
     throw refusal(path, `it could not be opened (${code})`, cause);
   }
@@ -122,8 +123,4 @@ function nibble(digit: number): number | undefined {
 
 function refusal(path: string, fault: string, cause?: unknown): UnsealKeyFileError {
   return new UnsealKeyFileError(`Cannot use the unseal key file "${path}": ${fault}`, { cause });
-}
-
-function errorCode(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "unknown error";
 }

@@ -18,7 +18,7 @@ import { explanationOf, isBlocking, type Explanation } from "../replication/prot
 import type { RegionProtection } from "../replication/protection/region-protection.ts";
 import { unfinishedVersion } from "../secrets/rotation.ts";
 import type { ServiceDeps } from "../services/deps.ts";
-import { troubledRotations } from "../services/rotation/rotation-counts.ts";
+import { troubledRotations } from "../rotation/operations/rotation-counts.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
 import { allWebhooks } from "../webhooks/registry.ts";
 

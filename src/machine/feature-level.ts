@@ -2,6 +2,7 @@
 // it. A node stops on an unknown command, because it must never skip what the others apply.
 import { members } from "../raft/configuration.ts";
 import type { StateView } from "./state-view.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
 
 /** The highest feature level that this release supports. */
 export const ownFeatureLevel = 14;
@@ -9,55 +10,50 @@ export const ownFeatureLevel = 14;
 /** The level of the first release, 0.1.0. Every member supports it, announced or not. */
 export const firstFeatureLevel = 12;
 
-/** The first level whose nodes store which principal let a replica overwrite another secret. */
-export const overwriterFeatureLevel = 13;
+/** The first level that supports each feature. */
+export const since = {
+  /** Storing which principal let a replica overwrite another secret. */
+  overwriter: 13,
+  /** Replicas created by rules, and standing in for other regions. */
+  protection: 13,
+  /** Recording that a failback returned a secret. */
+  return: 13,
+  /** Findings in a forwarded response to PutPolicy. */
+  lint: 13,
+  /** Atomic batches and the history of secrets. */
+  batch: 13,
+  /** Webhooks, and journal records written by `change_records`. */
+  webhook: 13,
+  usage: 13,
+  /** OIDC discovery; sessions with managed policies, transitive tags, a source or web identity. */
+  federation: 13,
+  /** Secrets that a service manages. */
+  ownership: 13,
+  /** Stopping on data of a higher level. */
+  selfChecking: 13,
+  /** Persons, creators of join tokens, deactivations of tokens, and purged secrets' policies. */
+  accountability: 14,
+  /** Replicating history, and webhook events together with a secret. */
+  sharedHistory: 14,
+  /** Sharing role sessions and the states of keys with other regions. */
+  sharedSessions: 14,
+  /** Takeovers, copies of other regions' rules, and torn (partly replicated) atomic batches. */
+  recovery: 14,
+} as const;
 
-/** The first level whose nodes support rule-created replicas and standing in for other regions. */
-export const protectionFeatureLevel = 13;
+type MembersView = Pick<StateView, "configuration" | "member">;
 
-/** The first level whose nodes record that a failback returned a secret. */
-export const returnFeatureLevel = 13;
+export function supports(view: MembersView, feature: keyof typeof since): boolean {
+  return featureLevel(view) >= since[feature];
+}
 
-/** The first level whose nodes read the findings in a forwarded response to PutPolicy. */
-export const lintFeatureLevel = 13;
-
-/** The first level whose nodes apply atomic batches and record the history of secrets. */
-export const batchFeatureLevel = 13;
-
-/** The first level whose nodes send webhooks, and write journal records by `change_records`. */
-export const webhookFeatureLevel = 13;
-
-/** The first level whose leaders accept usage counts. */
-export const usageFeatureLevel = 13;
-
-/**
- * The first level whose nodes support OIDC discovery, and sessions with managed policies,
- * transitive tags, a source identity or a web identity.
- */
-export const federationFeatureLevel = 13;
-
-/** The first level whose nodes create and protect secrets that a service manages. */
-export const ownershipFeatureLevel = 13;
-
-/**
- * The first level whose nodes record persons, the creators of join tokens, deactivations of tokens,
- * and the policies of purged secrets.
- */
-export const accountabilityFeatureLevel = 14;
-
-/** The first level whose nodes replicate history, and webhook events together with a secret. */
-export const sharedHistoryFeatureLevel = 14;
-
-/** The first level whose nodes share role sessions and the states of keys with other regions. */
-export const sharedSessionsFeatureLevel = 14;
-/**
- * The first level whose nodes store takeovers, copies of other regions' rules, and torn (partly
- * replicated) atomic batches.
- */
-export const recoveryFeatureLevel = 14;
+/** Throws `upgrade_under_way`. */
+export function requireSupport(view: MembersView, feature: keyof typeof since): void {
+  if (!supports(view, feature)) throw refuseCall("upgrade_under_way", {});
+}
 
 /** The level that every member is known to support: the lowest that any has announced. */
-export function featureLevel(view: Pick<StateView, "configuration" | "member">): number {
+export function featureLevel(view: MembersView): number {
   const levels = [...members(view.configuration())].map(
     (node) => view.member(node)?.featureLevel ?? firstFeatureLevel,
   );
@@ -74,13 +70,11 @@ export function dataLevelOf(announced: readonly (number | undefined)[]): number 
   return levels.length === 0 ? firstFeatureLevel : Math.max(firstFeatureLevel, Math.min(...levels));
 }
 
-export function dataFeatureLevel(view: Pick<StateView, "configuration" | "member">): number {
+export function dataFeatureLevel(view: MembersView): number {
   return dataLevelOf(announcedLevels(view));
 }
 
-export function announcedLevels(
-  view: Pick<StateView, "configuration" | "member">,
-): readonly (number | undefined)[] {
+export function announcedLevels(view: MembersView): readonly (number | undefined)[] {
   return [...members(view.configuration())].map((node) => view.member(node)?.featureLevel);
 }
 
@@ -94,19 +88,13 @@ export function preReleaseReason(announced: readonly (number | undefined)[]): st
   return `was written by a development build at feature level ${Math.max(...levels)}, and this release of Holdfast needs level ${firstFeatureLevel} or higher. Upgrade it with Holdfast 0.1.0 first`;
 }
 
-/** The first level whose nodes stop on data of a higher level. */
-export const selfCheckingFeatureLevel = 13;
-
 /** The data is intact, but its feature level is too high or too low for this node. */
 export class UnsupportedDataError extends Error {
   override readonly name = "UnsupportedDataError";
 }
 
 /** Throws `UnsupportedDataError`. `supported` is lower if `maxFeatureLevel` limits it. */
-export function requireSupportedData(
-  view: Pick<StateView, "configuration" | "member">,
-  supported: number = ownFeatureLevel,
-): void {
+export function requireSupportedData(view: MembersView, supported: number = ownFeatureLevel): void {
   const level = dataFeatureLevel(view);
   if (level <= supported) return;
   throw new UnsupportedDataError(

@@ -19,12 +19,7 @@ import { compareMarks, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import { addedVersions } from "../secrets/versions.ts";
 import type { Command, Envelope } from "./command.ts";
-import {
-  batchFeatureLevel,
-  dataFeatureLevel,
-  accountabilityFeatureLevel,
-  sharedHistoryFeatureLevel,
-} from "./feature-level.ts";
+import { since, dataFeatureLevel } from "./feature-level.ts";
 import { enqueue, journalRow, type QueuedRecord, nextPosition } from "./journal.ts";
 import type { FoundRecord, RecordPlace } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
@@ -79,7 +74,7 @@ export function historyStamp(
 }
 
 function isShared(view: Pick<StateView, "configuration" | "member">): boolean {
-  return dataFeatureLevel(view) >= sharedHistoryFeatureLevel;
+  return dataFeatureLevel(view) >= since.sharedHistory;
 }
 
 function authorOf(
@@ -88,10 +83,10 @@ function authorOf(
   principal: Principal | undefined,
 ): string | undefined {
   const changesSecrets = "arn" in command || onManySecrets.has(command.kind);
-  if (!changesSecrets || dataFeatureLevel(view) < batchFeatureLevel) return undefined;
+  if (!changesSecrets || dataFeatureLevel(view) < since.batch) return undefined;
   if (principal === undefined) return "";
   const isDirect = (principal.session ?? principal.person) === undefined;
-  if (isDirect || dataFeatureLevel(view) < accountabilityFeatureLevel) return principal.arn;
+  if (isDirect || dataFeatureLevel(view) < since.accountability) return principal.arn;
   return `${principal.arn} ${personOf(principal)}`;
 }
 
@@ -454,7 +449,7 @@ interface LastPolicy {
 }
 
 function lastPolicyRecord(view: StateView, secret: SecretRecord): readonly QueuedRecord[] {
-  if (dataFeatureLevel(view) < accountabilityFeatureLevel) return [];
+  if (dataFeatureLevel(view) < since.accountability) return [];
   // A secret that was recreated with its ARN replaces the record, even if it has no policy.
   const policy = view.resourcePolicy(secret.name) ?? "";
   if (policy === "" && lastPolicyOf(view, secret.arn) === undefined) return [];

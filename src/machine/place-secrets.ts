@@ -8,7 +8,7 @@ import type { AppliedAndCounted } from "./applied.ts";
 import { changedRows, countersAfter } from "./changed-rows.ts";
 import { changeRecords, type ChangeRecords } from "./change-records.ts";
 import { isSealedInTime } from "./data-keys.ts";
-import { dataFeatureLevel, sharedHistoryFeatureLevel } from "./feature-level.ts";
+import { since, dataFeatureLevel } from "./feature-level.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";
 
 export interface PlaceSecrets extends Pick<ChangeRecords, "expected" | "writes"> {
@@ -58,7 +58,7 @@ function moveRows(
   const placement = change.kind === "document" ? change.secret.placement : undefined;
   const event =
     before && moveEventOf(before, change.kind === "placed" ? change.placement : placement);
-  if (event === undefined || dataFeatureLevel(view) < sharedHistoryFeatureLevel) return [];
+  if (event === undefined || dataFeatureLevel(view) < since.sharedHistory) return [];
   return [{ row: "event", event }];
 }
 

@@ -3,14 +3,11 @@
 import { systemClock, later, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import type { ForwardedResponse, ReceivedRequest } from "../consensus/raft-group.ts";
+import type { ForwardedResponse, ReceivedRequest, WaitOptions } from "../consensus/raft-group.ts";
 import { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { Log } from "../observability/log.ts";
 import { NodeMetrics } from "../observability/node-metrics.ts";
-import {
-  consoleHandlers,
-  type ConsoleCredentials,
-} from "../services/access/console-credentials.ts";
+import { consoleHandlers, type ConsoleCredentials } from "../api/sign-in/console-credentials.ts";
 import { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { MemberQueries, serveDecision } from "../services/reports/member-queries.ts";
 import { startNodeJobs, type NodeJobs } from "../services/jobs/node-jobs.ts";
@@ -34,7 +31,7 @@ import type { RegionHealth } from "../health/region-health.ts";
 import { handlersOf, servicesOn } from "./node-services.ts";
 import { nodeRegions, type NodeRegions, type RegionsDeps } from "./open-regions.ts";
 import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
-import { loadPendingUsage, savePendingUsage } from "./pending-usage.ts";
+import { loadPendingUsage, savePendingUsage } from "../services/usage/pending-usage.ts";
 import { consoleCredentialsOf } from "./open-console.ts";
 import { openListeners } from "./listeners.ts";
 import { BackupService } from "../services/cluster/create-backup.ts";
@@ -48,8 +45,10 @@ import { WebhookDelivery, webhookMetrics } from "../webhooks/delivery.ts";
 import { encodeSettings } from "./config/region-settings.ts";
 import { openStore } from "./backups/open-store.ts";
 import { requireLiveJoinToken } from "../services/cluster/join-tokens.ts";
-import type { BackgroundJob } from "../services/background-job.ts";
+import type { BackgroundJob, ServiceJobDeps } from "../services/background-job.ts";
 import { jobMetrics } from "./job-metrics.ts";
+import type { ServicesWithUsage } from "../services/usage/access-report.ts";
+import type { Caller } from "../services/authorization/caller.ts";
 
 /** What every component is given. */
 export interface NodeContext {
@@ -69,7 +68,7 @@ export interface Components {
   readonly node: RaftNode;
   readonly keys: KeyringService;
   readonly closeKeys: () => Promise<void>;
-  readonly services: ServiceDeps;
+  readonly services: ServicesWithUsage;
   readonly dispatcher: Dispatcher;
   readonly consoleCredentials: ConsoleCredentials;
   readonly queries: MemberQueries;
@@ -186,9 +185,9 @@ async function startComponents(context: NodeContext): Promise<Components> {
 
   const onProgress = (): void => {
     if (running === undefined) return;
-    const { node, keys, upkeep, rotations, regions } = running;
+    const { node, keys, rotations, regions } = running;
     keys.poll().catch(onFatal);
-    for (const job of [...jobs, upkeep, rotations, running.schedule]) job?.poll();
+    for (const job of [...jobs, rotations, running.schedule]) job?.poll();
     audit.poll(node, keys);
     regions.poll();
     tellServing(keys.status().kind === "open" && node.status().leader !== undefined);
@@ -218,6 +217,8 @@ async function startComponents(context: NodeContext): Promise<Components> {
   const regions = nodeRegions({ ...context, certificates, services, health });
   const consoleCredentials = consoleCredentialsOf(configuration, services);
   const dispatcher = dispatcherOf({ services, regions, health, consoleCredentials });
+  const caller = (options: WaitOptions): Caller => nodeCaller(services, nodeId, options);
+  const jobDeps = { services, caller, later, onFatal, jobs };
   running = {
     node,
     keys,
@@ -226,20 +227,18 @@ async function startComponents(context: NodeContext): Promise<Components> {
     dispatcher,
     queries: new MemberQueries(nodeId, audit.directory, services.callCounts),
     consoleCredentials,
-    ...backupsOf(context, { node, services }),
+    ...backupsOf(context, node, jobDeps),
     regions,
     health,
     audit,
     upkeep: startNodeJobs({
-      ...context,
-      services,
+      ...jobDeps,
       dispatcher,
-      nodeId,
       ...recoveryWindowsOf(node, log),
       audit: { ...audit, sign: (signer) => audit.sign(signer, node.status().applied) },
       firstStart: bootstrapFile === undefined ? undefined : () => loadBootstrapFile(bootstrapFile),
     }),
-    rotations: startRotations({ ...context, services }),
+    rotations: startRotations(jobDeps, log),
     onServing: (callback) => {
       tellServing = callback;
       onProgress();
@@ -282,24 +281,12 @@ function answerForwarded(
         running.dispatcher.serveForwarded(request));
 }
 
-// Secret rotation, which runs while the node is the leader and reports its events to the log and
-// the audit trail.
-
-interface RotationSectionDeps extends Pick<NodeContext, "jobs"> {
-  readonly configuration: Pick<Configuration, "nodeId">;
-  readonly services: ServiceDeps;
-  readonly log: Log;
-  readonly onFatal: (error: unknown) => void;
-}
-
-function startRotations(components: RotationSectionDeps): RotationScheduler {
-  const { services, log, onFatal, configuration } = components;
+/** Secret rotation, which reports its events to the log and the audit trail. */
+function startRotations(deps: ServiceJobDeps, log: Log): RotationScheduler {
+  const { services } = deps;
   return new RotationScheduler({
-    jobs: components.jobs,
-    services,
-    caller: (options) => nodeCaller(services, configuration.nodeId, options),
+    ...deps,
     functionAt: (place) => functionAt(place, services.functionRules),
-    later,
     onEvent: (event) => {
       const { name, errorMessage, ...told } = event;
       const requestID = rotationRequestId(event.SecretId, event);
@@ -311,7 +298,6 @@ function startRotations(components: RotationSectionDeps): RotationScheduler {
       const reason = error instanceof Error ? error.name : "a value that is not an Error";
       log.error("A rotation function failed with an internal error", { reason });
     },
-    onFatal,
   });
 }
 
@@ -323,8 +309,9 @@ function logEvent(log: Log, { name, SecretId: secret, errorMessage }: RotationEv
 }
 
 function backupsOf(
-  { configuration, clock, log, onFatal, jobs }: NodeContext,
-  { node, services }: Pick<Components, "node" | "services">,
+  { configuration, clock, log, onFatal }: NodeContext,
+  node: RaftNode,
+  jobDeps: ServiceJobDeps,
 ): Pick<Components, "backups" | "schedule"> {
   const { clusterId, region, nodeId, backup: settings } = configuration;
   const identity = { clusterId, region, nodeId };
@@ -339,9 +326,9 @@ function backupsOf(
   };
   // Its own service, so that a caller who reads a backup slowly cannot delay the schedule.
   const backups = new BackupService({ ...shared, authorize: () => undefined });
-  const deps = { identity, services, backups, openStore, log, later, onFatal, jobs };
+  const deps = { ...jobDeps, identity, backups, openStore, log };
   return {
-    backups: new BackupService({ ...shared, authorize: services.authorize }),
+    backups: new BackupService({ ...shared, authorize: jobDeps.services.authorize }),
     schedule: settings && new ScheduledBackups({ ...deps, settings }),
   };
 }

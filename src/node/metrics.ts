@@ -4,7 +4,7 @@ import type { Clock } from "../base/clock.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { RegionHealth } from "../health/region-health.ts";
 import type { Figure, NodeMetrics, Sample } from "../observability/node-metrics.ts";
-import type { RotationCounts } from "../services/rotation/rotation-counts.ts";
+import type { RotationCounts } from "../rotation/operations/rotation-counts.ts";
 import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";

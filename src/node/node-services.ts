@@ -4,7 +4,7 @@ import { systemEntropy } from "../base/entropy.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import { checkHandlers } from "../rotation/check-rotation.ts";
 import { functionAt } from "../rotation/function-at.ts";
-import { AccessNotes, CallCounts, noteLimits } from "../services/access-notes.ts";
+import { AccessNotes, noteLimits } from "../services/usage/access-notes.ts";
 import { accessOn } from "../services/authorization/authorization.ts";
 import { nodeHandlers } from "../services/jobs/node-handlers.ts";
 import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
@@ -14,6 +14,9 @@ import { webhookHandlers } from "../webhooks/handlers.ts";
 import type { Configuration } from "./config/config.ts";
 import { functionRules, serviceLimits } from "./config/sections.ts";
 import { memoryPlan } from "../base/memory-plan.ts";
+import { CallCounts } from "../services/usage/call-counts.ts";
+import type { ServicesWithUsage } from "../services/usage/access-report.ts";
+import { rotationHandlers } from "../rotation/operations/handlers.ts";
 
 export interface ServedNode {
   readonly configuration: Configuration;
@@ -23,7 +26,13 @@ export interface ServedNode {
   readonly trail: ServiceDeps["trail"];
 }
 
-export function servicesOn({ configuration, clock, node, keys, trail }: ServedNode): ServiceDeps {
+export function servicesOn({
+  configuration,
+  clock,
+  node,
+  keys,
+  trail,
+}: ServedNode): ServicesWithUsage {
   const { region, account, nodeId, limits } = configuration;
   return {
     group: node,
@@ -45,6 +54,7 @@ export function servicesOn({ configuration, clock, node, keys, trail }: ServedNo
 export function handlersOf({ functionRules: rules }: Pick<ServiceDeps, "functionRules">): Handlers {
   return {
     ...serviceHandlers,
+    ...rotationHandlers,
     ...checkHandlers((place) => functionAt(place, rules)),
     ...nodeHandlers,
     ...webhookHandlers,

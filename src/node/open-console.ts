@@ -1,9 +1,9 @@
 // Builds the web console's credentials and transport from the node's configuration.
 import type { TrustedProxies } from "../api/auth/client-address.ts";
-import { SingleSignOn } from "../api/auth/single-sign-on.ts";
+import { SingleSignOn } from "../api/sign-in/single-sign-on.ts";
 import type { Pipeline } from "../api/pipeline.ts";
 import type { Log } from "../observability/log.ts";
-import { ConsoleCredentials } from "../services/access/console-credentials.ts";
+import { ConsoleCredentials } from "../api/sign-in/console-credentials.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { ConsoleGateway, signOnCallbackPath } from "../transport/console/console-gateway.ts";
 import type { RouteHandler } from "../transport/https/listen.ts";

@@ -21,12 +21,12 @@ import { RegionLinks } from "../replication/sending/region-links.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";
 import type { ServiceDeps } from "../services/deps.ts";
-import { requireNotOnHold } from "../services/recovery-hold.ts";
 import type { Handlers } from "../services/operation-call.ts";
 import { serveEnrollment, isEnrollmentCall } from "./certificates/enrollment.ts";
 import { listenForRegions } from "../transport/regions/listen-regions.ts";
 import { RegionCaller } from "../transport/regions/region-caller.ts";
 import type { BackgroundJob, JobDeps } from "../services/background-job.ts";
+import { requireNotOnHold } from "../storage/recovery-hold.ts";
 
 export interface RegionsDeps extends Pick<JobDeps, "jobs"> {
   readonly configuration: Configuration;

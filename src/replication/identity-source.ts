@@ -2,7 +2,7 @@
 // claims, the later (epoch, region) wins.
 import type { IdentityHome } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import { decidingRegion, identityHomeId } from "../services/identity-home.ts";
+import { decidingRegion, identityHomeId } from "../services/regions/identity-home.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 
 export type SourceTerm = Pick<IdentityHome, "region" | "epoch">;

@@ -2,7 +2,7 @@
 // nothing, or without it. Each call does a bounded amount of work, and the next call continues.
 import { regionOf } from "../base/arn.ts";
 import { type EpochMs, epochMs } from "../base/ids.ts";
-import { featureLevel, returnFeatureLevel } from "../machine/feature-level.ts";
+import { supports } from "../machine/feature-level.ts";
 import { sharedSecrets } from "./document-digests.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";
 import {
@@ -67,7 +67,7 @@ export async function handOverPrimaries(
   { kind, destination, includes, visit, requireResponse }: Handover,
   options: MoveOptions,
 ): Promise<PrimariesMoved> {
-  const isReturn = kind === "failback" && featureLevel(call.deps.group.view) >= returnFeatureLevel;
+  const isReturn = kind === "failback" && supports(call.deps.group.view, "return");
   const mark = isReturn ? { returned: true as const } : {};
   const waiting: string[] = [];
   const wait = ({ name }: SecretRecord): false => {

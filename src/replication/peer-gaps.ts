@@ -4,7 +4,7 @@ import { hasSameBytes } from "../base/bytes.ts";
 import type { KnownRegion } from "../generated/record-types.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
-import { identityHomeId, decidingRegion } from "../services/identity-home.ts";
+import { identityHomeId, decidingRegion } from "../services/regions/identity-home.ts";
 import type { ProposingCall, OperationCall } from "../services/operation-call.ts";
 import { counterOf, type Fields } from "../storage/codecs/internal-codec.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";

@@ -5,7 +5,7 @@ import { without } from "../base/objects.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import { digestOf } from "../crypto/digest.ts";
 import type { KnownRegion, ProtectionCopy } from "../generated/record-types.ts";
-import { featureLevel, recoveryFeatureLevel } from "../machine/feature-level.ts";
+import { supports } from "../machine/feature-level.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { standInId } from "../services/authorization/known-principals.ts";
 import { changeRecords } from "../services/change-records.ts";
@@ -19,7 +19,7 @@ import { isSharedWith } from "./peer-gaps.ts";
 const { protectionCopy: copies, protectionRules, standIn } = recordTables;
 
 function keepsCopy(view: StateView, region: string): boolean {
-  return featureLevel(view) >= recoveryFeatureLevel && isSharedWith(view, region);
+  return supports(view, "recovery") && isSharedWith(view, region);
 }
 
 function digestOfCopy(content: Uint8Array): string {

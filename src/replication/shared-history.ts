@@ -4,7 +4,7 @@
 // history replaces the replica's.
 import { arnIn } from "../base/arn.ts";
 import { digestOf } from "../crypto/digest.ts";
-import { featureLevel, sharedHistoryFeatureLevel } from "../machine/feature-level.ts";
+import { supports } from "../machine/feature-level.ts";
 import {
   decodePurged,
   historyOf,
@@ -47,7 +47,7 @@ export function historyCursor(
   view: StateView,
   secret: SecretRecord | undefined,
 ): string | undefined {
-  if (featureLevel(view) < sharedHistoryFeatureLevel) return undefined;
+  if (!supports(view, "sharedHistory")) return undefined;
   const newest = secret && newestEntry(view, secret);
   return newest === undefined ? "" : entryDigest(newest);
 }

@@ -1,13 +1,13 @@
 // Records the period from a full failover or switchover until its failback. Secrets created in that
 // period belong to the other region's workload, so the failback returns or lists them.
-import { featureLevel, recoveryFeatureLevel } from "../machine/feature-level.ts";
+import { supports } from "../machine/feature-level.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { type PlannedRecords, changeRecords } from "../services/change-records.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import type { ProposingCall } from "../services/operation-call.ts";
 
 export function beginTakeover(records: PlannedRecords, view: StateView, from: string): void {
-  if (featureLevel(view) < recoveryFeatureLevel) return;
+  if (!supports(view, "recovery")) return;
   const known = records.get(recordTables.takeover, from);
   // A repeated failover continues the first.
   if (known !== undefined && known.endOrder === undefined) return;

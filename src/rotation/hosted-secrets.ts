@@ -12,7 +12,7 @@ import {
 import { versionsUnderOtherKeys } from "../services/keys/key-of-secret.ts";
 import { callWith, type OperationCall } from "../services/operation-call.ts";
 import { principalIn, decodeOrigin } from "../services/principal-codec.ts";
-import { changeRotation } from "../services/rotation/change-rotation.ts";
+import { changeRotation } from "./operations/change-rotation.ts";
 import { updateSecretVersionStage } from "../services/secrets/change-secret.ts";
 import { findSecret } from "../services/secrets/find-secret.ts";
 import { getRandomPassword, getSecretValue } from "../services/secrets/read-secret.ts";

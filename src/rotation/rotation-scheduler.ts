@@ -4,11 +4,11 @@
 import { RefusedError } from "../contract/errors/errors.ts";
 import type { IndexPlace } from "../machine/state-view.ts";
 import type { SecretTarget } from "../secrets/secret.ts";
-import { isOnHold } from "../services/recovery-hold.ts";
-import { countRotations, type RotationCounts } from "../services/rotation/rotation-counts.ts";
+import { countRotations, type RotationCounts } from "./operations/rotation-counts.ts";
 import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
 import { targetPlace, Turns, maxTurns, type TargetPlace } from "./turns.ts";
 import { BackgroundJob, type JobDeps } from "../services/background-job.ts";
+import { isOnHold } from "../storage/recovery-hold.ts";
 
 export interface RotationSchedulerDeps extends RotationHost {
   /** Called when an attempt throws anything other than `RefusedError`. */

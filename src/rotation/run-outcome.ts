@@ -5,8 +5,8 @@ import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../secrets/rotation.ts";
 import { attempted, failed, postponed, succeeded, told } from "../secrets/rotation-progress.ts";
 import type { VersionId } from "../secrets/secret.ts";
-import type { PlannedRotation } from "../services/rotation/change-rotation.ts";
-import { fittingReason } from "../services/rotation/rotation-history.ts";
+import type { PlannedRotation } from "./operations/change-rotation.ts";
+import { fittingReason } from "./operations/rotation-history.ts";
 import { isTransient, RotationError, type RotationFailure } from "./functions/rotation-function.ts";
 
 /** Attempts per rotation: as many as fit into a window of one day, with backoff. */

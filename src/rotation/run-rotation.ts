@@ -2,7 +2,7 @@
 // each and committing progress after it. An attempt may abort at any point. The next one starts
 // over with the same version, whose value was stored before any target received it.
 import type { Entropy } from "../base/entropy.ts";
-import { refuseCall, RefusedError } from "../contract/errors/errors.ts";
+import { RefusedError } from "../contract/errors/errors.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { WaitOptions } from "../consensus/raft-group.ts";
 import {
@@ -16,9 +16,9 @@ import {
 import { begun, stepped } from "../secrets/rotation-progress.ts";
 import { currentLabel, type SecretRecord, type SecretTarget } from "../secrets/secret.ts";
 import type { Caller } from "../services/authorization/caller.ts";
-import { changeRotation, type PlannedRotation } from "../services/rotation/change-rotation.ts";
+import { changeRotation, type PlannedRotation } from "./operations/change-rotation.ts";
 import type { OperationCall } from "../services/operation-call.ts";
-import type { ServiceDeps } from "../services/deps.ts";
+import { type ServiceDeps, requireKeyring } from "../services/deps.ts";
 import {
   findRotationFunction,
   type FunctionPlace,
@@ -32,6 +32,7 @@ import {
 import { HostedSecrets, inNameOf, OvertakenError, requireUnderWay } from "./hosted-secrets.ts";
 import { afterFailure, isLate, nextAttempt, stepFailure } from "./run-outcome.ts";
 import { waitForCopies } from "./strict-arrival.ts";
+import { jobCall } from "../services/background-job.ts";
 
 export interface RotationHost {
   readonly services: ServiceDeps;
@@ -270,20 +271,7 @@ export function ownCall(host: RotationHost): OperationCall {
 }
 
 /** Throws `node_locked`. */
-function callOf({ services, caller }: RotationHost, deps: ServiceDeps): OperationCall {
-  const openKeyring = (): OperationCall["keyring"] => {
-    const keyring = services.keys.keyring();
-    if (keyring === undefined) throw refuseCall("node_locked", {});
-    return keyring;
-  };
-  openKeyring();
-  const deadlineMs = services.clock.monotonicMs() + patienceMs;
-  return {
-    deps,
-    caller: caller({ deadlineMs }),
-    // The node may be sealed between the creation of the call and its use.
-    get keyring() {
-      return openKeyring();
-    },
-  };
+function callOf(host: RotationHost, services: ServiceDeps): OperationCall {
+  requireKeyring(services.keys);
+  return jobCall({ services, caller: host.caller }, patienceMs);
 }

@@ -3,8 +3,11 @@
 import { systemClock } from "../base/clock.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
-import type { ServiceDeps } from "./deps.ts";
-import { isOnHold } from "./recovery-hold.ts";
+import { type ServiceDeps, requireKeyring } from "./deps.ts";
+import { isOnHold } from "../storage/recovery-hold.ts";
+import type { WaitOptions } from "../consensus/raft-group.ts";
+import type { Caller } from "./authorization/caller.ts";
+import type { OperationCall } from "./operation-call.ts";
 
 export interface JobDeps {
   /** Calls back after so many milliseconds, and returns how to cancel that. */
@@ -13,6 +16,26 @@ export interface JobDeps {
   readonly onFatal: (error: unknown) => void;
   /** The node's list of jobs, which the job joins. */
   readonly jobs?: BackgroundJob[] | undefined;
+}
+
+/** For a job that calls the services as the node itself. */
+export interface ServiceJobDeps extends JobDeps {
+  readonly services: ServiceDeps;
+  readonly caller: (options: WaitOptions) => Caller;
+}
+
+/** One call of a job. Its `keyring` throws `node_locked` while the node is sealed. */
+export function jobCall(
+  { services: deps, caller }: Pick<ServiceJobDeps, "services" | "caller">,
+  timeoutMs = 10_000,
+): OperationCall {
+  return {
+    deps,
+    caller: caller({ deadlineMs: deps.clock.monotonicMs() + timeoutMs }),
+    get keyring() {
+      return requireKeyring(deps.keys);
+    },
+  };
 }
 
 export interface JobConditions {
@@ -29,9 +52,7 @@ export interface JobSpec {
   readonly conditions?: JobConditions;
   /** Resolves to the milliseconds until the next round. Infinity: until it is woken. */
   readonly round: () => Promise<number>;
-  /**
-   * The delay after its start, and after its conditions begin to hold. Default: `minIntervalMs`.
-   */
+  /** The delay after its start, or once its conditions hold. Default: `minIntervalMs`. */
   readonly firstMs?: number;
   /** The delay after a failure. It doubles up to `maxRetryMs`. Default of both: `maxIntervalMs`. */
   readonly retryMs?: number;
@@ -56,6 +77,7 @@ export class BackgroundJob {
   #status: JobStatus;
   #isClosed = false;
   #couldRun = false;
+  #isWoken = false;
   #failures = 0;
   /** Counts the calls of `runIn`. */
   #requests = 0;
@@ -89,6 +111,12 @@ export class BackgroundJob {
     this.#couldRun = canRun;
   }
 
+  /** Requests a round in `ms`. Further requests before it begins share that round. */
+  wake(ms: number): void {
+    if (!this.#isWoken) this.runIn(ms);
+    this.#isWoken = true;
+  }
+
   /** Sets the time of the next round, which also waits for the end of a round in progress. */
   runIn(ms: number): void {
     this.#requests += 1;
@@ -117,6 +145,7 @@ export class BackgroundJob {
 
   async #run(): Promise<void> {
     const before = this.#requests;
+    this.#isWoken = false;
     const nextMs = this.mayGoOn() ? await this.#round(this.#spec.round) : maxIntervalMs;
     // The round may have missed what a request during it was about.
     if (this.#requests === before) this.runIn(nextMs);

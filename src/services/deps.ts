@@ -9,11 +9,12 @@ import type { ForwardedResponse, ForwardedRequest, RaftGroup } from "../consensu
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
-import type { SecretLimits } from "../secrets/secret.ts";
-import type { AccessNotes, CallCounts } from "./access-notes.ts";
+import type { SecretLimits, SecretRecord, VersionId } from "../secrets/secret.ts";
 import type { AuthorizationDeps, Authorize } from "./authorization/authorization.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { FunctionRules } from "./outbound-hosts.ts";
+import type { Principal } from "../access/principal.ts";
+import type { FactTag } from "../access/access-facts.ts";
 
 export interface ServiceDeps {
   readonly group: RaftGroup;
@@ -21,8 +22,12 @@ export interface ServiceDeps {
   /** Sends a request to one member, which may be this node. Throws `RefusedError`. */
   readonly sendToMember: (node: NodeId, request: ForwardedRequest) => Promise<ForwardedResponse>;
   readonly keys: KeyringHolder;
-  readonly accessNotes: AccessNotes;
-  readonly callCounts: CallCounts;
+  readonly accessNotes: {
+    note(secret: SecretRecord, versionId: VersionId): void;
+    /** The secret with the dates that this node has not reported yet. */
+    shown(secret: SecretRecord): SecretRecord;
+  };
+  readonly callCounts: { count(by: Principal, tags: readonly FactTag[] | undefined): void };
   readonly trail: NodeTrail;
   readonly clock: Clock;
   readonly entropy: Entropy;

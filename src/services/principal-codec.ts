@@ -4,6 +4,7 @@ import { utf8, textOf } from "../base/bytes.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { Principal, Session } from "../access/principal.ts";
 import type { Origin } from "./authorization/caller.ts";
+import { jsonIfAny } from "../base/json-object.ts";
 
 export function encodePrincipal(
   principal: Principal,
@@ -48,12 +49,8 @@ export function decodeOrigin(bytes: Uint8Array): Origin {
 }
 
 function parsed(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(textOf(bytes) ?? "");
-  } catch {
-    // Invalid JSON is treated as a missing principal, which the caller rejects.
-    return undefined;
-  }
+  // Invalid JSON is treated as a missing principal, which the caller rejects.
+  return jsonIfAny(textOf(bytes) ?? "");
 }
 
 function isPrincipal(value: unknown): value is Principal {

@@ -12,6 +12,7 @@ import {
   type NodeOrder,
 } from "../contract/local/node-order.ts";
 import { shareLimits } from "../crypto/key-shares.ts";
+import { messageOf } from "../base/errors.ts";
 
 export interface OperatorSocketDeps {
   readonly path: string;
@@ -120,10 +121,6 @@ async function answerLine(line: string, deps: OperatorSocketDeps): Promise<Opera
       sentence: "The command failed with an internal error: see the node's log",
     };
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : "unknown error";
 }
 
 // Parses an operator's command and validates every field. The operator is trusted, but a mistake

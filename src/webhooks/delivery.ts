@@ -10,13 +10,13 @@ import type { Caller } from "../services/authorization/caller.ts";
 import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";
-import { isOnHold } from "../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { findConditions } from "./conditions.ts";
 import { allWebhooks, webhookNames } from "./registry.ts";
 import { Sender, type SenderDeps } from "./sender.ts";
 import { BackgroundJob, type JobDeps } from "../services/background-job.ts";
 import { later } from "../base/clock.ts";
+import { isOnHold } from "../storage/recovery-hold.ts";
 
 export interface DeliveryDeps
   extends Pick<SenderDeps, "services" | "log" | "wire">, Pick<JobDeps, "jobs"> {

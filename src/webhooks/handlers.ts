@@ -1,21 +1,21 @@
 // The operations on webhooks.
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../contract/operations.ts";
-import { epochMs, type EpochMs } from "../base/ids.ts";
+import { epochMs, optionalTime } from "../base/ids.ts";
 import { generateSigningKey } from "../crypto/webhook-signature.ts";
 import type { Webhook, WebhookProgress } from "../generated/record-types.ts";
-import { featureLevel, webhookFeatureLevel } from "../machine/feature-level.ts";
+import { requireSupport } from "../machine/feature-level.ts";
 import { changeRecords } from "../services/change-records.ts";
 import type { Handler, Handlers, OperationCall } from "../services/operation-call.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { decodePrincipal, encodePrincipal, storedPrincipal } from "../services/principal-codec.ts";
-import { isOnHold, requireNotOnHold } from "../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { changeEvents, eventId, eventTypes, isOfType, type WebhookEvent } from "./events.ts";
 import { allWebhooks, namesId, Subscription } from "./registry.ts";
 import { attemptTimeoutMs, checkUrl, encryptCredentials, send } from "./send.ts";
 import { pageAfter } from "./sender.ts";
 import { webhookArn } from "../services/cluster/requirements.ts";
+import { isOnHold, requireNotOnHold } from "../storage/recovery-hold.ts";
 
 const { webhook: table, webhookNames, webhookProgress, webhookConditions } = recordTables;
 
@@ -40,9 +40,7 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
   const problem = problemOf(request, deps);
   if (problem !== undefined) throw refuseCall("webhook_invalid", { problem });
   // An older leader would send nothing, and would apply a checkpoint differently.
-  if (featureLevel(deps.group.view) < webhookFeatureLevel) {
-    throw refuseCall("upgrade_under_way", {});
-  }
+  requireSupport(deps.group.view, "webhook");
   const [id, signingKey] = [deps.entropy.uuid(), generateSigningKey(deps.entropy)];
   const webhook: Webhook = {
     name,
@@ -108,7 +106,7 @@ const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
     cursor = page.through;
   }
   const backlogTruncated = examined >= maxExamined;
-  return { webhook: summary, backlog, backlogTruncated, oldestPendingDate: dateOf(oldest) };
+  return { webhook: summary, backlog, backlogTruncated, oldestPendingDate: optionalTime(oldest) };
 };
 
 const testWebhook: Handler<"TestWebhook"> = async (call, { name }) => {
@@ -189,16 +187,12 @@ export function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
     createdDate: epochMs(webhook.createdAt),
     state: isOnHold(deps.group.view) ? "on_hold" : state,
     delivered,
-    lastDeliveryDate: dateOf(progress.lastDeliveryAt),
+    lastDeliveryDate: optionalTime(progress.lastDeliveryAt),
     lastEventType,
     consecutiveFailures,
-    lastFailureDate: dateOf(progress.lastFailureAt),
+    lastFailureDate: optionalTime(progress.lastFailureAt),
     lastFailure: suspension ?? progress.lastFailure,
     dropped,
     gaps,
   };
-}
-
-function dateOf(ms: number | undefined): EpochMs | undefined {
-  return ms === undefined ? undefined : epochMs(ms);
 }

@@ -3,7 +3,7 @@
 // callers.test.ts checks what a whole node decides.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { SingleSignOn } from "../../src/api/auth/single-sign-on.ts";
+import { SingleSignOn } from "../../src/api/sign-in/single-sign-on.ts";
 import { AuditGate } from "../../src/api/audit-gate.ts";
 import type { Pipeline } from "../../src/api/pipeline.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
@@ -16,7 +16,7 @@ import {
   secretOperationNames,
   type CallName,
 } from "../../src/contract/operations.ts";
-import { ConsoleCredentials } from "../../src/services/access/console-credentials.ts";
+import { ConsoleCredentials } from "../../src/api/sign-in/console-credentials.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { ConsoleGateway } from "../../src/transport/console/console-gateway.ts";
 import { listenGrpc } from "../../src/transport/grpc/listen.ts";

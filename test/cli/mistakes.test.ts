@@ -6,7 +6,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, it } from "mocha";
 import { nextSeal } from "../../src/cli/commands/seal.ts";
-import { parseEntity } from "../../src/services/access/names.ts";
+import { parseEntity } from "../../src/services/entity-names.ts";
 import { policyText } from "../access/example-policy.ts";
 import { peerAuthority } from "../support/peer-certificates.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";

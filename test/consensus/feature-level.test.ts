@@ -4,11 +4,11 @@ import { describe, it } from "mocha";
 import { nodeId, epochMs, logIndex } from "../../src/base/ids.ts";
 import { compactionLimits } from "../../src/consensus/runtime/compaction.ts";
 import {
+  since,
   dataFeatureLevel,
   featureLevel,
   UnsupportedDataError,
   ownFeatureLevel,
-  selfCheckingFeatureLevel,
   firstFeatureLevel,
 } from "../../src/machine/feature-level.ts";
 import { exitCodeFor } from "../../src/node/exit.ts";
@@ -188,7 +188,7 @@ describe("data of a higher feature level", () => {
   it("is not served by a release that cannot check the level itself", async () => {
     await using region = await RunningRegion.found("n1", ["n2"]);
     await untilDataLevel(region, ownFeatureLevel);
-    region.levelOf = () => selfCheckingFeatureLevel - 1;
+    region.levelOf = () => since.selfChecking - 1;
 
     await region.joinNode(n2, "learner");
 

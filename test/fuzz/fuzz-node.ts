@@ -6,6 +6,7 @@ import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import { callerOf, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
 import { Chance } from "./chance.ts";
 import { canary } from "./corpus.ts";
+import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
 
 export interface FuzzNode {
   /** Answers as the wires do: refusals and everything else are thrown. */
@@ -19,7 +20,7 @@ export async function fuzzNode(): Promise<FuzzNode> {
   const chance = new Chance(1, 1);
   // The chance of the service's tests takes a hash for each number, and a password takes thousands.
   const entropy = { ...node.parts.entropy, below: (limit: number) => chance.below(limit) };
-  const handlers = serviceHandlers;
+  const handlers = { ...serviceHandlers, ...rotationHandlers };
   const dispatcher = new Dispatcher({ ...node.parts, entropy }, handlers);
   await prepare(node);
   const pages = [

@@ -13,7 +13,7 @@ import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import { ownFeatureLevel, selfCheckingFeatureLevel } from "../../src/machine/feature-level.ts";
+import { since, ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { policyText } from "../access/example-policy.ts";
 import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
@@ -210,7 +210,7 @@ function upgradeFrom(version: Version): void {
     await fleet.start(part);
 
     const [reporter, message] =
-      featureLevel >= selfCheckingFeatureLevel
+      featureLevel >= since.selfChecking
         ? [nodeId, `supports only up to level ${featureLevel}`]
         : [leader.id, "upgrade that node"];
     const { log } = nodePlaces(home.path, primaryRegion, reporter);

@@ -45,7 +45,7 @@ import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
 import { nodeCaller } from "../../src/services/node-caller.ts";
 import type { DraftOf, OperationName, ResponseOf } from "../../src/contract/operations.ts";
-import { requireNotOnHold, resumeCluster } from "../../src/services/recovery-hold.ts";
+import { resumeCluster } from "../../src/services/cluster/resume-cluster.ts";
 import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
 import { holdPlace, holdRecord } from "../../src/storage/new-cluster.ts";
 import { unsealKeyOf } from "../services/service-node.ts";
@@ -59,6 +59,8 @@ import { servicePartsOf, type ServedParts } from "../support/service-parts.ts";
 import { RegionHealth } from "../../src/health/region-health.ts";
 import { webhookHandlers } from "../../src/webhooks/handlers.ts";
 import { RegionMachine } from "./region-machine.ts";
+import { requireNotOnHold } from "../../src/storage/recovery-hold.ts";
+import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
 
 const account = "000000000000";
 const administrator: Principal = {
@@ -180,6 +182,7 @@ export class RegionInProcess {
       fleet.ask(name, ticket.region, { call: "join", request });
     this.#dispatcher = new Dispatcher(this.parts, {
       ...serviceHandlers,
+      ...rotationHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
       ...protectionHandlers(this.protection),
       ...this.health.handlers,

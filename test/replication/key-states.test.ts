@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { withArnsIn } from "../../src/services/stand-in.ts";
+import { withArnsIn } from "../../src/services/regions/stand-in.ts";
 import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 import { allow, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
 

@@ -2,7 +2,6 @@
 // before its window has passed in real time, and in the end all are.
 import assert from "node:assert/strict";
 import { dayMs } from "../../src/secrets/limits.ts";
-import { isOnHold } from "../../src/services/recovery-hold.ts";
 import { PurgeJob } from "../../src/services/jobs/purge-job.ts";
 import type { Chance } from "../simulation/chance.ts";
 import { SetTimers } from "../support/set-timers.ts";
@@ -12,6 +11,7 @@ import {
   type FleetInProcess,
   type RegionInProcess,
 } from "./fleet-in-process.ts";
+import { isOnHold } from "../../src/storage/recovery-hold.ts";
 
 const names = ["spare/1", "spare/2", "spare/3"];
 const recoveryWindowInDays = 7;

@@ -5,8 +5,8 @@ import { isDeepStrictEqual } from "node:util";
 import { arnSuffix } from "../../src/base/arn.ts";
 import { copyRegions, isReplica, markOf } from "../../src/secrets/placement.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
-import { isOnHold } from "../../src/services/recovery-hold.ts";
 import { orRefused, type FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { isOnHold } from "../../src/storage/recovery-hold.ts";
 
 export class PlayEnding {
   readonly #fleet: FleetInProcess;

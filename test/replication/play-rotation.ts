@@ -7,7 +7,6 @@ import { inFourSteps } from "../../src/rotation/functions/four-steps.ts";
 import { RotationError } from "../../src/rotation/functions/rotation-function.ts";
 import { RotationScheduler } from "../../src/rotation/rotation-scheduler.ts";
 import { isReplica } from "../../src/secrets/placement.ts";
-import { isOnHold } from "../../src/services/recovery-hold.ts";
 import { policyText } from "../access/example-policy.ts";
 import type { Chance } from "../simulation/chance.ts";
 import {
@@ -16,6 +15,7 @@ import {
   type FleetInProcess,
   type RegionInProcess,
 } from "./fleet-in-process.ts";
+import { isOnHold } from "../../src/storage/recovery-hold.ts";
 
 const [secretId, superuser] = ["rotated/user", "rotated/superuser"];
 export const rotatedNames: readonly string[] = [secretId, superuser];

@@ -4,7 +4,7 @@ import type { NodeReport } from "../../src/contract/health/finding.ts";
 import type { BackupStatus, ClusterMember } from "../../src/generated/public-contract.ts";
 import type { HealthDeps } from "../../src/health/region-health.ts";
 import type { ServiceDeps } from "../../src/services/deps.ts";
-import { holdOf } from "../../src/services/recovery-hold.ts";
+import { holdOf } from "../../src/services/cluster/resume-cluster.ts";
 
 const usual: NodeReport = {
   isAuditWritable: true,

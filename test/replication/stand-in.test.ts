@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../src/access/principal.ts";
 import { decodePrincipal, encodePrincipal } from "../../src/services/principal-codec.ts";
-import { withArnsIn } from "../../src/services/stand-in.ts";
+import { withArnsIn } from "../../src/services/regions/stand-in.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 import {

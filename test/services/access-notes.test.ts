@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "mocha";
 import { storedSecretArn } from "../../src/base/arn.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
 import type { SecretRecord } from "../../src/secrets/secret.ts";
-import { AccessNotes } from "../../src/services/access-notes.ts";
+import { AccessNotes } from "../../src/services/usage/access-notes.ts";
 import { secretIn, versionRecord } from "../secrets/example-secret.ts";
 import { SetClock } from "../support/set-clock.ts";
 

@@ -5,7 +5,6 @@ import { serveLinkCall } from "../../src/replication/receiving/serve-link-call.t
 import { RegionLinks } from "../../src/replication/sending/region-links.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
 import { KeyJob } from "../../src/services/keys/key-job.ts";
-import { isOnHold } from "../../src/services/recovery-hold.ts";
 import { PurgeJob } from "../../src/services/jobs/purge-job.ts";
 import { nodeCaller } from "../../src/services/node-caller.ts";
 import { holdPlace, holdRecord } from "../../src/storage/new-cluster.ts";
@@ -20,6 +19,7 @@ import {
   withDeletedSecret,
   type ServiceNode,
 } from "./service-node.ts";
+import { isOnHold } from "../../src/storage/recovery-hold.ts";
 
 function putOnHold({ group }: { readonly group: SoloRaftGroup }): void {
   const at = group.stateTime();

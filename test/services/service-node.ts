@@ -25,10 +25,8 @@ import { numberedEntropy } from "../support/numbered-entropy.ts";
 import { SetClock } from "../support/set-clock.ts";
 import { SoloRaftGroup } from "../support/solo-raft-group.ts";
 import { servicePartsOf, type ServedParts } from "../support/service-parts.ts";
-import {
-  ConsoleCredentials,
-  consoleHandlers,
-} from "../../src/services/access/console-credentials.ts";
+import { ConsoleCredentials, consoleHandlers } from "../../src/api/sign-in/console-credentials.ts";
+import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
 
 const identity = { region: "us-east-1", account: "000000000000" };
 const consoleSettings = {
@@ -100,6 +98,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
   };
   const handlers = {
     ...serviceHandlers,
+    ...rotationHandlers,
     ...nodeHandlers,
     ...webhookHandlers,
     ...consoleHandlers(new ConsoleCredentials(parts, consoleSettings)),

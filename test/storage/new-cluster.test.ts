@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "mocha";
 import { clusterId, epochMs, logIndex, nodeId, term } from "../../src/base/ids.ts";
 import { concat } from "../../src/base/bytes.ts";
-import { holdOf } from "../../src/services/recovery-hold.ts";
+import { holdOf } from "../../src/services/cluster/resume-cluster.ts";
 import { readBackup } from "../../src/storage/backups/backup-reader.ts";
 import { BackupError } from "../../src/storage/backups/backup-format.ts";
 import { BackupWriter } from "../../src/storage/backups/backup-writer.ts";

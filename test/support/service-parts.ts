@@ -3,11 +3,13 @@ import { randomUUID } from "node:crypto";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { builtInFunctionNames } from "../../src/rotation/function-at.ts";
 import type { SecretLimits } from "../../src/secrets/secret.ts";
-import { AccessNotes, CallCounts } from "../../src/services/access-notes.ts";
+import { AccessNotes } from "../../src/services/usage/access-notes.ts";
 import { accessOn } from "../../src/services/authorization/authorization.ts";
 import type { ServiceDeps } from "../../src/services/deps.ts";
 import { withReadingAdministrator } from "./reading-administrator.ts";
 import { ToldTrail } from "./told-trail.ts";
+import { CallCounts } from "../../src/services/usage/call-counts.ts";
+import type { ServicesWithUsage } from "../../src/services/usage/access-report.ts";
 
 type Own = "group" | "membership" | "keys" | "clock" | "entropy" | "identity";
 
@@ -15,7 +17,7 @@ export interface ServedNode extends Pick<ServiceDeps, Own> {
   readonly nodeId?: string;
 }
 
-export interface ServedParts extends ServiceDeps {
+export interface ServedParts extends ServicesWithUsage {
   readonly trail: ToldTrail;
 }
 

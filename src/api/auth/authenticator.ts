@@ -11,10 +11,6 @@ import {
 } from "../../contract/errors/errors.ts";
 import { readBearer, parsePresentedToken } from "../../crypto/credential-text.ts";
 import type { Log } from "../../observability/log.ts";
-import type {
-  ConsoleCredential,
-  ConsoleCredentials,
-} from "../../services/access/console-credentials.ts";
 import { isFetchableUrl, isListedKeysUrl } from "../../services/access/provider-check.ts";
 import type { AuthorizationDeps } from "../../services/authorization/authorization.ts";
 import {
@@ -25,7 +21,7 @@ import {
 import { whyRejected } from "../../services/authorization/decisions.ts";
 import type { FunctionRules } from "../../services/outbound-hosts.ts";
 import { identityIn } from "./client-certificates.ts";
-import type { CredentialStore } from "./credentials.ts";
+import type { CredentialStore, ConsoleCredential } from "./credentials.ts";
 import { discoverKeys } from "./oidc-discovery.ts";
 import { fetchKeys, ProviderKeys, TokenProofs } from "./oidc.ts";
 
@@ -62,7 +58,7 @@ export function bearerCredential(
 
 export interface AuthenticatorDeps extends Pick<AuthorizationDeps, "known" | "decisions"> {
   readonly credentials: CredentialStore;
-  readonly console: Pick<ConsoleCredentials, "principalOf">;
+  readonly console: { principalOf(credential: ConsoleCredential): Principal | undefined };
   readonly account: string;
   readonly clock: Clock;
   /** The URLs from which a JWKS may be fetched. */

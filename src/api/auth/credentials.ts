@@ -1,6 +1,6 @@
 // Looks up the credentials that callers authenticate with: access keys for signed requests, and
 // bearer tokens for gRPC.
-import type { Principal } from "../../access/principal.ts";
+import type { Principal, ConsoleGrant } from "../../access/principal.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { assert } from "../../base/assert.ts";
 import { parsePresentedToken, readBearer, type SessionKeys } from "../../crypto/credential-text.ts";
@@ -299,4 +299,11 @@ function remembered(
 
 function placeOf(accessKeyId: string, scope: Scope): string {
   return `${accessKeyId}/${scopeText(scope)}`;
+}
+
+export interface ConsoleCredential {
+  readonly kind: ConsoleGrant["kind"];
+  readonly token: string;
+  /** For a `code`: the PKCE challenge of the CLI process that may redeem it. */
+  readonly challenge?: string | undefined;
 }

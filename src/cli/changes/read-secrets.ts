@@ -6,6 +6,7 @@ import type { SecretListEntry } from "../../generated/public-contract.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 import { showProgress } from "../core/output.ts";
+import { byName } from "../../base/objects.ts";
 
 export interface Value {
   readonly secretString?: string | undefined;
@@ -32,10 +33,6 @@ export async function secretsUnder(
   return secretList
     .filter((secret): secret is ListedSecret => secret.name?.startsWith(prefix) === true)
     .sort(byName);
-}
-
-export function byName(one: { readonly name: string }, other: { readonly name: string }): number {
-  return Number(one.name > other.name) - Number(one.name < other.name);
 }
 
 /** The version of each label. */

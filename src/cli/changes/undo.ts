@@ -9,7 +9,6 @@ import { isoDate, isStructured, printWarning, reply, type Output } from "../core
 import { EarlierValues } from "./earlier-values.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
 import {
-  byName,
   forEachSecret,
   isSameValue,
   labelsOf,
@@ -17,6 +16,7 @@ import {
   secretsUnder,
   type ListedSecret,
 } from "./read-secrets.ts";
+import { byName } from "../../base/objects.ts";
 
 export interface RollbackOptions extends ApplyPlanOptions {
   readonly to?: string;

@@ -8,6 +8,7 @@ import { privateFileFault } from "../../base/private-file.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { SettingsError } from "../../client/environment.ts";
+import { isObject } from "../../base/json-object.ts";
 
 export interface Profile {
   readonly endpoint: string;
@@ -110,10 +111,6 @@ function isProfilesFile(content: unknown): content is ProfilesFile {
   return (
     typeof current === "string" && isObject(profiles) && Object.values(profiles).every(isProfile)
   );
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Reads, changes and replaces the file under a lock. Throws `SettingsError`. */

@@ -16,6 +16,8 @@ import { printValue } from "../../base/terminal.ts";
 import type { BackupSummary, CreateBackupResponse } from "../../generated/public-contract.ts";
 import { CommandError, UsageError } from "../core/errors.ts";
 import { showProgress } from "../core/output.ts";
+import { errorCode } from "../../base/errors.ts";
+import { syncFolder } from "../../base/whole-file.ts";
 
 /** The download is incomplete or corrupt, or a write failed. */
 class DownloadError extends CommandError {
@@ -162,7 +164,7 @@ async function openPartial(
   try {
     return await open(partial, "wx", 0o600);
   } catch (error) {
-    if (codeOf(error) !== "EEXIST") throw asDownloadError(error, partial);
+    if (errorCode(error) !== "EEXIST") throw asDownloadError(error, partial);
     throw new UsageError(
       `Cannot write a backup to "${partial}": another download is in progress or was interrupted; ` +
         "use --force to replace it",
@@ -170,21 +172,8 @@ async function openPartial(
   }
 }
 
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, "r");
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
-}
-
 function asDownloadError(error: unknown, file: string): unknown {
-  const code = codeOf(error);
+  const code = errorCode(error);
   if (code === undefined || !(error instanceof Error && "syscall" in error)) return error;
   return new DownloadError(`Cannot write a backup to "${file}": ${code}`, { cause: error });
-}
-
-function codeOf(error: unknown): string | undefined {
-  return error instanceof Error && "code" in error ? String(error.code) : undefined;
 }

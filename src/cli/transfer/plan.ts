@@ -17,6 +17,7 @@ import {
 } from "./secrets.ts";
 import { keyChanges, merged } from "./keys.ts";
 import { type End, endText } from "../core/ends.ts";
+import { byName } from "../../base/objects.ts";
 
 export interface TransferOptions extends PlanOptions {
   readonly existing: "fail" | "skip" | "overwrite" | "merge";
@@ -236,10 +237,6 @@ function mismatchOf(before: Comparison, after: Comparison): string | undefined {
     (part) => before.state === "absent" || !fixedParts.includes(part),
   );
   return parts.length === 0 ? undefined : `differs in ${parts.join(", ")}`;
-}
-
-function byName(one: { readonly name: string }, other: { readonly name: string }): number {
-  return Number(one.name > other.name) - Number(one.name < other.name);
 }
 
 function withAction(entries: readonly Entry[], action: Entry["action"]): Entry[] {

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { limitProblem, type Entry } from "../../base/import-plan.ts";
 import { showProgress } from "../../base/progress.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
-import { byName, secretsUnder, userTags } from "../changes/read-secrets.ts";
+import { secretsUnder, userTags } from "../changes/read-secrets.ts";
 import { applyChanges, splitIntoBatches, type Change, creationsIn } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { forEach } from "./pacer.ts";
@@ -25,6 +25,7 @@ import {
   type Fitted,
 } from "./secrets.ts";
 import { judgePolicy, type Verdict } from "./policies.ts";
+import { byName } from "../../base/objects.ts";
 
 type Stored = ReplyFrom<"GetSecretValue">;
 type Metadata = Pick<ReplyFrom<"DescribeSecret">, "name" | "description" | "tags">;

@@ -6,11 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { logIndex, type LogIndex, type NodeId } from "../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
-import {
-  dataFeatureLevel,
-  requireSupportedData,
-  selfCheckingFeatureLevel,
-} from "../../machine/feature-level.ts";
+import { since, dataFeatureLevel, requireSupportedData } from "../../machine/feature-level.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { ChangeMembership } from "../../machine/membership.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
@@ -144,7 +140,7 @@ export class MembershipEngine {
     if (greeting === undefined) return undefined;
     const level = dataFeatureLevel(this.#view);
     // A release that does not stop on newer data must not vote, lead or serve reads from it.
-    if (greeting.featureLevel < Math.min(level, selfCheckingFeatureLevel)) {
+    if (greeting.featureLevel < Math.min(level, since.selfChecking)) {
       this.links.suspend(node);
       return `node "${node}" supports feature level ${greeting.featureLevel}, but the region's data is at level ${level}: upgrade that node`;
     }

@@ -22,7 +22,6 @@ import { useParameter } from "../ui/search.ts";
 import { Loaded, Loading } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { markSaved } from "../ui/unsaved.tsx";
-import { Copyable } from "../values/view.tsx";
 import { HistoryTab, ReadsTab } from "./history.tsx";
 import { ReplicasTab } from "./replicas.tsx";
 import { RotationTab } from "./rotation.tsx";
@@ -31,6 +30,7 @@ import { useSecret, type SecretProps } from "./secret.ts";
 import { TagsTab } from "./tags.tsx";
 import { ValueTab } from "./value.tsx";
 import { VersionsTab } from "./versions.tsx";
+import { Copyable } from "../ui/change-button.tsx";
 
 const PolicyTab = lazy(async () => ({ default: (await import("./policy.tsx")).PolicyTab }));
 
@@ -112,7 +112,9 @@ function Summary({ secret }: SecretProps): ReactNode {
   return (
     <Container>
       <div className="summary">
-        <KeyValuePairs items={[{ label: "ARN", value: <Copyable text={arn} label="ARN" /> }]} />
+        <KeyValuePairs
+          items={[{ label: "ARN", value: <Copyable isValue text={arn} label="ARN" /> }]}
+        />
         <KeyValuePairs items={[{ label: "Encryption key", value: kmsKeyId }]} />
         <KeyValuePairs items={[{ label: "Created", value: <Time at={secret.createdDate} /> }]} />
         <KeyValuePairs

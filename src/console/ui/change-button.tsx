@@ -123,12 +123,14 @@ function ChangeDialog<Op extends Operation, Key extends string>(
 export function Copyable({
   label,
   text = "",
+  isValue = false,
 }: {
   readonly label: string;
   readonly text: string | undefined;
+  readonly isValue?: boolean;
 }): ReactNode {
   return (
-    <span className="wrap">
+    <span className={isValue ? "value" : "wrap"} translate="no">
       <CopyToClipboard
         variant="inline"
         textToCopy={text}

@@ -1,7 +1,6 @@
 // A revealed value, and the difference between two.
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
-import CopyToClipboard from "@cloudscape-design/components/copy-to-clipboard";
 import SegmentedControl from "@cloudscape-design/components/segmented-control";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table from "@cloudscape-design/components/table";
@@ -12,6 +11,7 @@ import { plainValue } from "../../base/json-object.ts";
 import { plural } from "../ui/time.tsx";
 import { changedKeys, fieldsOf, isSameValue } from "./draft.ts";
 import type { Value } from "./reveal.ts";
+import { Copyable } from "../ui/change-button.tsx";
 
 export const mask = "••••••••••••";
 
@@ -24,26 +24,6 @@ export function Code({ children }: { readonly children: ReactNode }): ReactNode 
     <pre className="code mono value" translate="no">
       {children}
     </pre>
-  );
-}
-
-export function Copyable({
-  text,
-  label,
-}: {
-  readonly text: string;
-  readonly label: string;
-}): ReactNode {
-  return (
-    <span className="value" translate="no">
-      <CopyToClipboard
-        variant="inline"
-        textToCopy={text}
-        copyButtonAriaLabel={`Copy ${label}`}
-        copySuccessText="Copied"
-        copyErrorText="The browser did not allow copying"
-      />
-    </span>
   );
 }
 
@@ -65,7 +45,7 @@ export function ValueView({ value }: { readonly value: Value }): ReactNode {
           header: "Value",
           cell: ([key, json]) => (
             <span className="mono">
-              <Copyable text={plainValue(json)} label={key} />
+              <Copyable isValue text={plainValue(json)} label={key} />
             </span>
           ),
         },

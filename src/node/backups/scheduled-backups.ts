@@ -14,8 +14,6 @@ import type { Log } from "../../observability/log.ts";
 import type { Caller } from "../../services/authorization/caller.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import type { BackupService } from "../../services/cluster/create-backup.ts";
-import type { ServiceDeps } from "../../services/deps.ts";
-import { nodeCaller } from "../../services/node-caller.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { durationMs, type BackupSettings } from "../config/sections.ts";
@@ -32,20 +30,22 @@ import { epochMs } from "../../base/ids.ts";
 import type { BackupStatus } from "../../generated/public-contract.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { Figure } from "../../observability/node-metrics.ts";
-import { isOnHold } from "../../services/recovery-hold.ts";
 import type { Configuration } from "../config/config.ts";
 import {
   BackgroundJob,
   maxIntervalMs,
   minIntervalMs,
   onLeader,
-  type JobDeps,
+  jobCall,
+  type ServiceJobDeps,
 } from "../../services/background-job.ts";
+import { isOnHold } from "../../storage/recovery-hold.ts";
+import { messageOf } from "../../base/errors.ts";
 
-interface ScheduledBackupsDeps extends JobDeps {
+interface ScheduledBackupsDeps extends ServiceJobDeps {
   readonly settings: BackupSettings;
   readonly identity: NodeIdentity;
-  readonly services: ServiceDeps;
+
   /** Makes a backup for the node itself. */
   readonly backups: Pick<BackupService, "create">;
   readonly openStore: (settings: BackupSettings, signal: AbortSignal) => Promise<BackupStore>;
@@ -60,7 +60,6 @@ const retry = { firstMs: 5_000, mostMs: 300_000 };
 /** If removing this many backups frees too little, something else is filling the destination. */
 const maxEvictions = 3;
 const listEveryMs = 600_000;
-const proposalTimeoutMs = 10_000;
 /** A dead network mount never returns: a node that is stopping waits this long for it. */
 const closeTimeoutMs = 3_000;
 
@@ -97,7 +96,7 @@ export class ScheduledBackups {
     const { view } = services.group;
     if (view.keyring() === undefined) return minIntervalMs;
     try {
-      await services.group.readBarrier(this.#caller());
+      await services.group.readBarrier(jobCall(this.#deps).caller);
       const waitMs = dueInMs(this.#schedule(), durationMs(settings.every), services.clock.now());
       if (waitMs > 0 && (await this.#isStillStored())) return Math.min(waitMs, maxIntervalMs);
       await this.#attemptBackup();
@@ -145,7 +144,7 @@ export class ScheduledBackups {
     } catch (error) {
       if (signal.aborted || !this.#job.mayGoOn()) return;
       // A destination can fail in any way, and none of them may stop the node.
-      const message = `${step}: ${reasonOf(error)}`.slice(0, 1_000);
+      const message = `${step}: ${messageOf(error)}`.slice(0, 1_000);
       log.error("A scheduled backup failed", { reason: message });
       const consecutive = (this.#schedule().failure?.consecutive ?? 0) + 1;
       await this.#record({ failure: { at: services.clock.now(), message, consecutive } });
@@ -176,7 +175,7 @@ export class ScheduledBackups {
     const name = backupName(services.clock.now(), { ...identity, sequence });
     signal.throwIfAborted();
     await this.#record({ sequence, pendingName: name });
-    const caller = (): Caller => this.#caller();
+    const caller = (): Caller => jobCall(this.#deps).caller;
     let sha256: string | undefined;
     async function* pieces(): AsyncGenerator<Uint8Array> {
       for await (const { content, summary } of backups.create(caller())) {
@@ -192,7 +191,7 @@ export class ScheduledBackups {
       if (!isFull(cause)) throw cause;
       const removed = await this.#freeSpace(store);
       throw new StoreError(
-        `${reasonOf(cause)}. Removed ${removed} of this cluster's oldest backups. Add space, lower ` +
+        `${messageOf(cause)}. Removed ${removed} of this cluster's oldest backups. Add space, lower ` +
           "backup.keep, or remove the backups of earlier clusters",
         { cause },
       );
@@ -246,7 +245,7 @@ export class ScheduledBackups {
     }
     const isAbandoned = (name: string): boolean => sequenceOf(name) < this.#schedule().sequence;
     await store.removeUnfinished(isAbandoned).catch((error: unknown) => {
-      log.warn("Cannot clean up after interrupted backups", { reason: reasonOf(error) });
+      log.warn("Cannot clean up after interrupted backups", { reason: messageOf(error) });
     });
     return surplus.length;
   }
@@ -258,21 +257,18 @@ export class ScheduledBackups {
   }
 
   #record(change: Partial<BackupSchedule>): Promise<void> {
-    return changeRecords({ deps: this.#deps.services, caller: this.#caller() }, (records) => {
-      // Read through the plan, so that the change applies only to the revision it was made from.
-      records.get(recordTables.backupSchedule, scheduleId);
-      records.put(recordTables.backupSchedule, scheduleId, { ...this.#schedule(), ...change });
-    });
+    return changeRecords(
+      { deps: this.#deps.services, caller: jobCall(this.#deps).caller },
+      (records) => {
+        // Read through the plan, so that the change applies only to the revision it was made from.
+        records.get(recordTables.backupSchedule, scheduleId);
+        records.put(recordTables.backupSchedule, scheduleId, { ...this.#schedule(), ...change });
+      },
+    );
   }
 
   #schedule(): BackupSchedule {
     return scheduleOf(this.#deps.services.group.view, this.#deps.identity.clusterId);
-  }
-
-  #caller(): Caller {
-    const { services, identity } = this.#deps;
-    const deadlineMs = services.clock.monotonicMs() + proposalTimeoutMs;
-    return nodeCaller(services, identity.nodeId, { deadlineMs });
   }
 }
 
@@ -287,10 +283,6 @@ function dueInMs({ verified, failure }: BackupSchedule, everyMs: number, now: nu
       ? now
       : failure.at + Math.min(everyMs, backoffMs(retry, failure.consecutive, 1));
   return Math.max(nextInterval, nextRetry) - now;
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : "unknown error";
 }
 
 // Scheduled backups as every node reports them, in its status and its metrics: from the replicated

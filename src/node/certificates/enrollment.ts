@@ -25,7 +25,7 @@ import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
-import { openRegionAuthority, readAuthority } from "../../services/region-authority.ts";
+import { openRegionAuthority, readAuthority } from "../../services/cluster/region-authority.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import type { Configuration, ConfigurationFile } from "../config/config.ts";
 import { copiedSettings, sharedHostNames } from "../config/region-settings.ts";

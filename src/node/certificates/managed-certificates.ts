@@ -14,7 +14,7 @@ import {
   createRegionAuthority,
   openRegionAuthority,
   readAuthority,
-} from "../../services/region-authority.ts";
+} from "../../services/cluster/region-authority.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { Configuration } from "../config/config.ts";

@@ -13,7 +13,7 @@ import { isUsed } from "../../machine/membership.ts";
 import type { Log } from "../../observability/log.ts";
 import type { LinkCallReceived } from "../../replication/receiving/serve-link-call.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
-import { readAuthority } from "../../services/region-authority.ts";
+import { readAuthority } from "../../services/cluster/region-authority.ts";
 import type { Configuration } from "../config/config.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
 import { isNeededForQuorum, supersededMember } from "../discovery/decisions.ts";

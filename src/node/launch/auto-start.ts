@@ -28,6 +28,7 @@ import {
   type EmptyState,
   type MemberState,
 } from "../discovery/protocol.ts";
+import { isObject } from "../../base/json-object.ts";
 
 const roundMs = 500;
 const repeatNoticeMs = 60_000;
@@ -57,19 +58,15 @@ function readSettings(path: string): unknown {
       cause,
     });
   }
-  const reserved = isSection(settings) && reservedKeys.find((key) => key in settings);
+  const reserved = isObject(settings) && reservedKeys.find((key) => key in settings);
   if (typeof reserved !== "string") return settings;
   throw new ConfigurationError(`${path}: "holdfast server auto" sets ${reserved}; remove it`);
 }
 
 function merged(base: unknown, changes: unknown): unknown {
-  if (!isSection(base) || !isSection(changes)) return changes;
+  if (!isObject(base) || !isObject(changes)) return changes;
   const entries = Object.entries(changes).map(([key, value]) => [key, merged(base[key], value)]);
   return { ...base, ...(Object.fromEntries(entries) as object) };
-}
-
-function isSection(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Throws `ConfigurationError`. */

@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { hex, textOf } from "../../base/bytes.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import { authorityPlace } from "../../services/region-authority.ts";
+import { authorityPlace } from "../../services/cluster/region-authority.ts";
 import {
   ChunkReader,
   readBackup,

@@ -8,7 +8,7 @@ import { homeRegionOf, isReplica, replicaKeyId, type RegionCopy } from "../../se
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
-import { nameVisibleTo, takenFrom } from "../../services/stand-in.ts";
+import { nameVisibleTo, takenFrom } from "../../services/regions/stand-in.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";

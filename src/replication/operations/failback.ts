@@ -1,7 +1,7 @@
 // FailBack returns each secret to the region from which this one took it, together with the
 // secrets that were created for that region meanwhile. It then checks the result.
 import type { Handler, OperationCall } from "../../services/operation-call.ts";
-import { nameVisibleTo } from "../../services/stand-in.ts";
+import { nameVisibleTo } from "../../services/regions/stand-in.ts";
 import {
   handOverPrimaries,
   type Handover,

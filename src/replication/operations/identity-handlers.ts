@@ -6,7 +6,7 @@ import {
   decidingRegion,
   identityHomeId,
   requireDecidesHere,
-} from "../../services/identity-home.ts";
+} from "../../services/regions/identity-home.ts";
 import { sessionKeyId } from "../../services/authorization/session-key.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";

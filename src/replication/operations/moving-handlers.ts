@@ -23,7 +23,7 @@ import { failBack } from "./failback.ts";
 import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
 import { beginTakeover, endTakeover } from "../takeover.ts";
 import { changeRecords } from "../../services/change-records.ts";
-import { nameVisibleTo } from "../../services/stand-in.ts";
+import { nameVisibleTo } from "../../services/regions/stand-in.ts";
 import { isRebuilt } from "../peer-gaps.ts";
 
 export interface MovingDeps {

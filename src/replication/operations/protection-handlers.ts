@@ -2,7 +2,7 @@
 // making this region a stand-in for another.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
-import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
+import { requireSupport } from "../../machine/feature-level.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
@@ -38,7 +38,7 @@ export function protectionHandlers(protection: RegionProtection): Handlers {
 const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   const { group, clock } = call.deps;
   const { to } = request;
-  requireUpgraded(call);
+  requireSupport(call.deps.group.view, "protection");
   requireKnown(call, to);
   const filter = filterOf(request);
   if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
@@ -92,7 +92,7 @@ function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness">
 /** While enabled, policies that name the other region can also allow requests served here. */
 const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
   if (enabled) {
-    requireUpgraded(call);
+    requireSupport(call.deps.group.view, "protection");
     requireKnown(call, region);
     const { view } = call.deps.group;
     if (!isSharedWith(view, region) && !isRebuilt(view, region)) {
@@ -125,11 +125,6 @@ export function reportedFindings(
   const current = report.findings.filter(({ kind }) => !standsIn || kind !== "stand_in_missing");
   const findings = explained(call, current, { from, to: identity.region });
   return { standsIn, findings, findingsAt: epochMs(report.reportedAt) };
-}
-
-function requireUpgraded({ deps }: OperationCall): void {
-  if (featureLevel(deps.group.view) >= protectionFeatureLevel) return;
-  throw refuseCall("upgrade_under_way", {});
 }
 
 function filterOf({ prefix = "", tags = [] }: RequestOf<"ProtectRegion">): RuleFilter {

@@ -1,6 +1,6 @@
 // The operations on regions: peering, status and comparison, and the table of all region handlers.
 import * as z from "zod";
-import { epochMs, type EpochMs } from "../../base/ids.ts";
+import { epochMs, optionalTime } from "../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { QueryView } from "../../machine/state-view.ts";
@@ -29,14 +29,14 @@ import { repairReplicas } from "../sending/repair-replicas.ts";
 import { withoutOrigin } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { changeRecords } from "../../services/change-records.ts";
-import { decidingRegion } from "../../services/identity-home.ts";
+import { decidingRegion } from "../../services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import type { Handler, Handlers, OperationCall } from "../../services/operation-call.ts";
-import { isOnHold } from "../../services/recovery-hold.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { recordCreator } from "../../services/cluster/join-tokens.ts";
 import { putLinked, rebuiltFacts } from "../peer-gaps.ts";
+import { isOnHold } from "../../storage/recovery-hold.ts";
 
 export interface RegionHandlerDeps {
   readonly service: Omit<RegionServiceDeps, "onHeard">;
@@ -140,10 +140,6 @@ function replicationTrouble(view: QueryView, region: string, lag: RegionLag): st
 
 function regionView({ region, clusterId, addresses, knownSince }: KnownRegion) {
   return { region, clusterId, addresses, knownSince: epochMs(knownSince) };
-}
-
-function optionalTime(at: number | undefined): EpochMs | undefined {
-  return at === undefined ? undefined : epochMs(at);
 }
 
 function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {

@@ -29,9 +29,10 @@ import {
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { principalIn } from "../../services/principal-codec.ts";
-import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 import { isMatched, rulesFor } from "../stored-rules.ts";
 import { isSharedWith } from "../peer-gaps.ts";
+import { contentsOf } from "../../services/all-records.ts";
 
 export interface Readiness {
   /** Secrets whose primary region this is. */
@@ -295,28 +296,15 @@ async function* regionalPolicies(view: QueryView, regions: RegionPair): AsyncGen
     policies
       .filter(({ document }) => namesOnly(document, regions))
       .map(({ name }) => `${owner} ${name}`);
-  for await (const each of recordsOf(view, policy)) yield* regional("policy", [each]);
-  for await (const { name, policies } of recordsOf(view, group)) {
+  for await (const [each] of contentsOf(view, policy)) yield* regional("policy", [each]);
+  for await (const [{ name, policies }] of contentsOf(view, group)) {
     yield* regional(`group/${name} policy`, policies);
   }
-  for await (const { kind, name, policies, trustPolicy = "" } of recordsOf(view, principal)) {
+  for await (const [{ kind, name, policies, trustPolicy = "" }] of contentsOf(view, principal)) {
     yield* regional(`${kind}/${name} policy`, policies);
     if (namesOnly(trustPolicy, regions)) yield `${kind}/${name} trust policy`;
   }
-  for await (const { id, policy: document } of recordsOf(view, key)) {
+  for await (const [{ id, policy: document }] of contentsOf(view, key)) {
     if (namesOnly(document, regions)) yield `key/${id} policy`;
-  }
-}
-
-async function* recordsOf<Content>(
-  view: QueryView,
-  table: RecordTable<Content>,
-): AsyncGenerator<Content> {
-  const limit = 100;
-  for (let after: string | undefined; ;) {
-    const page = await view.records({ table: table.name, prefix: "", after, limit });
-    for (const { content } of page) yield table.decode(content);
-    if (page.length < limit) return;
-    after = page.at(-1)?.id;
   }
 }

@@ -5,11 +5,11 @@ import { defaultMaxLagSeconds } from "../../contract/limits.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
-import { requireKeyring } from "../../services/deps.ts";
 import { isLinkError } from "../region-wire.ts";
 import type { RegionLinksDeps } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";
 import { assessReadiness, reportFindings, type Readiness } from "./readiness.ts";
+import { BackgroundJob, jobCall } from "../../services/background-job.ts";
 
 export interface RegionProtectionDeps extends Omit<RegionLinksDeps, "onRound"> {
   /** The last error of the link to a region. */
@@ -17,7 +17,7 @@ export interface RegionProtectionDeps extends Omit<RegionLinksDeps, "onRound"> {
 }
 
 const callTimeoutMs = 30_000;
-/** The pause between two runs of a job, so that changes made meanwhile share one Raft entry. */
+/** The delay of a run, so that changes made meanwhile share one Raft entry. */
 const restMs = 100;
 /**
  * An assessment reads every secret, so the interval grows with their number to keep it near 1% of a
@@ -34,7 +34,7 @@ interface Assessment {
 
 interface Target {
   readonly applier: RuleApplier;
-  readonly jobs: readonly Job[];
+  readonly jobs: readonly BackgroundJob[];
   assessment: Assessment | undefined;
 }
 
@@ -50,7 +50,7 @@ export class RegionProtection {
   /** Called with each round of the link to `region`. Cheap. */
   poll(region: string): void {
     if (this.#closing.signal.aborted) return;
-    for (const job of this.#targetFor(region).jobs) job.request();
+    for (const job of this.#targetFor(region).jobs) job.wake(restMs);
   }
 
   /** This node's last assessment, if it has made one. */
@@ -133,62 +133,27 @@ export class RegionProtection {
     return target;
   }
 
-  #job(region: string, work: (to: KnownRegion) => Promise<void>): Job {
-    const { service, later, onFatal } = this.#deps;
-    return new Job(later, async () => {
-      try {
-        const to = readRecord(service.services.group.view, recordTables.region, region);
-        if (to !== undefined) await work(to);
-      } catch (error) {
-        // After a link error, such as lost leadership or an outage, the link's next round retries.
-        if (!isLinkError(error)) onFatal(error);
-      }
-    });
+  /** After a link error, such as lost leadership or an outage, the link's next round retries. */
+  #job(region: string, work: (to: KnownRegion) => Promise<void>): BackgroundJob {
+    const { service, later } = this.#deps;
+    const round = async (): Promise<number> => {
+      const to = readRecord(service.services.group.view, recordTables.region, region);
+      if (to !== undefined) await work(to);
+      return Infinity;
+    };
+    const onFatal = (error: unknown): void => {
+      if (!isLinkError(error)) this.#deps.onFatal(error);
+    };
+    const pace = { firstMs: Infinity, retryMs: Infinity, maxRetryMs: Infinity };
+    return new BackgroundJob({ later, onFatal }, { name: "protection", round, ...pace });
   }
 
   #ownCall(): OperationCall {
-    const { services: deps, caller } = this.#deps.service;
-    const own = caller({ deadlineMs: deps.clock.monotonicMs() + callTimeoutMs });
-    return {
-      deps,
-      caller: { ...own, signal: this.#closing.signal },
-      get keyring() {
-        return requireKeyring(deps.keys);
-      },
-    };
-  }
-}
-
-/** Runs work on request, one run at a time. Requests during a run coalesce into one more run. */
-class Job {
-  readonly #later: RegionLinksDeps["later"];
-  readonly #work: () => Promise<void>;
-  #state: "idle" | "busy" | "requested" | "closed" = "idle";
-  #running: Promise<void> | undefined;
-  #stopResting: () => void = () => undefined;
-
-  constructor(later: RegionLinksDeps["later"], work: () => Promise<void>) {
-    this.#later = later;
-    this.#work = work;
-  }
-
-  request(): void {
-    if (this.#state === "busy") this.#state = "requested";
-    if (this.#state !== "idle") return;
-    this.#state = "busy";
-    this.#running = this.#work().then(() => {
-      if (this.#state === "closed") return;
-      this.#stopResting = this.#later(restMs, () => {
-        const isRequested = this.#state === "requested";
-        this.#state = "idle";
-        if (isRequested) this.request();
-      });
-    });
-  }
-
-  async close(): Promise<void> {
-    this.#state = "closed";
-    this.#stopResting();
-    await this.#running;
+    const { services, caller } = this.#deps.service;
+    const { signal } = this.#closing;
+    return jobCall(
+      { services, caller: (options) => ({ ...caller(options), signal }) },
+      callTimeoutMs,
+    );
   }
 }

@@ -4,7 +4,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { without } from "../../base/objects.ts";
 import type { KnownRegion, ReadinessReport } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
-import { featureLevel, protectionFeatureLevel } from "../../machine/feature-level.ts";
+import { since, supports, featureLevel } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { ruleOrigin, type Placement } from "../../secrets/placement.ts";
 import { changeRecords } from "../../services/change-records.ts";
@@ -45,7 +45,7 @@ export async function fetchTargetStatus(
 ): Promise<TargetStatus> {
   const response = await wire.ask(to, "readiness", request);
   const sharesIdentities = response.sharesIdentities === true;
-  const isUpgraded = (response.featureLevel ?? 0) >= protectionFeatureLevel;
+  const isUpgraded = (response.featureLevel ?? 0) >= since.protection;
   return {
     sharesIdentities,
     isUpgraded,
@@ -154,7 +154,7 @@ export function admittedPlacement(
   { view, region, from }: { readonly view: StateView; region: string; from: string },
   placement: Placement,
 ): Placement {
-  const isUpgraded = (): boolean => featureLevel(view) >= protectionFeatureLevel;
+  const isUpgraded = (): boolean => supports(view, "protection");
   if (ruleOrigin(placement, region) === undefined) {
     // Members on an older release would drop the field, and their state would diverge.
     return placement.protection === undefined || isUpgraded()

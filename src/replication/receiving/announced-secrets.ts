@@ -8,7 +8,7 @@ import { outcomes } from "../region-wire.ts";
 import type { ReceivedItem } from "./receive-items.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { tornAfter } from "../torn-batches.ts";
-import { featureLevel, recoveryFeatureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 
 const { "region-announcement": table } = recordTables;
 
@@ -52,7 +52,6 @@ export function stillAnnounced(
     name: item.name,
     isStored: isDone(item) || item.answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL,
   }));
-  const torn =
-    featureLevel(view) < recoveryFeatureLevel ? [] : tornAfter(known.torn, batches, items);
+  const torn = !supports(view, "recovery") ? [] : tornAfter(known.torn, batches, items);
   return [{ table: table.name, id: region, content: table.encode({ ...known, names, torn }) }];
 }

@@ -12,9 +12,9 @@ import {
   linkCallNamed,
   type LinkCall,
 } from "../region-wire.ts";
-import { requireNotOnHold } from "../../services/recovery-hold.ts";
 import { MalformedBytesError } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
+import { requireNotOnHold } from "../../storage/recovery-hold.ts";
 
 export interface LinkCallReceived {
   /** The call's name in the request. */

@@ -6,7 +6,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import { without } from "../../base/objects.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import { featureLevel, returnFeatureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { isSameVersion } from "../offered-secret.ts";
 import { admittedPlacement } from "../protection/target-status.ts";
@@ -204,8 +204,7 @@ function principalHere(
 
 /** A new primary must send the document to every other holder. */
 function placementHere(received: Placement, { view, region, now }: Receiver): Placement {
-  const placement =
-    featureLevel(view) < returnFeatureLevel ? without(received, "returned") : received;
+  const placement = !supports(view, "return") ? without(received, "returned") : received;
   if (placement.home !== region) return placement;
   return { ...placement, copies: owedByNewHome(placement.copies, now) };
 }

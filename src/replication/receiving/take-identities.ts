@@ -5,7 +5,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { IdentityHome, KnownRegion } from "../../generated/record-types.ts";
 import type { ForgottenTime, QueryView } from "../../machine/state-view.ts";
-import { heardCluster, identityHomeId } from "../../services/identity-home.ts";
+import { heardCluster, identityHomeId } from "../../services/regions/identity-home.ts";
 import { PlannedRecords } from "../../services/change-records.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";

@@ -12,8 +12,8 @@ import { pushRound, type PushDeps, type PushRound } from "./push-documents.ts";
 import { repairReplicas, type Comparison } from "./repair-replicas.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { requireKeyring } from "../../services/deps.ts";
-import { isOnHold } from "../../services/recovery-hold.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { isOnHold } from "../../storage/recovery-hold.ts";
 
 export interface RegionLinksDeps {
   readonly service: Omit<RegionServiceDeps, "onHeard">;

@@ -8,7 +8,7 @@ import type { FoundRecord } from "../../machine/record-place.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { requireKeyring } from "../../services/deps.ts";
-import { identityHomeId } from "../../services/identity-home.ts";
+import { identityHomeId } from "../../services/regions/identity-home.ts";
 import { mergeRevocation } from "../../services/access/revocations.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";

@@ -3,7 +3,7 @@
 import { hasSameBytes } from "../../base/bytes.ts";
 import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
 import type { KnownRegion, SessionKey, SessionKeyHolder } from "../../generated/record-types.ts";
-import { featureLevel, sharedSessionsFeatureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import { sessionKeyId, trustedSessionKey } from "../../services/authorization/session-key.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { requireKeyring, type ServiceDeps } from "../../services/deps.ts";
@@ -19,7 +19,7 @@ export async function shareSessionKey(
   to: KnownRegion,
 ): Promise<void> {
   const { group, identity } = call.deps;
-  if (featureLevel(group.view) < sharedSessionsFeatureLevel) return;
+  if (!supports(group.view, "sharedSessions")) return;
   const known = trustedSessionKey({ get: (each, id) => readRecord(group.view, each, id) });
   const recoveries = group.view.forgottenTimes().length;
   if (known?.recoveries === recoveries && names(known, to)) return;

@@ -3,6 +3,7 @@
 import { parseJson } from "../../base/json-text.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { misconfigured } from "./rotation-function.ts";
+import { jsonIfAny } from "../../base/json-object.ts";
 
 /** Connection settings. Invariant: no string has a NUL, which would truncate it in the protocol. */
 export interface Login {
@@ -164,13 +165,5 @@ function syntaxError(text: string): string {
     return "";
   } catch (error) {
     return `, but has ${readFailure(error)}`;
-  }
-}
-
-function jsonIfAny(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

@@ -3,7 +3,7 @@
 import { keyIdOf } from "../data-keys.ts";
 import { owningServiceTag } from "../owning-service.ts";
 import { failedRegions, isReplica, pendingRegions } from "../placement.ts";
-import { searchWords, wantedBy, type SecretFilter, type Wanted } from "./list-secrets.ts";
+import { wantedBy, type SecretFilter, type Wanted, wordsOf } from "./list-secrets.ts";
 import { rotationDueAt } from "../rotation.ts";
 import type { SecretRecord } from "../secret.ts";
 import { keyRefsOf } from "../versions.ts";
@@ -215,10 +215,6 @@ function onlyIn(terms: readonly string[], others: readonly string[]): readonly s
   if (terms.length <= 1) return terms.filter((term) => !others.includes(term));
   const known = new Set(others);
   return [...new Set(terms)].filter((term) => !known.has(term));
-}
-
-function wordsOf(text: string): readonly string[] {
-  return searchWords(text).map((word) => word.toLowerCase());
 }
 
 // The index records what a secret has, not what it lacks, so a filter with a negated value cannot

@@ -106,7 +106,7 @@ function hasWords(present: readonly string[], wanted: readonly string[]): boolea
   return wanted.length > 0 && wanted.every((word) => present.some((one) => one.startsWith(word)));
 }
 
-function wordsOf(text: string): readonly string[] {
+export function wordsOf(text: string): readonly string[] {
   return searchWords(text).map((word) => word.toLowerCase());
 }
 

@@ -2,7 +2,7 @@
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { administratorReplaced } from "../authorization/known-principals.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import { requireDecidesHere } from "../identity-home.ts";
+import { requireDecidesHere } from "../regions/identity-home.ts";
 import type { AuthorizedCall } from "../operation-call.ts";
 import { boundaryOfCaller, callerId } from "./delegation.ts";
 import type { ChangeSetting } from "./plan-entities.ts";

@@ -14,7 +14,7 @@ import {
   type PartialRequest,
 } from "../requirements.ts";
 import { onEntity, policyTarget } from "./entity-resource.ts";
-import { entityId, type EntityName } from "./names.ts";
+import { entityId, type EntityName } from "../entity-names.ts";
 
 type Call = Pick<CallerInState, "caller">;
 

@@ -4,7 +4,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { issuerId } from "../authorization/outside-identity.ts";
 import type { Resource } from "../authorization/resource.ts";
 import { own, type CallerInState, type Permission, type Scope } from "../requirements.ts";
-import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
+import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "../entity-names.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 
 type Deps = Pick<CallerInState, "deps">;

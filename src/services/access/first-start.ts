@@ -4,18 +4,15 @@ import type { AuditFields } from "../../audit/audit-event.ts";
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { Plaintext } from "../../base/plaintext.ts";
-import type { WaitOptions } from "../../consensus/raft-group.ts";
-import { RefusedError } from "../../contract/errors/errors.ts";
 import { readToken, type AccessKeyPair } from "../../crypto/credential-text.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { AccessTag, NamedPolicy } from "../../generated/record-types.ts";
-import { entityId } from "./names.ts";
+import { entityId, needPrincipal } from "../entity-names.ts";
 import {
   addAccessKey,
   addToken,
   addGroup,
   addPrincipal,
-  needPrincipal,
   putSharedPolicy,
   withAttached,
   withBoundary,
@@ -23,14 +20,14 @@ import {
   withTrust,
   type ChangeSetting,
 } from "./plan-entities.ts";
-import type { Caller } from "../authorization/caller.ts";
 import { type PlannedRecords, changeRecords } from "../change-records.ts";
 import { putKey, newKey } from "../keys/change-key.ts";
 import { giveAlias } from "../keys/key-aliases.ts";
 import type { OperationCall } from "../operation-call.ts";
-import { requireKeyring, type ServiceDeps } from "../deps.ts";
+import { requireKeyring } from "../deps.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { resetIdentityCursor } from "../identity-home.ts";
+import { resetIdentityCursor } from "../regions/identity-home.ts";
+import { BackgroundJob, jobCall, type ServiceJobDeps } from "../background-job.ts";
 
 export interface FirstStart {
   readonly policies: readonly NamedPolicy[];
@@ -196,56 +193,13 @@ function planCredentials(
   }
 }
 
-// Applies the bootstrap file as soon as this node leads and is unsealed.
-
-export interface BootstrapJobDeps {
-  readonly services: ServiceDeps;
-  /** Called only before bootstrap. Absent: the region starts with only its administrator. */
-  readonly firstStart: (() => FirstStart) | undefined;
-  /** The node itself, for one call. */
-  readonly caller: (options: WaitOptions) => Caller;
-  readonly onFatal: (error: unknown) => void;
-}
-
-const timeoutMs = 10_000;
-
-export class BootstrapJob {
-  readonly #deps: BootstrapJobDeps;
-  #isFinished: boolean;
-  #inProgress: Promise<void> | undefined;
-
-  constructor(deps: BootstrapJobDeps) {
-    this.#deps = deps;
-    this.#isFinished = deps.firstStart === undefined;
-  }
-
-  /** Called when leadership may have changed, the node was unsealed, or entries were applied. */
-  poll(): void {
-    const { services, firstStart } = this.#deps;
-    if (this.#isFinished || this.#inProgress !== undefined || firstStart === undefined) return;
-    const { group, keys } = services;
-    this.#isFinished = isBootstrapped(group.view);
-    if (this.#isFinished || group.leadership().kind !== "leader") return;
-    if (keys.keyring() === undefined) return;
-    this.#inProgress = this.#applyBootstrap(firstStart).finally(() => {
-      this.#inProgress = undefined;
-    });
-  }
-
-  /** Resolves when no attempt is in progress. */
-  async close(): Promise<void> {
-    this.#isFinished = true;
-    await this.#inProgress;
-  }
-
-  async #applyBootstrap(firstStart: () => FirstStart): Promise<void> {
-    const { services, caller, onFatal } = this.#deps;
-    const options = { deadlineMs: services.clock.monotonicMs() + timeoutMs };
-    try {
-      await applyBootstrap({ deps: services, caller: caller(options) }, firstStart());
-    } catch (error) {
-      // Expected errors, such as lost leadership, are retried by the next poll.
-      if (!(error instanceof RefusedError)) onFatal(error);
-    }
-  }
+/** Applies the bootstrap file as soon as this node leads and is unsealed. Reads it only then. */
+export function startBootstrap(deps: ServiceJobDeps, readFile: () => FirstStart): BackgroundJob {
+  const { services } = deps;
+  const round = async (): Promise<number> => {
+    if (!isBootstrapped(services.group.view)) await applyBootstrap(jobCall(deps), readFile());
+    return Infinity;
+  };
+  const conditions = { services, runsOn: "leader", needsKeys: true } as const;
+  return new BackgroundJob(deps, { name: "bootstrap", conditions, round, firstMs: 0, retryMs: 50 });
 }

@@ -7,12 +7,12 @@ import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
 import type { AccessKeyRecord, AccessTokenRecord } from "../../generated/record-types.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import { changeAccess } from "./change-access.ts";
-import { entityId, parseEntity } from "./names.ts";
-import { addAccessKey, addToken, removeCredential, needPrincipal } from "./plan-entities.ts";
+import { entityId, parseEntity, needPrincipal } from "../entity-names.ts";
+import { addAccessKey, addToken, removeCredential } from "./plan-entities.ts";
 import { PlannedRecords, changeRecords } from "../change-records.ts";
 import type { Handler, OperationCall, AuthorizedCall } from "../operation-call.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
-import { accountabilityFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import { nextMark } from "./revocations.ts";
 
 export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request) => {
@@ -71,7 +71,7 @@ export const updateToken: Handler<"UpdateToken"> = async (call, request) => {
       ...token,
       active: request.active,
       ...(token.active !== request.active &&
-        featureLevel(call.deps.group.view) >= accountabilityFeatureLevel && {
+        supports(call.deps.group.view, "accountability") && {
           deactivations: nextMark(token.deactivations, call.deps.clock.now()),
         }),
     }),

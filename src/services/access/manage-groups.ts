@@ -7,17 +7,17 @@ import { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { changeAccess } from "./change-access.ts";
-import { isUnder, policyArns, readPage, referenceTo, type PolicyArns } from "./list-records.ts";
-import { derivedId, entityId, parseEntity } from "./names.ts";
+import { isUnder, policyArns, referenceTo, type PolicyArns } from "./list-records.ts";
+import { derivedId, entityId, parseEntity, needPrincipal } from "../entity-names.ts";
 import {
   addGroup,
   countUse,
   needGroup,
-  needPrincipal,
   requireEmpty,
   withGroup,
   withoutGroup,
 } from "./plan-entities.ts";
+import { readPage } from "../all-records.ts";
 
 export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
   const named = parseEntity(call.deps.identity.account, "group", request.group);

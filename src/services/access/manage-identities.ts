@@ -3,17 +3,16 @@ import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
-import { featureLevel, federationFeatureLevel } from "../../machine/feature-level.ts";
+import { requireSupport } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess } from "./change-access.ts";
-import { readPage } from "./list-records.ts";
-import { entityId, parseEntity } from "./names.ts";
+import { entityId, parseEntity, needPrincipal } from "../entity-names.ts";
 import { audiencesOf, issuerId, nodeNamePrefix } from "../authorization/outside-identity.ts";
-import { changedTags, needPrincipal, removeProvider } from "./plan-entities.ts";
+import { changedTags, removeProvider } from "./plan-entities.ts";
 import {
   validatedProvider,
   invalid,
@@ -21,6 +20,7 @@ import {
   storedAudiences,
 } from "./provider-check.ts";
 import { namedAfter, providerNamed } from "./entity-resource.ts";
+import { readPage } from "../all-records.ts";
 
 /** Per provider. Authenticating a token scans all of its provider's bindings. */
 const maxBindings = 200;
@@ -109,8 +109,7 @@ function changedTrust(
 /** Rejects key discovery during an upgrade: a 0.1.0 node cannot discover an issuer's keys. */
 function requireUpgraded({ deps }: OperationCall, provider: IdentityProvider): void {
   if (provider.kind !== "oidc" || (provider.keys ?? provider.keysUrl) !== undefined) return;
-  if (featureLevel(deps.group.view) >= federationFeatureLevel) return;
-  throw refuseCall("upgrade_under_way", {});
+  requireSupport(deps.group.view, "federation");
 }
 
 export const listIdentityProviders: Handler<"ListIdentityProviders"> = async (call, request) => {

@@ -4,20 +4,26 @@ import type { PolicyKind } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { Group, PrincipalRecord, SharedPolicy } from "../../generated/record-types.ts";
-import { featureLevel, lintFeatureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import { actionCatalog } from "../../contract/action-catalog.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { changeAccess } from "./change-access.ts";
-import { isUnder, kindOf, readPage, referenceTo } from "./list-records.ts";
-import { derivedId, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
+import { isUnder, kindOf, referenceTo } from "./list-records.ts";
+import {
+  derivedId,
+  entityId,
+  parseEntity,
+  policyNamed,
+  type EntityName,
+  needPrincipal,
+} from "../entity-names.ts";
 import {
   changedTags,
   needGroup,
   needPolicy,
-  needPrincipal,
   putSharedPolicy,
   withAttached,
   withDetached,
@@ -32,6 +38,7 @@ import {
   versionsOf,
 } from "./policy-versions.ts";
 import { policyTarget } from "./entity-resource.ts";
+import { readPage } from "../all-records.ts";
 
 export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
   const { policyName: name, policyDocument: document } = request;
@@ -40,7 +47,7 @@ export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
     if (target.kind === "policy") putSharedPolicy(records, { name, document }, setting);
     else changeHolder(records, target, (holder) => withOwnPolicy(holder, { name, document }));
   });
-  return featureLevel(call.deps.group.view) < lintFeatureLevel ? {} : findingsIn(document);
+  return !supports(call.deps.group.view, "lint") ? {} : findingsIn(document);
 };
 
 export const createPolicy: Handler<"CreatePolicy"> = async (call, request) => {

@@ -7,12 +7,11 @@ import type { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { changeAccess } from "./change-access.ts";
-import { isUnder, policyArns, readPage, type PolicyArns } from "./list-records.ts";
-import { entityId, parseEntity } from "./names.ts";
+import { isUnder, policyArns, type PolicyArns } from "./list-records.ts";
+import { entityId, parseEntity, needPrincipal } from "../entity-names.ts";
 import {
   addPrincipal,
   changedTags,
-  needPrincipal,
   policyNameOf,
   requireEmpty,
   removePrincipal,
@@ -24,6 +23,7 @@ import { boundaryOfCaller } from "./delegation.ts";
 import { nextMark } from "./revocations.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { hex, utf8 } from "../../base/bytes.ts";
+import { readPage } from "../all-records.ts";
 
 /** Every authenticated caller may read its own identity. */
 export const whoAmI: Handler<"WhoAmI"> = async ({ caller, deps }) => {

@@ -15,24 +15,25 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord, SessionKey } from "../../generated/record-types.ts";
-import {
-  featureLevel,
-  federationFeatureLevel,
-  sharedSessionsFeatureLevel,
-} from "../../machine/feature-level.ts";
+import { supports, requireSupport } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import { isOnHold } from "../recovery-hold.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { changeAccess } from "./change-access.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
-import { entityId, entityNamed, parseEntity, type EntityName } from "./names.ts";
-import { needPrincipal } from "./plan-entities.ts";
+import {
+  entityId,
+  entityNamed,
+  parseEntity,
+  type EntityName,
+  needPrincipal,
+} from "../entity-names.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
 import { bindingIn, federatedPerson, issuerOf } from "../authorization/outside-identity.ts";
 import { endPersonSessions, nextMark } from "./revocations.ts";
 import { providerNamed } from "./entity-resource.ts";
+import { isOnHold } from "../../storage/recovery-hold.ts";
 
 const defaultSeconds = 3_600;
 /** The maximum duration of a session started from another session (AWS: role chaining). */
@@ -89,7 +90,7 @@ function sharedKeyFor({ deps }: OperationCall, { signIn }: Session): SessionKey 
   const { view } = deps.group;
   // Sign-outs are not replicated, so another region could not detect that the session is revoked.
   if (signIn?.console !== undefined) return undefined;
-  if (featureLevel(view) < sharedSessionsFeatureLevel || isOnHold(view)) return undefined;
+  if (!supports(view, "sharedSessions") || isOnHold(view)) return undefined;
   const key = deps.access.known.sessionKey();
   // Until it is linked again, a restored region accepts callers that other regions have revoked, so
   // it must not issue sessions that they accept.
@@ -145,8 +146,7 @@ function unlessEmpty<Item>(items: readonly Item[] | undefined): readonly Item[] 
 function requireUpgraded({ deps }: OperationCall, session: Session): void {
   const { managedPolicies, transitiveTagKeys, sourceIdentity, webIdentity } = session;
   if ((managedPolicies ?? transitiveTagKeys ?? sourceIdentity ?? webIdentity) === undefined) return;
-  if (featureLevel(deps.group.view) >= federationFeatureLevel) return;
-  throw refuseCall("upgrade_under_way", {});
+  requireSupport(deps.group.view, "federation");
 }
 
 /** Looks up a policy by name or ARN. Throws `policy_malformed` if there is none, as AWS does. */

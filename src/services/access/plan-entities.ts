@@ -19,7 +19,7 @@ import type {
   AccessKeyRecord,
   AccessTokenRecord,
 } from "../../generated/record-types.ts";
-import { entityArn, entityId, type EntityKind, type EntityName } from "./names.ts";
+import { entityArn, entityId, type EntityName, needPrincipal, notFound } from "../entity-names.ts";
 import { issuerId } from "../authorization/outside-identity.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { principalsNamedIn } from "../named-principals.ts";
@@ -123,14 +123,6 @@ export function putSharedPolicy(
   };
   records.put(recordTables.policy, name, policy);
   return policy;
-}
-
-/** Throws `entity_not_found`. */
-export function needPrincipal(records: PlannedRecords, id: string): PrincipalRecord {
-  const found = records.get(recordTables.principal, id);
-  if (found !== undefined) return found;
-  const [kind = "", ...name] = id.split("/");
-  throw notFound(kind as EntityKind, name.join("/"));
 }
 
 /** Throws `entity_not_found`. */
@@ -293,10 +285,6 @@ export function requireValidPolicy(document: string, kind: PolicyKind): void {
   if (compilation.ok) return;
   const problems = malformedFindings(compilation, "policy").map(({ sentence }) => sentence);
   throw refuseCall("policy_malformed", { problems });
-}
-
-function notFound(kind: EntityKind, name: string): Error {
-  return refuseCall("entity_not_found", { kind, name });
 }
 
 /** Two, so that a key can be replaced without downtime (AWS: IAM quotas). */

@@ -21,7 +21,7 @@ import {
   type RequirementTable,
   type Scope,
 } from "../requirements.ts";
-import { requireOwnerOrNone } from "../secrets/ownership.ts";
+import { requireOwnerOrNone } from "../managed/ownership.ts";
 import { secretResource } from "../secrets/requirements.ts";
 import { boundaryOfCaller, toChangePolicy, toGrant, toGrantAll } from "./delegation.ts";
 import {
@@ -34,7 +34,7 @@ import {
   providerResource,
 } from "./entity-resource.ts";
 import { withInherited } from "./manage-sessions.ts";
-import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "./names.ts";
+import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "../entity-names.ts";
 import { withSessionClaims } from "./web-session.ts";
 
 function entity(

@@ -8,17 +8,13 @@ import type {
   Revocation,
 } from "../../generated/record-types.ts";
 import { withStateCount } from "../../keys/key-states.ts";
-import {
-  accountabilityFeatureLevel,
-  featureLevel,
-  sharedSessionsFeatureLevel,
-} from "../../machine/feature-level.ts";
+import { since, supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, type RecordTable, readRecord } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import { identityHomeId } from "../identity-home.ts";
+import { identityHomeId } from "../regions/identity-home.ts";
 import { putKey } from "../keys/change-key.ts";
-import { putRevocation, revocationCount, revocationId } from "../revocation-records.ts";
+import { putRevocation, revocationCount, revocationId } from "../regions/revocation-records.ts";
 import { removeCredential, removePrincipal, removeProvider } from "./plan-entities.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
 
@@ -45,7 +41,7 @@ const kinds = {
     deactivation(accessToken)(records, revocation, level);
     // The token's console sessions stay revoked, even if the token has been reactivated.
     const found = records.get(accessToken, revocation.subject);
-    if (found === undefined || level < accountabilityFeatureLevel) return;
+    if (found === undefined || level < since.accountability) return;
     const deactivations = nextMark(found.deactivations, revocation.at);
     records.put(accessToken, revocation.subject, { ...found, deactivations });
   },
@@ -62,7 +58,7 @@ const kinds = {
   },
   "kms-key-disabled": (records, { subject, count, at }, level) => {
     const found = records.get(kmsKey, subject);
-    if (found === undefined || !isInForce(count) || level < sharedSessionsFeatureLevel) return;
+    if (found === undefined || !isInForce(count) || level < since.sharedSessions) return;
     putKey(records, withStateCount(found, count), epochMs(at));
   },
 } satisfies Readonly<Record<string, Enforcement>>;
@@ -149,7 +145,7 @@ function providerChanges({ records, view, id: holder }: Written): readonly Chang
   const unbound = before.identities
     .filter(({ id }) => !left.has(id))
     .map(({ id }): Change => ({ kind: "binding-deleted", holder, subject: id, count: revoked }));
-  if (after !== undefined || featureLevel(view) < sharedSessionsFeatureLevel) return unbound;
+  if (after !== undefined || !supports(view, "sharedSessions")) return unbound;
   return [
     ...unbound,
     { kind: "provider-deleted", holder, subject: uniqueIdOf(before), count: revoked },

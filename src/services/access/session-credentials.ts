@@ -1,8 +1,6 @@
 // Credentials of a role session. The region stores nothing: the session token holds the whole
 // session, encrypted under the region's keys or a key that regions share, so any unsealed node can
 // verify it.
-import { compilePolicy } from "../../access/compiled-policy.ts";
-import { malformedFindings } from "../../access/policy-findings.ts";
 import { type Principal, sessionCaller, type Session } from "../../access/principal.ts";
 import { textOf, utf8 } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -17,6 +15,7 @@ import {
   sealSharedSession,
   type WrappedSessionKey,
 } from "../../crypto/shared-session.ts";
+import { requireValidPolicy } from "./plan-entities.ts";
 
 export interface SessionCredentials extends SessionKeys {
   /** For gRPC: the access key ID, secret key and session token as one bearer token. */
@@ -49,7 +48,7 @@ export function sessionCredentials(
   session: Session,
   { keyring, entropy, sharedKey }: SessionSetting,
 ): SessionCredentials {
-  requireValidPolicy(session);
+  if (session.policy !== undefined) requireValidPolicy(session.policy, "session");
   const minted = mintSessionKey(entropy);
   const { secretAccessKey } = minted;
   const content: TokenContent = { secretAccessKey, session };
@@ -101,12 +100,4 @@ export function sessionPrincipal(
     credential,
     session,
   } as const;
-}
-
-function requireValidPolicy({ policy }: Session): void {
-  if (policy === undefined) return;
-  const compilation = compilePolicy(policy, "session");
-  if (compilation.ok) return;
-  const problems = malformedFindings(compilation, "policy").map(({ sentence }) => sentence);
-  throw refuseCall("policy_malformed", { problems });
 }

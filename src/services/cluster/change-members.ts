@@ -9,7 +9,7 @@ import { isUsed } from "../../machine/membership.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { readAuthority } from "../region-authority.ts";
+import { readAuthority } from "./region-authority.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { hex } from "../../base/bytes.ts";
 import { tokenDigest } from "../../consensus/membership/join-admission.ts";

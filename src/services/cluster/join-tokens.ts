@@ -5,9 +5,8 @@ import { hex } from "../../base/bytes.ts";
 import { epochMs, nodeId } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { accountabilityFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
-import type { QueryView } from "../../machine/state-view.ts";
-import { readRecord, recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import { supports } from "../../machine/feature-level.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import {
   isPersonRevoked,
   isSessionRevoked,
@@ -27,6 +26,7 @@ import {
 import { isMet, required } from "../requirements.ts";
 import { clusterRequirements } from "./requirements.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
+import { allOf } from "../all-records.ts";
 
 const { tokenCreator: creators, "region-ticket": tickets } = recordTables;
 
@@ -45,7 +45,7 @@ export async function recordCreator(
     deps: { group, access },
     caller,
   } = call;
-  if (featureLevel(group.view) < accountabilityFeatureLevel) return publicId(digest);
+  if (!supports(group.view, "accountability")) return publicId(digest);
   const principal = storedPrincipal(caller.principal);
   const binding = bindingIn(caller.principal.credential);
   const creator = {
@@ -60,11 +60,11 @@ export async function recordCreator(
     expiresAt,
   };
   const expired = (await allOf(group.view, creators)).filter(
-    ([, each]) => each.expiresAt + retentionMs < group.stateTime(),
+    ([each]) => each.expiresAt + retentionMs < group.stateTime(),
   );
   await changeRecords(call, (records) => {
     records.put(creators, digest, creator);
-    for (const [id] of expired.slice(0, 100)) records.remove(creators, id);
+    for (const [, id] of expired.slice(0, 100)) records.remove(creators, id);
   });
   return publicId(digest);
 }
@@ -128,7 +128,7 @@ async function unexpiredTokens(deps: ServiceDeps): Promise<ReadonlyMap<string, T
         [hex(digest), { kind: "node", nodeId: node, expiresAt }] as const,
     );
   const ofRegions = (await allOf(view, tickets)).map(
-    ([digest, { expiresAt }]) =>
+    ([{ expiresAt }, digest]) =>
       [digest, { kind: "region", expiresAt: epochMs(expiresAt) }] as const,
   );
   const unexpired = [...ofNodes, ...ofRegions].filter(
@@ -177,22 +177,3 @@ export const revokeJoinToken: Handler<"RevokeJoinToken"> = async (call, { tokenI
   }
   return {};
 };
-
-const pageSize = 500;
-
-async function allOf<Content>(
-  view: QueryView,
-  table: RecordTable<Content>,
-): Promise<readonly (readonly [string, Content])[]> {
-  const all: (readonly [string, Content])[] = [];
-  for (;;) {
-    const page = await view.records({
-      table: table.name,
-      prefix: "",
-      after: all.at(-1)?.[0],
-      limit: pageSize,
-    });
-    all.push(...page.map(({ id, content }) => [id, table.decode(content)] as const));
-    if (page.length < pageSize) return all;
-  }
-}

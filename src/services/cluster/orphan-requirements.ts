@@ -20,11 +20,10 @@ import {
   type Scope,
   isMet,
 } from "../requirements.ts";
-import { requireOwner } from "../secrets/ownership.ts";
+import { requireOwner } from "../managed/ownership.ts";
+import { contentsOf } from "../all-records.ts";
 
 const { orphan: table } = recordTables;
-const pageSize = 100;
-
 /** Requires another operation's action on the orphan's secret: current, then as retained. */
 type OnSecret = (operation: OperationName, context?: Scope["context"]) => readonly Permission[];
 
@@ -122,16 +121,10 @@ async function lastSettings(
   view: QueryView,
   { name, arn }: Pick<Orphan, "name" | "arn">,
 ): Promise<Orphan | undefined> {
-  const range = { table: table.name, prefix: `${name} `, limit: pageSize };
   let last: Orphan | undefined;
-  let after: string | undefined;
-  do {
-    const page = await view.records({ ...range, after });
-    for (const orphan of page.map(({ content }) => table.decode(content))) {
-      const isMeant = orphan.settings !== undefined && orphan.arn === arn;
-      if (isMeant && orphan.keptAt >= (last?.keptAt ?? 0)) last = orphan;
-    }
-    after = page.length < pageSize ? undefined : page.at(-1)?.id;
-  } while (after !== undefined);
+  for await (const [orphan] of contentsOf(view, table, `${name} `)) {
+    const isMeant = orphan.settings !== undefined && orphan.arn === arn;
+    if (isMeant && orphan.keptAt >= (last?.keptAt ?? 0)) last = orphan;
+  }
   return last;
 }

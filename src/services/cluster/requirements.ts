@@ -5,7 +5,7 @@ import type { nodeRows } from "../../contract/operation-table.ts";
 import type { OperationOf, StreamName } from "../../contract/operations.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { unlimited } from "../access/requirements.ts";
-import { identityHomeId } from "../identity-home.ts";
+import { identityHomeId } from "../regions/identity-home.ts";
 import { ownedByNode } from "../node-caller.ts";
 import {
   listing,

@@ -35,7 +35,7 @@ import {
 import { validateRequest } from "../../contract/validate-request.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-codec.ts";
-import { addressedCaller } from "../stand-in.ts";
+import { addressedCaller } from "../regions/stand-in.ts";
 import { requireOwnName } from "../node-caller.ts";
 import { perform, type RequirementTable, type PendingRequirements } from "../requirements.ts";
 import { requirements } from "./requirements.ts";

@@ -8,7 +8,7 @@ import {
   type RequestOf,
   type CallName,
 } from "../../contract/operations.ts";
-import { entityId, parseEntity } from "../access/names.ts";
+import { entityId, parseEntity } from "../entity-names.ts";
 import { roleResource } from "../access/requirements.ts";
 import type { Authorize, Simulation } from "../authorization/authorization.ts";
 import type { Reasons } from "../authorization/decisions.ts";
@@ -21,7 +21,7 @@ import { memberIds, queryMember } from "../reports/member-queries.ts";
 import { enforce, isDenial, required, type PendingRequirements } from "../requirements.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { planAll } from "../secrets/batch-change.ts";
-import { addressedCaller } from "../stand-in.ts";
+import { addressedCaller } from "../regions/stand-in.ts";
 import { requirements } from "./requirements.ts";
 import { operationOf, simulatedRequest, type AccessQuery } from "./simulated-request.ts";
 import { unqualified } from "../../access/secret-actions.ts";

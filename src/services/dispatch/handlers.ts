@@ -10,19 +10,16 @@ import * as managePolicies from "../access/manage-policies.ts";
 import * as managePrincipals from "../access/manage-principals.ts";
 import * as manageSessions from "../access/manage-sessions.ts";
 import * as policyVersions from "../access/policy-versions.ts";
-import * as managingServices from "../access/managing-services.ts";
+import * as managingServices from "../managed/managing-services.ts";
 import * as changeMembers from "../cluster/change-members.ts";
 import * as joinTokens from "../cluster/join-tokens.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-life.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
 import * as rotateKey from "../keys/rotate-key.ts";
-import * as recoveryHold from "../recovery-hold.ts";
+import * as recoveryHold from "../cluster/resume-cluster.ts";
 import * as searchAudit from "../reports/search-audit.ts";
-import * as usage from "../reports/usage.ts";
-import * as rotationHandlers from "../rotation/rotation-handlers.ts";
-import * as rotationRegistry from "../rotation/rotation-registry.ts";
-import * as rotation from "../rotation/rotation.ts";
+import * as usage from "../usage/handlers.ts";
 import * as batchChange from "../secrets/batch-change.ts";
 import * as batchGet from "../secrets/batch-get.ts";
 import * as browseSecrets from "../secrets/browse-secrets.ts";
@@ -37,43 +34,43 @@ import type { Handler, Handlers } from "../operation-call.ts";
 
 type Exports = { readonly [Name in PublicOperationName as Uncapitalize<Name>]?: Handler<Name> };
 
-const exported: Exports = {
-  ...explainAccess,
-  ...manageCredentials,
-  ...manageGroups,
-  ...manageIdentities,
-  ...managePolicies,
-  ...managePrincipals,
-  ...manageSessions,
-  ...policyVersions,
-  ...changeMembers,
-  ...joinTokens,
-  ...keyAliases,
-  ...keyLife,
-  ...manageKeys,
-  ...rotateKey,
-  ...recoveryHold,
-  ...searchAudit,
-  ...usage,
-  ...rotationHandlers,
-  ...rotationRegistry,
-  ...rotation,
-  ...batchChange,
-  ...batchGet,
-  ...browseSecrets,
-  ...changeSecret,
-  ...listSecrets,
-  ...managingServices,
-  ...readSecret,
-  ...replication,
-  ...resourcePolicy,
-  ...secretHistory,
-  ...writeSecret,
-};
+export function handlersIn(...modules: readonly Exports[]): Handlers {
+  const exported = Object.assign({}, ...modules) as Exports;
+  return Object.fromEntries(
+    publicOperationNames.flatMap((name) => {
+      const handler = exported[(name.charAt(0).toLowerCase() + name.slice(1)) as keyof Exports];
+      return handler === undefined ? [] : [[name, handler]];
+    }),
+  );
+}
 
-export const serviceHandlers: Handlers = Object.fromEntries(
-  publicOperationNames.flatMap((name) => {
-    const handler = exported[(name.charAt(0).toLowerCase() + name.slice(1)) as keyof Exports];
-    return handler === undefined ? [] : [[name, handler]];
-  }),
+export const serviceHandlers = handlersIn(
+  explainAccess,
+  manageCredentials,
+  manageGroups,
+  manageIdentities,
+  managePolicies,
+  managePrincipals,
+  manageSessions,
+  policyVersions,
+  managingServices,
+  changeMembers,
+  joinTokens,
+  keyAliases,
+  keyLife,
+  manageKeys,
+  rotateKey,
+  recoveryHold,
+  searchAudit,
+  usage,
+  batchChange,
+  batchGet,
+  browseSecrets,
+  changeSecret,
+  listSecrets,
+  readSecret,
+  replication,
+  resourcePolicy,
+  secretHistory,
+  writeSecret,
 );

@@ -13,7 +13,7 @@ import {
   type RequestOf,
 } from "../../contract/operations.ts";
 import { validateRequest } from "../../contract/validate-request.ts";
-import { entityNamed } from "../access/names.ts";
+import { entityNamed } from "../entity-names.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { invalid } from "../access/provider-check.ts";
 import { secretNameIn } from "../../contract/audit-search.ts";

@@ -2,7 +2,7 @@
 import { storedSecretArn } from "../../base/arn.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import { noteCredentialUses } from "../access/manage-credentials.ts";
-import { noteUsage } from "../reports/usage.ts";
+import { noteUsage } from "../usage/handlers.ts";
 import { auditHeadHandlers } from "./audit-heads.ts";
 import { propose, type Handler, type Handlers } from "../operation-call.ts";
 

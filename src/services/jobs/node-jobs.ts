@@ -1,139 +1,95 @@
 // Starts a node's background jobs. Every node reports reads, credential use, call counts and its
 // audit head to the leader. The leader also bootstraps a new region, purges secrets whose recovery
 // window has ended, rotates and deletes keys, and counts secrets.
-import { later } from "../../base/clock.ts";
-import type { NodeId } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/curve-keys.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { BootstrapJob, type BootstrapJobDeps } from "../access/first-start.ts";
-import { featureLevel, usageFeatureLevel } from "../../machine/feature-level.ts";
-import { startCensus } from "../reports/count-secrets.ts";
-import { AccessReport, type CallBatch } from "../access-notes.ts";
+import { startBootstrap, type FirstStart } from "../access/first-start.ts";
+import { supports } from "../../machine/feature-level.ts";
+import { startCensus } from "../usage/count-secrets.ts";
 import { AuditHeadReport, type AuditHeadReportDeps } from "./audit-heads.ts";
-import type { Caller } from "../authorization/caller.ts";
 import { PurgeJob } from "./purge-job.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import { KeyJob } from "../keys/key-job.ts";
-import { nodeCaller } from "../node-caller.ts";
-import type { ServiceDeps } from "../deps.ts";
 import type { RecoveryWindowsDeps } from "./recovery-windows.ts";
-import type { JobDeps } from "../background-job.ts";
+import type { ServiceJobDeps } from "../background-job.ts";
+import {
+  AccessReport,
+  type ServicesWithUsage,
+  type AccessReportDeps,
+} from "../usage/access-report.ts";
+import type { DraftOf, OperationName } from "../../contract/operations.ts";
 
-export interface NodeJobsDeps extends RecoveryWindowsDeps, Pick<JobDeps, "jobs"> {
-  readonly services: ServiceDeps;
+export interface NodeJobsDeps extends ServiceJobDeps, RecoveryWindowsDeps {
+  readonly services: ServicesWithUsage;
   readonly dispatcher: Dispatcher;
-  readonly nodeId: NodeId;
-  /** Supplies the bootstrap data. Called only when the region is new. */
-  readonly firstStart: BootstrapJobDeps["firstStart"];
-  readonly onFatal: (error: unknown) => void;
-  readonly audit: {
-    readonly head: AuditHeadReportDeps["head"];
-    readonly recall: AuditHeadReportDeps["recall"];
+  /** Reads the bootstrap file. Absent: the region starts with only its administrator. */
+  readonly firstStart: (() => FirstStart) | undefined;
+  readonly audit: Pick<AuditHeadReportDeps, "head" | "recall"> & {
     /** Signs the whole audit trail, together with the node's applied log index. */
     readonly sign: (signer: AuditSigner) => Promise<void>;
   };
 }
 
 export interface NodeJobs {
-  /** Call when leadership may have changed. Cheap. */
-  poll(): void;
-
   /** Resolves when no job is in progress. Await it before closing the node's storage. */
   close(): Promise<void>;
 }
 
-/** Starts the jobs that report to the leader in batches. */
-function startReports(deps: NodeJobsDeps): readonly Pick<NodeJobs, "close">[] {
-  const { services, dispatcher, nodeId, onFatal, jobs } = deps;
-  const { group, clock, entropy, accessNotes, access, callCounts } = services;
-  const reporting = {
-    group,
-    clock,
-    later,
-    onFatal,
-    jobs,
-    below: (below: number) => entropy.below(below),
-  };
-  const reads = new AccessReport(
-    {
-      ...reporting,
-      notes: accessNotes,
-      tell: (batch, options) =>
-        dispatcher.call("NoteAccesses", nodeCaller(services, nodeId, options), batch),
-    },
-    "access-dates",
-  );
-  const uses = new AccessReport(
-    {
-      ...reporting,
-      notes: access.uses,
-      tell: (batch, options) =>
-        dispatcher.call("NoteCredentialUses", nodeCaller(services, nodeId, options), batch),
-    },
-    "credential-uses",
-  );
-  const calls = new AccessReport<CallBatch>(
-    {
-      ...reporting,
-      notes: {
-        batch: () => {
-          const batch = callCounts.batch();
-          return batch && featureLevel(group.view) >= usageFeatureLevel ? batch : undefined;
-        },
-        settle: callCounts.settle.bind(callCounts),
-      },
-      tell: (batch, options) =>
-        dispatcher.call("NoteUsage", nodeCaller(services, nodeId, options), batch),
-    },
-    "usage",
-  );
-  return [reads, uses, calls];
-}
-
 export function startNodeJobs(deps: NodeJobsDeps): NodeJobs {
-  const { services, dispatcher, nodeId, firstStart, onFatal, audit, jobs } = deps;
+  const { services, dispatcher, caller, firstStart, audit } = deps;
   const { group, clock } = services;
-  const reports = startReports(deps);
   const auditHeads = new AuditHeadReport({
-    head: audit.head,
+    ...deps,
+    ...audit,
     committed: async (chainId, options) => {
       await group.readBarrier(options);
       return readRecord(group.view, recordTables.auditHead, chainId);
     },
-    recall: audit.recall,
     sign: async () => {
       const signer = services.keys.keyring()?.auditSigner;
       if (signer !== undefined) await audit.sign(signer);
     },
-    tell: (head, options) =>
-      dispatcher.call("NoteAuditHead", nodeCaller(services, nodeId, options), head),
+    tell: (head, options) => dispatcher.call("NoteAuditHead", caller(options), head),
     clock,
-    later,
-    onFatal,
-    jobs,
   });
-  const caller = (options: WaitOptions): Caller => nodeCaller(services, nodeId, options);
-  const beginning = new BootstrapJob({ services, firstStart, caller, onFatal });
-  const leading = {
-    services,
-    caller,
-    later,
-    onFatal,
-    jobs,
-  };
-  const deletions = new PurgeJob({ ...deps, ...leading });
-  const keys = new KeyJob(leading);
-  const census = startCensus(leading);
+  const started = [
+    ...startUsageJobs(deps),
+    auditHeads,
+    new PurgeJob(deps),
+    new KeyJob(deps),
+    ...(firstStart === undefined ? [] : [startBootstrap(deps, firstStart)]),
+  ];
   return {
-    poll: () => {
-      beginning.poll();
-    },
     close: async () => {
       services.callCounts.closeBatch();
-      await Promise.all(
-        [beginning, ...reports, census, auditHeads, deletions, keys].map((each) => each.close()),
-      );
+      await Promise.all(started.map((job) => job.close()));
     },
   };
+}
+
+function startUsageJobs(deps: NodeJobsDeps): readonly NodeJobs[] {
+  const { group, clock, entropy, accessNotes, access, callCounts } = deps.services;
+  const report = <Name extends OperationName>(
+    name: string,
+    operation: Name,
+    notes: AccessReportDeps<DraftOf<Name>>["notes"],
+  ): NodeJobs => {
+    const tell = (batch: DraftOf<Name>, options: WaitOptions): Promise<unknown> =>
+      deps.dispatcher.call(operation, deps.caller(options), batch);
+    const below = entropy.below.bind(entropy);
+    return new AccessReport({ ...deps, group, clock, below, notes, tell }, name);
+  };
+  return [
+    report("access-dates", "NoteAccesses", accessNotes),
+    report("credential-uses", "NoteCredentialUses", access.uses),
+    report("usage", "NoteUsage", {
+      batch: () => {
+        const batch = callCounts.batch();
+        return batch && supports(group.view, "usage") ? batch : undefined;
+      },
+      settle: callCounts.settle.bind(callCounts),
+    }),
+    startCensus(deps),
+  ];
 }

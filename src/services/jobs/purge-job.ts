@@ -1,13 +1,10 @@
 // A background job on the leader that permanently deletes secrets whose recovery window has ended,
 // with their values and data keys. AWS's DeleteSecret promises no exact time for this either.
 // RestoreSecret works until the command that removes the secret is applied.
-import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { emptied, isEmptied, purgeSecretsMax } from "../../secrets/commands/delete-secret.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Caller } from "../authorization/caller.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
-import type { ServiceDeps } from "../deps.ts";
 import {
   RecoveryWindows,
   type IsWindowOver,
@@ -20,48 +17,25 @@ import {
   maxIntervalMs,
   minIntervalMs,
   onLeader,
-  type JobDeps,
+  jobCall,
+  type ServiceJobDeps,
 } from "../background-job.ts";
 
-export interface PurgeJobDeps extends JobDeps, RecoveryWindowsDeps {
-  readonly services: ServiceDeps;
-  /** Returns the node's own identity as the caller of one call. */
-  readonly caller: (options: WaitOptions) => Caller;
-}
-
-const patienceMs = 10_000;
 /** Until the index is complete, each round scans this many secrets and then pauses. */
 const scanned = { secrets: 200, restMs: 100 } as const;
 
-export class PurgeJob {
-  readonly #deps: PurgeJobDeps;
-  readonly #job: BackgroundJob;
+export class PurgeJob extends BackgroundJob {
+  readonly #deps: ServiceJobDeps;
   readonly #windows: RecoveryWindows;
   /** The cursor, in creation order, of the scan that runs until the index is complete. */
   #scannedUpTo: number | undefined;
 
-  constructor(deps: PurgeJobDeps) {
+  constructor(deps: ServiceJobDeps & RecoveryWindowsDeps) {
+    const round = (): Promise<number> =>
+      deps.services.group.view.isIndexComplete() ? this.#purgeByIndex() : this.#purgeByScan();
+    super(deps, { name: "purge", conditions: onLeader(deps.services), round });
     this.#deps = deps;
     this.#windows = new RecoveryWindows(deps);
-    const round = (): Promise<number> => {
-      const { view } = deps.services.group;
-      return view.isIndexComplete() ? this.#purgeByIndex() : this.#purgeByScan();
-    };
-    this.#job = new BackgroundJob(deps, {
-      name: "purge",
-      conditions: onLeader(deps.services),
-      round,
-    });
-  }
-
-  /** Call when leadership may have changed, so that a new leader checks soon. Cheap. */
-  poll(): void {
-    this.#job.poll();
-  }
-
-  /** Resolves when no work is in progress. */
-  close(): Promise<void> {
-    return this.#job.close();
   }
 
   async #purgeByIndex(): Promise<number> {
@@ -101,22 +75,21 @@ export class PurgeJob {
 
   /** Purges those of the named secrets that are due. Returns whether the job may continue. */
   async #purge(names: readonly { readonly name: string }[]): Promise<boolean> {
-    const { services, caller } = this.#deps;
+    const { services } = this.#deps;
     const { view } = services.group;
     const deleted = names.flatMap(({ name }): SecretRecord[] => {
       const secret = view.secret(name);
       return secret?.deletion === undefined ? [] : [secret];
     });
-    if (!this.#job.mayGoOn()) return false;
+    if (!this.mayGoOn()) return false;
     if (deleted.length === 0) return true;
-    const options = { deadlineMs: services.clock.monotonicMs() + patienceMs };
-    const call = { deps: services, caller: caller(options) };
+    const call = jobCall(this.#deps);
     const isOver = await this.#windows.update(call);
     const due = deleted.filter((secret) => isEmptied(secret) || isOver(secret));
     if (due.length === 0) return true;
     const targets = due.map(({ name, arn }) => ({ name, arn }));
     await propose(call, { kind: "purge_secrets", targets });
-    const emptied = await emptyUnheard(call, due, isOver);
+    const emptied = await emptyUnreplicated(call, due, isOver);
     for (const secret of due) {
       const { name, arn } = secret;
       const isGone = view.secret(name)?.arn !== arn || emptied.includes(name);
@@ -130,17 +103,17 @@ export class PurgeJob {
  * Empties secrets whose deletion has yet to reach other regions, keeping their records, and returns
  * their names. A secret that was restored in the meantime is left unchanged.
  */
-async function emptyUnheard(
+async function emptyUnreplicated(
   call: Pick<OperationCall, "deps" | "caller">,
   due: readonly SecretRecord[],
   isOver: IsWindowOver,
 ): Promise<readonly string[]> {
-  const isUnheard = (secret: SecretRecord): boolean =>
+  const isUnreplicated = (secret: SecretRecord): boolean =>
     secret.placement !== undefined && !isReplica(secret) && !isEmptied(secret);
-  const names = due.filter(isUnheard).map(({ name }) => name);
+  const names = due.filter(isUnreplicated).map(({ name }) => name);
   return placeSecrets(call, names, (secret) => {
     const now = call.deps.group.stateTime();
-    if (!isOver(secret) || !isUnheard(secret)) return undefined;
+    if (!isOver(secret) || !isUnreplicated(secret)) return undefined;
     return { kind: "document", secret: emptied(secret, now), values: [], policy: undefined };
   });
 }

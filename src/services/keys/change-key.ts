@@ -10,7 +10,7 @@ import { parseKeyId } from "../../keys/key-name.ts";
 import { newestVersion, mayDo, type KeyAction } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import { requireDecidesHere } from "../identity-home.ts";
+import { requireDecidesHere } from "../regions/identity-home.ts";
 import { findKey, keySearch, type KeySearch } from "./find-key.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import type { OperationCall, AuthorizedCall } from "../operation-call.ts";

@@ -1,66 +1,39 @@
-// What the leader sees to on keys: those whose time has come are rotated or destroyed, and what was
-// sealed before a rotation is sealed again.
+// The leader's job for keys: it rotates and destroys those that are due, and rewraps the data keys
+// that a rotation left under an older version.
 import type { Key } from "../../generated/record-types.ts";
 import { nextRotationAt, destroyed, isToBeDestroyed } from "../../keys/key-states.ts";
-import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { Caller } from "../authorization/caller.ts";
-import type { ServiceDeps } from "../deps.ts";
 import { putKey } from "./change-key.ts";
 import { defaultKey, keySearch, keyWithId } from "./find-key.ts";
 import { rewrapSome } from "./rewrap.ts";
 import { rotated } from "./rotate-key.ts";
 import { changeRecords } from "../change-records.ts";
-import { BackgroundJob, maxIntervalMs, onLeader, type JobDeps } from "../background-job.ts";
+import {
+  BackgroundJob,
+  maxIntervalMs,
+  onLeader,
+  jobCall,
+  type ServiceJobDeps,
+} from "../background-job.ts";
+import { contentsOf } from "../all-records.ts";
 
-export interface KeyJobDeps extends JobDeps {
-  readonly services: ServiceDeps;
-  /** The node itself, for one call. */
-  readonly caller: (options: WaitOptions) => Caller;
-}
-
-interface KeyJobCall {
-  readonly deps: ServiceDeps;
-  readonly caller: Caller;
-}
-
-const patienceMs = 10_000;
-/** Between two steps of sealing again: others write too. */
+/** The pause between two steps of rewrapping, which leaves room for other writes. */
 const stepRestMs = 50;
-/**
- * So much waiting is written down at a time. What a leader has not written down when it ends is
- * lost.
- */
+/** Waiting time is committed in steps of this size. A leader loses its uncommitted part. */
 const countedMs = 3_600_000;
-const pageSize = 200;
 
 const { key: keyTable, keyAlias, keyRewrap } = recordTables;
 
-export class KeyJob {
-  readonly #deps: KeyJobDeps;
-  readonly #job: BackgroundJob;
-  /** When all keys were last looked at, on the monotonic clock. */
-  #lookedMs = -Infinity;
+export class KeyJob extends BackgroundJob {
+  readonly #deps: ServiceJobDeps;
+  /** When all keys were last checked, on the monotonic clock. */
+  #checkedMs = -Infinity;
   /** Since when this leader has counted, and in which term. */
   #counting: { readonly term: number; readonly sinceMs: number } | undefined;
 
-  constructor(deps: KeyJobDeps) {
+  constructor(deps: ServiceJobDeps) {
+    super(deps, { name: "keys", conditions: onLeader(deps.services), round: () => this.#round() });
     this.#deps = deps;
-    this.#job = new BackgroundJob(deps, {
-      name: "keys",
-      conditions: onLeader(deps.services),
-      round: () => this.#round(),
-    });
-  }
-
-  /** Called when leadership may have changed: a new leader looks soon. Cheap. */
-  poll(): void {
-    this.#job.poll();
-  }
-
-  /** Resolves when nothing is under way any more. */
-  close(): Promise<void> {
-    return this.#job.close();
   }
 
   async #round(): Promise<number> {
@@ -68,17 +41,16 @@ export class KeyJob {
     const { view } = services.group;
     if (view.keyring() === undefined) return maxIntervalMs;
     const nowMs = services.clock.monotonicMs();
-    if (nowMs - this.#lookedMs >= maxIntervalMs) {
-      this.#lookedMs = nowMs;
-      await this.#seeToAll(this.#newlyCounted(nowMs));
+    if (nowMs - this.#checkedMs >= maxIntervalMs) {
+      this.#checkedMs = nowMs;
+      await this.#checkAll(this.#newlyCounted(nowMs));
     }
-    const keyring = services.keys.keyring();
-    // A node that is locked can lead, and leaves what needs keys to the next leader.
-    const isMore = keyring !== undefined && (await rewrapSome({ ...this.#call(), keyring }));
+    // A sealed node can lead, and leaves the work that needs keys to the next leader.
+    const isMore = services.keys.keyring() !== undefined && (await rewrapSome(jobCall(this.#deps)));
     return isMore ? stepRestMs : maxIntervalMs;
   }
 
-  /** The waiting that is to be written down now: none, or an hour and more. */
+  /** The waiting time to commit now: zero, or at least an hour. */
   #newlyCounted(nowMs: number): number {
     const leadership = this.#deps.services.group.leadership();
     if (leadership.kind !== "leader") return 0;
@@ -91,25 +63,18 @@ export class KeyJob {
     return waitedMs;
   }
 
-  async #seeToAll(waitedMs: number): Promise<void> {
+  async #checkAll(waitedMs: number): Promise<void> {
     const { services } = this.#deps;
-    await this.#seeTo(defaultKey(keySearch(services)), waitedMs);
-    let after: string | undefined;
-    for (;;) {
-      const range = { table: keyTable.name, prefix: "", after, limit: pageSize };
-      const page = await services.group.view.records(range);
-      for (const { content } of page) {
-        if (!this.#job.mayGoOn()) return;
-        await this.#seeTo(keyTable.decode(content), waitedMs);
-      }
-      if (page.length < pageSize) return;
-      after = page.at(-1)?.id;
+    await this.#check(defaultKey(keySearch(services)), waitedMs);
+    for await (const [key] of contentsOf(services.group.view, keyTable)) {
+      if (!this.mayGoOn()) return;
+      await this.#check(key, waitedMs);
     }
   }
 
-  async #seeTo(key: Key, waitedMs: number): Promise<void> {
+  async #check(key: Key, waitedMs: number): Promise<void> {
     if (key.deletion !== undefined) {
-      await this.#seeToDoomed(key, waitedMs);
+      await this.#checkPendingDeletion(key, waitedMs);
       return;
     }
     const { services } = this.#deps;
@@ -126,12 +91,12 @@ export class KeyJob {
     if (last.isRotated) services.trail.tell("RotateKey", { keyId: key.id });
   }
 
-  /** Nothing is written for a key that only waits, but for each hour. */
-  async #seeToDoomed(doomed: Key, waitedMs: number): Promise<void> {
+  /** A key that is still waiting is written at most once an hour. */
+  async #checkPendingDeletion(pending: Key, waitedMs: number): Promise<void> {
     const now = this.#deps.services.group.stateTime();
-    if (waitedMs === 0 && !isToBeDestroyed(doomed, now)) return;
+    if (waitedMs === 0 && !isToBeDestroyed(pending, now)) return;
     const last = { isOver: false };
-    await this.#change(doomed, (key, { records }) => {
+    await this.#change(pending, (key, { records }) => {
       const waited = withWaiting(key, waitedMs, now);
       last.isOver = isToBeDestroyed(waited, now);
       if (!last.isOver) return waited;
@@ -139,14 +104,14 @@ export class KeyJob {
       records.remove(keyRewrap, key.id);
       return destroyed(waited);
     });
-    if (last.isOver) this.#deps.services.trail.tell("DeleteKey", { keyId: doomed.id });
+    if (last.isOver) this.#deps.services.trail.tell("DeleteKey", { keyId: pending.id });
   }
 
   #change(
     { id }: Key,
     change: (key: Key, plan: Pick<Parameters<typeof rotated>[0], "records" | "now">) => Key,
   ): Promise<void> {
-    const call = this.#call();
+    const call = jobCall(this.#deps);
     return changeRecords(call, (records) => {
       const key = keyWithId({ ...keySearch(call.deps), records }, id);
       if (key === undefined) return;
@@ -155,15 +120,9 @@ export class KeyJob {
       if (changed !== key) putKey(records, changed, now);
     });
   }
-
-  #call(): KeyJobCall {
-    const { services, caller } = this.#deps;
-    const deadlineMs = services.clock.monotonicMs() + patienceMs;
-    return { deps: services, caller: caller({ deadlineMs }) };
-  }
 }
 
-/** A key cannot have waited longer than since it was doomed. */
+/** The waiting time never exceeds the time since the deletion was requested. */
 function withWaiting(key: Key, waitedMs: number, now: number): Key {
   const { deletion } = key;
   if (deletion === undefined || waitedMs === 0) return key;

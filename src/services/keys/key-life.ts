@@ -7,13 +7,13 @@ import { pendingWindowDays } from "../../contract/limits.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { keyArn, aliasArn } from "../../keys/key-name.ts";
 import { doomed, moved, nextStateCount } from "../../keys/key-states.ts";
-import { featureLevel, sharedSessionsFeatureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { decidingRegion, identityHomeId } from "../identity-home.ts";
+import { decidingRegion, identityHomeId } from "../regions/identity-home.ts";
 import {
   accepted,
   changeKey,
@@ -24,11 +24,11 @@ import {
 } from "./change-key.ts";
 import { keySearch } from "./find-key.ts";
 import { orphansUnder } from "./key-material-of.ts";
-import { putRevocation, revocationCount } from "../revocation-records.ts";
+import { putRevocation, revocationCount } from "../regions/revocation-records.ts";
 import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { nameVisibleTo } from "../stand-in.ts";
+import { nameVisibleTo } from "../regions/stand-in.ts";
 
 /** AWS: EnableKey. */
 export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {
@@ -57,7 +57,7 @@ function withSharedState(
   { records, now }: KeyPlan,
   key: Key,
 ): Key {
-  if (featureLevel(group.view) < sharedSessionsFeatureLevel) return key;
+  if (!supports(group.view, "sharedSessions")) return key;
   const home = records.get(recordTables.identityHome, identityHomeId);
   const isFollower = home !== undefined && decidingRegion(home) !== identity.region;
   if (isFollower && key.linked === true) return key;

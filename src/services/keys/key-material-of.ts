@@ -11,6 +11,7 @@ import { keyIdOf } from "../../secrets/data-keys.ts";
 import { noSuchKey } from "./change-key.ts";
 import { findKey, keyWithId, type KeySearch } from "./find-key.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
+import { contentsOf } from "../all-records.ts";
 
 /**
  * The material that encrypts under a `KmsKeyId`. Throws `kms_key_not_found`, `kms_key_elsewhere`,
@@ -66,9 +67,6 @@ export function newestMaterial(key: Key): SealedMaterial {
 
 // Orphans stay encrypted under their original keys until an operator adopts or discards them.
 
-const { orphan: table } = recordTables;
-const pageSize = 100;
-
 export interface SealedOrphan {
   /** The name of the secret that the orphan was a version of. */
   readonly name: string;
@@ -79,15 +77,8 @@ export async function* orphansUnder(
   view: Pick<QueryView, "records">,
   { id }: Pick<Key, "id">,
 ): AsyncGenerator<SealedOrphan> {
-  let after: string | undefined;
-  for (;;) {
-    const page = await view.records({ table: table.name, prefix: "", after, limit: pageSize });
-    for (const { content } of page) {
-      const { name, sealedDataKey } = table.decode(content);
-      const keyRef = sealedDataKey && keyRefOf(sealedDataKey);
-      if (keyRef !== undefined && keyIdOf(keyRef) === id) yield { name, keyRef };
-    }
-    if (page.length < pageSize) return;
-    after = page.at(-1)?.id;
+  for await (const [{ name, sealedDataKey }] of contentsOf(view, recordTables.orphan)) {
+    const keyRef = sealedDataKey && keyRefOf(sealedDataKey);
+    if (keyRef !== undefined && keyIdOf(keyRef) === id) yield { name, keyRef };
   }
 }

@@ -23,9 +23,9 @@ import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordsOf } from "../all-records.ts";
 
 const keysMax = 10_000;
-const countedAtOnce = 1_000;
 const standardPageSize = 100;
 
 /**
@@ -157,14 +157,9 @@ function mergedTags(
 async function requireRoom({ deps }: OperationCall): Promise<void> {
   const { view } = deps.group;
   let count = 0;
-  let after: string | undefined;
-  for (;;) {
-    const range = { table: recordTables.key.name, prefix: "", after, limit: countedAtOnce };
-    const page = await view.records(range);
-    count += page.length;
+  for await (const _ of recordsOf(view, recordTables.key.name)) {
+    count += 1;
     if (count >= keysMax) throw refuseCall("too_many_of_keys", { limit: keysMax, of: "keys" });
-    if (page.length < countedAtOnce) return;
-    after = page.at(-1)?.id;
   }
 }
 

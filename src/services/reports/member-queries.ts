@@ -6,9 +6,12 @@ import type { NodeId } from "../../base/ids.ts";
 import type { ForwardedResponse, ReceivedRequest } from "../../consensus/raft-group.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { NodeReport } from "../../contract/health/finding.ts";
-import type { CallBatch, CallCounts } from "../access-notes.ts";
 import type { OperationCall } from "../operation-call.ts";
 import type { Decisions, StoredDecision } from "../authorization/decisions.ts";
+import type { RequestOf } from "../../contract/operations.ts";
+
+type CallBatch = RequestOf<"NoteUsage">;
+type CallCounts = Readonly<Record<"pending", () => readonly CallBatch[]>>;
 
 interface Queries {
   readonly NodeReport: { readonly query: object; readonly result: NodeReport };

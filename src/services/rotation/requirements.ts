@@ -14,7 +14,7 @@ import {
   type Scope,
   type Requirement,
 } from "../requirements.ts";
-import { requireOwner, rotatorOf } from "../secrets/ownership.ts";
+import { requireOwner, rotatorOf } from "../managed/ownership.ts";
 import { onSecret, secretResource, toChange, toRotate } from "../secrets/requirements.ts";
 import { functionToCall, resolveFunctionName } from "./rotation-functions.ts";
 

@@ -8,7 +8,7 @@ import type { FunctionRules } from "../outbound-hosts.ts";
 import type { ServiceDeps } from "../deps.ts";
 import type { CallerInState } from "../requirements.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { rotatorOf } from "../secrets/ownership.ts";
+import { rotatorOf } from "../managed/ownership.ts";
 
 export function rotationFunctionArn({ region, account }: RegionIdentity, name: string): string {
   return `arn:aws:lambda:${region}:${account}:function:${name}`;

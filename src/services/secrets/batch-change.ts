@@ -6,7 +6,7 @@ import { decodeResponse, encodeRequest, encodeResponse } from "../../contract/co
 import { aboutSecret, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { receiptTable } from "../../machine/change-secrets.ts";
-import { batchFeatureLevel, featureLevel } from "../../machine/feature-level.ts";
+import { requireSupport } from "../../machine/feature-level.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
 import { WorkSlices } from "../search/work-slices.ts";
@@ -19,7 +19,7 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
   const { group, trail } = call.deps;
 
   if (changes.length === 0) return { results: [] };
-  if (featureLevel(group.view) < batchFeatureLevel) throw refuseCall("upgrade_under_way", {});
+  requireSupport(group.view, "batch");
 
   // A receipt is the request's digest followed by the response. Only the same principal finds it.
   const id = `${token} ${call.caller.principal.arn}`;

@@ -17,7 +17,7 @@ import { completeFilters } from "./list-secrets.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { addressedCaller, visiblePage } from "../stand-in.ts";
+import { addressedCaller, visiblePage } from "../regions/stand-in.ts";
 import { enforce, required } from "../requirements.ts";
 import { secretRequirements } from "./requirements.ts";
 

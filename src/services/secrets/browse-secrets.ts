@@ -10,7 +10,7 @@ import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { usualSearchLimits } from "../search/search-secrets.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { listableBy } from "../stand-in.ts";
+import { listableBy } from "../regions/stand-in.ts";
 import { listed } from "./list-secrets.ts";
 
 /** Small, because the rest of a read is wasted when its first entry is in a folder. */

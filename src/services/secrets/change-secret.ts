@@ -6,7 +6,7 @@ import { owningServiceOf, owningServiceTag } from "../../secrets/owning-service.
 import { isReplica, explicitCopies } from "../../secrets/placement.ts";
 import { pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { findOwnSecret, findSecret, lookUpSecret } from "./find-secret.ts";
+import { findOwnSecret, findSecret, lookUpSecret, findLiveSecret } from "./find-secret.ts";
 import { propose, type Handler, type OperationCall } from "../operation-call.ts";
 import { auditAbandoned, auditVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
@@ -156,3 +156,13 @@ function nothingToDelete(
       : mintSecretArn(identity, name, (limit) => entropy.below(limit));
   return { arn, name, deletionDate: clock.now() };
 }
+
+/** Succeeds for a secret that no service manages, so that it can be retried. */
+export const releaseSecret: Handler<"ReleaseSecret"> = async (call, { secretId }) => {
+  const secret = findLiveSecret(call, secretId);
+  if (isReplica(secret)) throw refuseCall("replica_read_only", {});
+  const { name, arn } = secret;
+  if (owningServiceOf(secret) === undefined) return { arn, name };
+  const tagKeys = [owningServiceTag];
+  return propose(call, { kind: "untag_resource", name, arn, tagKeys });
+};

@@ -13,7 +13,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
-import { isVisible } from "../stand-in.ts";
+import { isVisible } from "../regions/stand-in.ts";
 import type { CallerInState } from "../requirements.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { lastPolicyOf } from "../../machine/history.ts";

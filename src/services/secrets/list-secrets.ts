@@ -20,7 +20,7 @@ import { WorkSlices } from "../search/work-slices.ts";
 import { findSecret } from "./find-secret.ts";
 import { shownPlacement } from "./replication.ts";
 import { describedMembers, shownDay, stagesByVersion } from "./shown-secret.ts";
-import { visiblePage } from "../stand-in.ts";
+import { visiblePage } from "../regions/stand-in.ts";
 
 const standardPageSize = 100;
 

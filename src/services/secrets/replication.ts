@@ -4,7 +4,7 @@ import type { SecretArn } from "../../base/arn.ts";
 import { textOf } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
-import { featureLevel, overwriterFeatureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import {
   firstPlacement,
   grown,
@@ -102,7 +102,7 @@ function overwriting({
   deps,
   caller,
 }: Pick<OperationCall, "deps" | "caller">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
-  if (featureLevel(deps.group.view) < overwriterFeatureLevel) return { overwrites: true };
+  if (!supports(deps.group.view, "overwriter")) return { overwrites: true };
   const principal = encodePrincipal(storedPrincipal(caller.principal), caller);
   return { overwrites: true, overwrittenBy: textOf(principal) ?? "" };
 }

@@ -28,9 +28,9 @@ import {
   type RequirementTable,
   type Scope,
 } from "../requirements.ts";
-import { localArn } from "../stand-in.ts";
+import { localArn } from "../regions/stand-in.ts";
 import { requireAllowedSecretId, resourceNamed } from "./find-secret.ts";
-import { ownerOfNew, requireOwner } from "./ownership.ts";
+import { ownerOfNew, requireOwner } from "../managed/ownership.ts";
 
 interface OfSecret {
   readonly secretId?: string | undefined;

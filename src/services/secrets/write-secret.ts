@@ -22,12 +22,13 @@ import {
 } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { findOwnSecret, requireAllowedName } from "./find-secret.ts";
-import { ownerOfNew, requireOwner } from "./ownership.ts";
+import { ownerOfNew, requireOwner } from "../managed/ownership.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
 import { auditAbandoned, auditPruned } from "./audit-events.ts";
-import { localArn, standInPlacement } from "../stand-in.ts";
+import { localArn, standInPlacement } from "../regions/stand-in.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
+import { contentsOf } from "../all-records.ts";
 
 /**
  * AWS: CreateSecret. A retry plans another ARN, but returns the stored one. Replicas are requested
@@ -185,8 +186,6 @@ function asItIs({ deps }: OperationCall, found: SecretRecord): SecretRecord {
 // RecreateSecret: CreateSecret with the ARN that a purged secret had, and without a value. Values
 // and the resource policy follow through the ordinary operations, under their own authorization.
 
-const pageSize = 100;
-
 /** Throws `secret_arn_mismatch`, `secret_has_orphans`, and what CreateSecret throws. */
 export const recreateSecret: Handler<"RecreateSecret"> = async (call, request) => {
   const { arn, name } = await createWithChosenArn(call, request);
@@ -215,13 +214,8 @@ export async function createWithChosenArn(
 
 /** Access to an orphan follows its secret's tags and policy, which the caller would now set. */
 async function hasOrphans(view: QueryView, name: string, arn: string): Promise<boolean> {
-  const { orphan: table } = recordTables;
-  let after: string | undefined;
-  do {
-    const range = { table: table.name, prefix: `${name} `, after, limit: pageSize };
-    const page = await view.records(range);
-    if (page.some(({ content }) => table.decode(content).arn === arn)) return true;
-    after = page.at(-1)?.id;
-  } while (after !== undefined);
+  for await (const [orphan] of contentsOf(view, recordTables.orphan, `${name} `)) {
+    if (orphan.arn === arn) return true;
+  }
   return false;
 }

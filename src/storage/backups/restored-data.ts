@@ -1,14 +1,6 @@
 // Builds a node's data from a backup's rows, in a scratch directory. The data is renamed into place
 // only after it has passed a node's startup checks.
-import {
-  closeSync,
-  fsyncSync,
-  lstatSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmdirSync,
-} from "node:fs";
+import { lstatSync, readdirSync, renameSync, rmdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { EpochMs } from "../../base/ids.ts";
 import { votersOnly } from "../../raft/configuration.ts";
@@ -21,6 +13,7 @@ import { appliedKey, headKey, stateKey } from "../codecs/keys.ts";
 import { NodeStore } from "../node-store.ts";
 import { recoverData, type NodeIdentity, type RecoveredData } from "../recovery.ts";
 import { type SnapshotRow, StateTally } from "../snapshots/snapshot-rows.ts";
+import { sync } from "../../base/whole-file.ts";
 
 /** Data of a node that is the only voter of its cluster. */
 export interface NewData {
@@ -130,21 +123,12 @@ export function directoryProblem(directory: string): string | undefined {
  * first: its rename fails if another is there, and a node does not start on it without the rest.
  */
 export function moveIntoPlace(finished: string, directory: string): void {
-  syncFolder(join(finished, "db"));
+  sync(join(finished, "db"));
   for (const name of new Set(["db", ...readdirSync(finished)])) {
     renameSync(join(finished, name), join(directory, name));
   }
   rmdirSync(finished);
-  for (const folder of [directory, dirname(resolve(directory))]) syncFolder(folder);
-}
-
-function syncFolder(path: string): void {
-  const folder = openSync(path, "r");
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
+  for (const folder of [directory, dirname(resolve(directory))]) sync(folder);
 }
 
 function put(key: Uint8Array, payload: Uint8Array): Change {

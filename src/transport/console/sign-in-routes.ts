@@ -4,17 +4,15 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import * as z from "zod";
 import { bearerCredential, type Credential } from "../../api/auth/authenticator.ts";
-import { ssoFailure, type Attempt, type SingleSignOn } from "../../api/auth/single-sign-on.ts";
+import { ssoFailure, type Attempt, type SingleSignOn } from "../../api/sign-in/single-sign-on.ts";
 import type { AuthenticatedRequest, CallTime, PendingRequest } from "../../api/pipeline.ts";
 import type { Clock } from "../../base/clock.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { malformed, parseGuardedJson, requestJsonLimits } from "../../contract/guarded-json.ts";
-import type {
-  ConsoleCredential,
-  ConsoleCredentials,
-} from "../../services/access/console-credentials.ts";
+import type { ConsoleCredentials } from "../../api/sign-in/console-credentials.ts";
 import type { Body } from "../https/request-body.ts";
 import { Cookie, securityHeaders, sendJson } from "./responses.ts";
+import type { ConsoleCredential } from "../../api/auth/credentials.ts";
 
 export interface SignInDeps {
   readonly credentials: ConsoleCredentials;

@@ -2,7 +2,7 @@
 // credential. `/metrics` needs any principal's token unless the scraper is on this machine.
 import type { ServerResponse } from "node:http";
 import type { LogIndex, NodeId, Term } from "../../base/ids.ts";
-import type { RotationCounts } from "../../services/rotation/rotation-counts.ts";
+import type { RotationCounts } from "../../rotation/operations/rotation-counts.ts";
 import type { RouteHandler } from "./listen.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { NodeMetrics } from "../../observability/node-metrics.ts";

@@ -24,6 +24,7 @@ import {
 import { SetTimers } from "../../support/set-timers.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { until } from "../../system/test-region.ts";
+import { nodeCaller } from "../../../src/services/node-caller.ts";
 
 const hour = 3_600_000;
 
@@ -82,6 +83,7 @@ describe("scheduled backups", function () {
       settings: settings(),
       identity,
       services: parts,
+      caller: (options) => nodeCaller(parts, identity.nodeId, options),
       backups,
       openStore: async ({ to }, signal) => {
         const store = directoryStore(to, signal);

@@ -17,7 +17,7 @@ import {
   createRegionAuthority,
   openRegionAuthority,
   readAuthority,
-} from "../../../src/services/region-authority.ts";
+} from "../../../src/services/cluster/region-authority.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { home, serviceNode, type ServiceNode } from "../../services/service-node.ts";
 

@@ -3,7 +3,7 @@
 import {
   ConsoleCredentials,
   consoleHandlers,
-} from "../../../src/services/access/console-credentials.ts";
+} from "../../../src/api/sign-in/console-credentials.ts";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { nodeHandlers } from "../../../src/services/jobs/node-handlers.ts";
 import { administrator } from "../../services/service-node.ts";

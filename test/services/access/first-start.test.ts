@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import {
-  BootstrapJob,
+  startBootstrap,
   isBootstrapped,
   applyBootstrap,
   type FirstStart,
@@ -11,6 +11,7 @@ import { readRecord, recordTables } from "../../../src/storage/codecs/record-tab
 import { nodeId } from "../../../src/base/ids.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { assertRefused, serviceNode, unsealKeyOf, type ServiceNode } from "../service-node.ts";
+import { SetTimers } from "../../support/set-timers.ts";
 import { callOn } from "./known-user.ts";
 
 const document = policyText({ Effect: "Allow", Action: "secretsmanager:*", Resource: "*" });
@@ -29,15 +30,26 @@ const first: FirstStart = {
   users: [alice],
 };
 
-function upkeepOf(node: ServiceNode, firstStart: () => FirstStart): BootstrapJob {
-  return new BootstrapJob({
-    services: node.parts,
-    firstStart,
-    caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
-    onFatal: (error) => {
-      throw error;
+function jobOn(node: ServiceNode, readFile: () => FirstStart) {
+  const timers = new SetTimers();
+  const job = startBootstrap(
+    {
+      services: node.parts,
+      caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
+      later: timers.later,
+      onFatal: (error) => {
+        throw error;
+      },
     },
-  });
+    readFile,
+  );
+  return {
+    close: () => job.close(),
+    poll: async () => {
+      job.poll();
+      await timers.run();
+    },
+  };
 }
 
 describe("takeUp", () => {
@@ -100,33 +112,32 @@ describe("BootstrapJob", () => {
   it("waits for the lead, and never asks again once the region has begun", async () => {
     const node = await serviceNode();
     let asked = 0;
-    const upkeep = upkeepOf(node, () => {
+    const upkeep = jobOn(node, () => {
       asked += 1;
       return first;
     });
     node.group.follow();
-    upkeep.poll();
+    await upkeep.poll();
     assert.equal(asked, 0);
 
     node.group.lead();
     for (let turn = 0; turn < 20; turn += 1) {
-      upkeep.poll();
-      await Promise.resolve();
+      await upkeep.poll();
     }
     await upkeep.close();
 
     assert.equal(asked, 1);
     assert.ok(isBootstrapped(node.group.view));
-    const next = upkeepOf(node, () => assert.fail("the file is not looked at again"));
-    next.poll();
+    const next = jobOn(node, () => assert.fail("the file is not looked at again"));
+    await next.poll();
     await next.close();
   });
 
   it("does nothing on a locked node", async () => {
     const node = await serviceNode({ unsealKey: undefined });
-    const upkeep = upkeepOf(node, () => assert.fail("it cannot be taken up yet"));
+    const upkeep = jobOn(node, () => assert.fail("it cannot be taken up yet"));
 
-    upkeep.poll();
+    await upkeep.poll();
     await upkeep.close();
 
     const open = await serviceNode({ peer: node, unsealKey: unsealKeyOf(9) });

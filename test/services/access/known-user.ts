@@ -7,12 +7,12 @@ import { changeRecords } from "../../../src/services/change-records.ts";
 import {
   addToken,
   addPrincipal,
-  needPrincipal,
   withOwnPolicy,
 } from "../../../src/services/access/plan-entities.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { callerOf, type ServiceNode } from "../service-node.ts";
+import { needPrincipal } from "../../../src/services/entity-names.ts";
 
 export interface KnownUser {
   readonly principal: Principal;

@@ -5,7 +5,7 @@ import { personOf, type Principal } from "../../../src/access/principal.ts";
 import {
   ConsoleCredentials,
   consoleHandlers,
-} from "../../../src/services/access/console-credentials.ts";
+} from "../../../src/api/sign-in/console-credentials.ts";
 import { openSession, sessionPrincipal } from "../../../src/services/access/session-credentials.ts";
 import { federatedPerson } from "../../../src/services/authorization/outside-identity.ts";
 import { hasEndedWithCreator } from "../../../src/services/cluster/join-tokens.ts";

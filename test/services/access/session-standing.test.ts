@@ -8,9 +8,9 @@ import { assertRefused, serviceNode, withSecret, type ServiceNode } from "../ser
 import { actingAs, addRole } from "./known-role.ts";
 import { addUser, callOn, changeUser } from "./known-user.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
-import { needPrincipal } from "../../../src/services/access/plan-entities.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import type { PrincipalRecord } from "../../../src/generated/record-types.ts";
+import { needPrincipal } from "../../../src/services/entity-names.ts";
 
 let node: ServiceNode;
 beforeEach(async () => {

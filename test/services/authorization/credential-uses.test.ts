@@ -8,13 +8,13 @@ import { Plaintext } from "../../../src/base/plaintext.ts";
 import { OpenError } from "../../../src/crypto/open-error.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
-import { AccessReport } from "../../../src/services/access-notes.ts";
 import type { UsageBatch } from "../../../src/services/authorization/credential-uses.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 import { addUser, callOn } from "../access/known-user.ts";
+import { AccessReport } from "../../../src/services/usage/access-report.ts";
 
 let node: ServiceNode;
 let alice: Principal;

@@ -27,6 +27,7 @@ import {
   withSecret,
   type ServiceNode,
 } from "../service-node.ts";
+import { rotationHandlers } from "../../../src/rotation/operations/handlers.ts";
 
 const create = { name: "db", clientRequestToken: token(1), secretString: "hunter2" };
 
@@ -48,6 +49,7 @@ describe("Dispatcher.call", () => {
   it("has a handler for every operation, and refuses what it was given no handler for", async () => {
     // The node adds the handlers that need further dependencies.
     const elsewhere = [
+      ...Object.keys(rotationHandlers),
       ...operationsOf("Regions"),
       ...operationsOf("Webhooks"),
       ...["CreateConsoleLink", "RedeemConsoleLink", "EndConsoleSession"],

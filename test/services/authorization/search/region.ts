@@ -20,6 +20,7 @@ import { someKeys } from "../../access/known-identity.ts";
 import { administrator, callerOf, serviceNode, token } from "../../service-node.ts";
 import type { ServiceNode } from "../../service-node.ts";
 import { account, allowAll, iam } from "./random-policies.ts";
+import { rotationHandlers } from "../../../../src/rotation/operations/handlers.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -63,6 +64,7 @@ export class Region {
     this.#dispatcher = new Dispatcher(node.parts, {
       ...Object.fromEntries(publicOperationNames.map((name) => [name, succeed])),
       ...serviceHandlers,
+      ...rotationHandlers,
       ...webhookHandlers,
       ...checkHandlers((place) => functionAt(place, node.parts.functionRules)),
       TestWebhook: succeed,

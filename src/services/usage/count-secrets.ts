@@ -2,17 +2,21 @@
 // month keeps its last one.
 import { setTimeout as pause } from "node:timers/promises";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { featureLevel, usageFeatureLevel } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import { creatorIn, historyTable } from "../../machine/history.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { monthOf, UsageTally } from "../access-notes.ts";
-import type { Caller } from "../authorization/caller.ts";
 import { changeRecords } from "../change-records.ts";
-import type { ServiceDeps } from "../deps.ts";
 import { namesInOrder } from "../search/search-walks.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { BackgroundJob, maxIntervalMs, onLeader, type JobDeps } from "../background-job.ts";
+import {
+  BackgroundJob,
+  maxIntervalMs,
+  onLeader,
+  jobCall,
+  type ServiceJobDeps,
+} from "../background-job.ts";
+import { monthOf, UsageTally } from "./call-counts.ts";
 
 export const retainedMonths = 24;
 
@@ -54,24 +58,16 @@ async function* creators(view: QueryView, slices: Slices): AsyncGenerator<[strin
   } while (after !== undefined);
 }
 
-interface CensusDeps extends JobDeps {
-  readonly services: ServiceDeps;
-  readonly caller: (options: { readonly deadlineMs: number }) => Caller;
-}
-
 const intervalMs = 3_600_000;
 /** A node that has just started has more urgent work. */
 const warmUpMs = 300_000;
 
-export function startCensus(deps: CensusDeps): BackgroundJob {
+export function startCensus(deps: ServiceJobDeps): BackgroundJob {
   const { group, clock } = deps.services;
   const startedMs = clock.monotonicMs();
   const isDue = (): boolean => {
     const last = readRecord(group.view, recordTables.usageSecrets, monthOf(clock.now()));
-    return (
-      featureLevel(group.view) >= usageFeatureLevel &&
-      clock.now() - (last?.updatedAt ?? 0) >= intervalMs
-    );
+    return supports(group.view, "usage") && clock.now() - (last?.updatedAt ?? 0) >= intervalMs;
   };
   const job: BackgroundJob = new BackgroundJob(deps, {
     name: "census",
@@ -93,8 +89,8 @@ export function startCensus(deps: CensusDeps): BackgroundJob {
 }
 
 /** Also removes the months that are past retention. */
-async function record({ services, caller }: CensusDeps, tally: UsageTally): Promise<void> {
-  const { group, clock } = services;
+async function record(deps: ServiceJobDeps, tally: UsageTally): Promise<void> {
+  const { group, clock } = deps.services;
   const { usageCalls, usageSecrets } = recordTables;
   const updatedAt = clock.now();
   const oldest = monthOf(updatedAt, 1 - retainedMonths);
@@ -104,8 +100,7 @@ async function record({ services, caller }: CensusDeps, tally: UsageTally): Prom
     const found = await group.view.records(range);
     for (const { id } of found) if (id < oldest) expired.push([table, id]);
   }
-  const call = { deps: services, caller: caller({ deadlineMs: clock.monotonicMs() + 5_000 }) };
-  await changeRecords(call, (records) => {
+  await changeRecords(jobCall(deps), (records) => {
     records.put(usageSecrets, monthOf(updatedAt), { ...tally.counts(), batches: [], updatedAt });
     for (const [table, id] of expired) records.remove(table, id);
   });

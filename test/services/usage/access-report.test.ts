@@ -4,7 +4,7 @@ import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import type { Principal } from "../../../src/access/principal.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
-import { type NotedReads, AccessReport } from "../../../src/services/access-notes.ts";
+import { type NotedReads } from "../../../src/services/usage/access-notes.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import { secretOperationNamed } from "../../../src/contract/operations.ts";
 import { SetTimers } from "../../support/set-timers.ts";
@@ -16,6 +16,7 @@ import {
   withSecret,
   type ServiceNode,
 } from "../service-node.ts";
+import { AccessReport } from "../../../src/services/usage/access-report.ts";
 
 /** A node that reports, and how its reports are made to go wrong. */
 class Reporting {

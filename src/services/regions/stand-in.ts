@@ -1,7 +1,7 @@
 // A region that stands in for another serves requests addressed to that one, by a signature's scope
 // or by a secret's ARN, so that applications survive a failover without a change. Such a request
 // sees only the secrets that the two regions share, under the other region's ARNs.
-import { arnIn, type SecretArn } from "../base/arn.ts";
+import { arnIn, type SecretArn } from "../../base/arn.ts";
 import {
   firstPlacement,
   isHolder,
@@ -10,14 +10,14 @@ import {
   isHiddenTombstone,
   ruleOrigin,
   type Placement,
-} from "../secrets/placement.ts";
-import type { SecretRecord } from "../secrets/secret.ts";
-import { addressedRegion } from "./authorization/evaluation.ts";
-import type { Caller } from "./authorization/caller.ts";
-import type { OperationCall } from "./operation-call.ts";
-import type { SecretPage } from "./search/sorted-search.ts";
-import { isMet, listing } from "./requirements.ts";
-import { policyAction } from "../contract/operations.ts";
+} from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { addressedRegion } from "../authorization/evaluation.ts";
+import type { Caller } from "../authorization/caller.ts";
+import type { OperationCall } from "../operation-call.ts";
+import type { SecretPage } from "../search/sorted-search.ts";
+import { isMet, listing } from "../requirements.ts";
+import { policyAction } from "../../contract/operations.ts";
 
 /**
  * The caller of a request for `secretId`. The lost region's ARN addresses the whole request to that

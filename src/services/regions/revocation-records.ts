@@ -1,7 +1,7 @@
 // The records of table `revocation`. access/revocations.ts says what each kind means.
-import type { Revocation } from "../generated/record-types.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
-import type { PlannedRecords } from "./change-records.ts";
+import type { Revocation } from "../../generated/record-types.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "./identity-home.ts";
 
 const { identityHome, revocation: table } = recordTables;

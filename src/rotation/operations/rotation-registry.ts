@@ -1,18 +1,18 @@
 // Registers, lists and removes a region's rotation functions. A listing includes the built-in ones.
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { RotationFunction } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import {
   decidingRegion,
   heardCluster,
   identityHomeId,
   requireDecidesHere,
-} from "../identity-home.ts";
-import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import { functionAddress, type FunctionRules } from "../outbound-hosts.ts";
-import type { Handler, OperationCall } from "../operation-call.ts";
+} from "../../services/regions/identity-home.ts";
+import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
+import { functionAddress, type FunctionRules } from "../../services/outbound-hosts.ts";
+import type { Handler } from "../../services/operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
-import { rotationFunctionArn } from "./rotation-functions.ts";
+import { rotationFunctionArn } from "../../services/rotation/rotation-functions.ts";
+import { allOf } from "../../services/all-records.ts";
 
 const { rotationFunction: table, identityHome } = recordTables;
 
@@ -33,7 +33,7 @@ export const registerRotationFunction: Handler<"RegisterRotationFunction"> = asy
 
 export const listRotationFunctions: Handler<"ListRotationFunctions"> = async (call) => {
   const { functionRules, identity } = call.deps;
-  const registered = await everyFunction(call);
+  const registered = (await allOf(call.deps.group.view, table)).map(([each]) => each);
   const builtIn = functionRules.builtIn.map((name) => ({ name, builtin: name }));
   const functions = [...builtIn, ...registered].map((each) => ({
     name: each.name,
@@ -67,19 +67,6 @@ export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (
   });
   return {};
 };
-
-const pageSize = 100;
-
-async function everyFunction({ deps }: OperationCall): Promise<readonly RotationFunction[]> {
-  const functions: RotationFunction[] = [];
-  for (let after: string | undefined; ;) {
-    const range = { table: table.name, prefix: "", after, limit: pageSize };
-    const page = await deps.group.view.records(range);
-    functions.push(...page.map(({ content }) => table.decode(content)));
-    if (page.length < pageSize) return functions;
-    after = page.at(-1)?.id;
-  }
-}
 
 function placeProblem(
   { name, url, grpc, builtin }: RequestOf<"RegisterRotationFunction">,

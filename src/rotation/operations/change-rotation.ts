@@ -5,10 +5,10 @@ import type { EpochMs } from "../../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../../secrets/rotation.ts";
 import type { NewVersion, SecretRecord, SecretTarget } from "../../secrets/secret.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { planUntilApplied } from "../change-records.ts";
-import { propose, type OperationCall, type ProposingCall } from "../operation-call.ts";
+import { planUntilApplied } from "../../services/change-records.ts";
+import { propose, type OperationCall, type ProposingCall } from "../../services/operation-call.ts";
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
-import { auditAbandoned } from "../secrets/audit-events.ts";
+import { auditAbandoned } from "../../services/secrets/audit-events.ts";
 
 export interface PlannedRotation {
   readonly rotation: SecretRotation;

@@ -1,9 +1,12 @@
 // Names of principals, groups and shared policies: a short ID such as `user/alice`, or the ARN that
 // AWS would assign.
-import { iamName } from "../../base/arn.ts";
-import { digestOf } from "../../crypto/digest.ts";
-import { entityNamePattern } from "../../contract/limits.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
+import { iamName } from "../base/arn.ts";
+import { digestOf } from "../crypto/digest.ts";
+import { entityNamePattern } from "../contract/limits.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
+import type { PlannedRecords } from "./change-records.ts";
+import type { PrincipalRecord } from "../generated/record-types.ts";
+import { recordTables } from "../storage/codecs/record-table.ts";
 
 export type EntityKind = "user" | "role" | "group" | "policy" | "provider";
 
@@ -78,4 +81,17 @@ export function entityNamed(account: string, text: string): EntityName | undefin
 
 function arnPrefix(account: string): string {
   return `arn:aws:iam::${account}:`;
+}
+
+export function needPrincipal(records: PlannedRecords, id: string): PrincipalRecord {
+  const found = records.get(recordTables.principal, id);
+  if (found !== undefined) return found;
+  const [kind = "", ...name] = id.split("/");
+  throw notFound(kind as EntityKind, name.join("/"));
+}
+
+/** Throws `entity_not_found`. */
+
+export function notFound(kind: EntityKind, name: string): Error {
+  return refuseCall("entity_not_found", { kind, name });
 }

@@ -28,15 +28,19 @@ import {
   type VersionId,
 } from "../../secrets/secret.ts";
 import { changeRotation, type PlannedRotation } from "./change-rotation.ts";
-import { rotatorOf } from "../secrets/ownership.ts";
-import { findOwnSecret } from "../secrets/find-secret.ts";
-import type { Handler, OperationCall } from "../operation-call.ts";
+import { rotatorOf } from "../../services/managed/ownership.ts";
+import { findOwnSecret } from "../../services/secrets/find-secret.ts";
+import type { Handler, OperationCall } from "../../services/operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
-import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
-import { requireNotOnHold } from "../recovery-hold.ts";
-import { sealFor } from "../secrets/request-value.ts";
-import { openStored } from "../secrets/read-secret.ts";
-import { findRotationFunction, resolveFunctionName, functionToCall } from "./rotation-functions.ts";
+import { encodePrincipal, storedPrincipal } from "../../services/principal-codec.ts";
+import { sealFor } from "../../services/secrets/request-value.ts";
+import { openStored } from "../../services/secrets/read-secret.ts";
+import {
+  findRotationFunction,
+  resolveFunctionName,
+  functionToCall,
+} from "../../services/rotation/rotation-functions.ts";
+import { requireNotOnHold } from "../../storage/recovery-hold.ts";
 
 /**
  * AWS: RotateSecret. A retry with the same token changes nothing. Throws `rotation_not_configured`

@@ -1,14 +1,14 @@
 // The region's own certificate authority (CA). Its private key is in the replicated state,
 // encrypted like an access key, so every unsealed node can sign and a backup contains it.
-import { textOf, utf8 } from "../base/bytes.ts";
-import { Plaintext } from "../base/plaintext.ts";
-import type { Authority } from "../crypto/certificate-authority.ts";
-import type { RegionAuthority } from "../generated/record-types.ts";
-import type { StateView } from "../machine/state-view.ts";
-import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
-import { changeRecords } from "./change-records.ts";
-import type { OperationCall } from "./operation-call.ts";
-import { requireKeyring, type KeyringHolder } from "./deps.ts";
+import { textOf, utf8 } from "../../base/bytes.ts";
+import { Plaintext } from "../../base/plaintext.ts";
+import type { Authority } from "../../crypto/certificate-authority.ts";
+import type { RegionAuthority } from "../../generated/record-types.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { changeRecords } from "../change-records.ts";
+import type { OperationCall } from "../operation-call.ts";
+import { requireKeyring, type KeyringHolder } from "../deps.ts";
 
 const recordId = "region";
 
@@ -24,7 +24,7 @@ export async function createRegionAuthority(
   call: Pick<OperationCall, "deps" | "caller">,
 ): Promise<void> {
   const { keys, identity, trail } = call.deps;
-  const { createAuthority } = await import("../crypto/certificate-authority.ts");
+  const { createAuthority } = await import("../../crypto/certificate-authority.ts");
   const { cert: certificate, key } = await createAuthority(`Holdfast ${identity.region}`);
   using plaintext = Plaintext.take(utf8(key));
   const sealedKey = requireKeyring(keys).sealAuthorityKey(certificate, plaintext);
@@ -42,7 +42,7 @@ export async function openRegionAuthority(
   keys: KeyringHolder,
   { certificate, sealedKey }: RegionAuthority,
 ): Promise<Authority> {
-  const { openAuthority } = await import("../crypto/certificate-authority.ts");
+  const { openAuthority } = await import("../../crypto/certificate-authority.ts");
   using key = requireKeyring(keys).openAuthorityKey(certificate, sealedKey);
   return await openAuthority({ cert: certificate, key: textOf(key.reveal()) ?? "" });
 }

@@ -3,12 +3,11 @@ import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { dayMs } from "../../../src/secrets/limits.ts";
-import { UsageTally, type CallBatch } from "../../../src/services/access-notes.ts";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { serviceHandlers } from "../../../src/services/dispatch/handlers.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import type { ServiceDeps } from "../../../src/services/deps.ts";
-import { startCensus } from "../../../src/services/reports/count-secrets.ts";
+import { startCensus } from "../../../src/services/usage/count-secrets.ts";
 import { MemberQueries } from "../../../src/services/reports/member-queries.ts";
 import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { until } from "../../system/test-region.ts";
@@ -23,6 +22,7 @@ import {
   token,
   type ServiceNode,
 } from "../service-node.ts";
+import { type CallBatch, UsageTally } from "../../../src/services/usage/call-counts.ts";
 
 const n1 = nodeId("n1");
 const allow = (Action: string) => ({ statements: [{ Effect: "Allow", Action, Resource: "*" }] });

@@ -2,10 +2,10 @@
 // no quorum, so they cannot commit theirs.
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { writeDurableFile } from "../base/whole-file.ts";
-import { validateRequest } from "../contract/validate-request.ts";
-import type { CallBatch, CallCounts } from "../services/access-notes.ts";
-import type { Log } from "../observability/log.ts";
+import { writeDurableFile } from "../../base/whole-file.ts";
+import { validateRequest } from "../../contract/validate-request.ts";
+import type { Log } from "../../observability/log.ts";
+import type { CallBatch, CallCounts } from "./call-counts.ts";
 
 interface Deps {
   readonly configuration: { readonly dataDir: string; readonly nodeId: string };

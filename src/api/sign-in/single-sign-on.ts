@@ -17,8 +17,8 @@ import {
 } from "../../services/authorization/outside-identity.ts";
 import type { FunctionRules } from "../../services/outbound-hosts.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
-import { checkedRoute } from "./oidc-discovery.ts";
-import { claimsIn, maxResponseBytes } from "./oidc.ts";
+import { checkedRoute } from "../auth/oidc-discovery.ts";
+import { claimsIn, maxResponseBytes } from "../auth/oidc.ts";
 import { sendRequest } from "../../base/outbound-http.ts";
 
 export interface SsoClient {

@@ -1,9 +1,9 @@
 // Which region accepts changes to shared principals, policies and keys. A follower rejects them,
 // because the next batch from the source would overwrite them.
-import { refuseCall } from "../contract/errors/errors.ts";
-import type { IdentityHome } from "../generated/record-types.ts";
-import { identityHomePlace, recordTables } from "../storage/codecs/record-table.ts";
-import type { PlannedRecords } from "./change-records.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { IdentityHome } from "../../generated/record-types.ts";
+import { identityHomePlace, recordTables } from "../../storage/codecs/record-table.ts";
+import type { PlannedRecords } from "../change-records.ts";
 
 /** The ID of the table's only record. */
 export const identityHomeId = identityHomePlace.id;

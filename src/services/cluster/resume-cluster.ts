@@ -1,21 +1,14 @@
-// A restored or forced cluster starts on hold, because the original may still be running and its
-// state may be out of date. It serves requests, but does nothing that reaches outside it or cannot
-// be undone: no rotation, purge, key maintenance, scheduled backup, webhook or contact with
-// other regions.
-import { epochMs, type EpochMs } from "../base/ids.ts";
-import { refuseCall } from "../contract/errors/errors.ts";
-import type { FoundRecord } from "../machine/record-place.ts";
-import type { StateView, IndexedName, QueryView } from "../machine/state-view.ts";
-import { changeRecords } from "./change-records.ts";
-import type { Handler, OperationCall } from "./operation-call.ts";
-import { recordTables, readRecord } from "../storage/codecs/record-table.ts";
-import { holdPlace } from "../storage/new-cluster.ts";
-import { nameVisibleTo } from "./stand-in.ts";
-import { neverDue } from "../secrets/queries/index-entries.ts";
-import { resetIdentityCursor } from "./identity-home.ts";
-import { recordsOf } from "./all-records.ts";
-
-type RecordView = Pick<StateView, "record">;
+// ResumeCluster reports the work that the hold is deferring, and lifts the hold.
+import { epochMs, type EpochMs } from "../../base/ids.ts";
+import type { StateView, IndexedName } from "../../machine/state-view.ts";
+import { changeRecords } from "../change-records.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { holdPlace } from "../../storage/new-cluster.ts";
+import { nameVisibleTo } from "../regions/stand-in.ts";
+import { neverDue } from "../../secrets/queries/index-entries.ts";
+import { resetIdentityCursor } from "../regions/identity-home.ts";
+import { allOf } from "../all-records.ts";
 
 interface ClusterHold {
   readonly reason: string;
@@ -24,17 +17,8 @@ interface ClusterHold {
   readonly backupCreatedAt?: EpochMs;
 }
 
-export function isOnHold(view: RecordView): boolean {
-  return view.record(holdPlace) !== undefined;
-}
-
-/** Throws `cluster_on_hold`. */
-export function requireNotOnHold(view: RecordView): void {
-  if (isOnHold(view)) throw refuseCall("cluster_on_hold", {});
-}
-
 /** The hold as callers see it. */
-export function holdOf(view: RecordView): ClusterHold | undefined {
+export function holdOf(view: Pick<StateView, "record">): ClusterHold | undefined {
   const hold = readRecord(view, recordTables.recoveryHold, holdPlace.id);
   if (hold === undefined) return undefined;
   const { reason, formerClusterId, since, backupCreatedAt } = hold;
@@ -45,8 +29,6 @@ export function holdOf(view: RecordView): ClusterHold | undefined {
     ...(backupCreatedAt === undefined ? {} : { backupCreatedAt: epochMs(backupCreatedAt) }),
   };
 }
-
-// ResumeCluster reports the work that the hold is deferring, and lifts the hold.
 
 const pageSize = 1_000;
 /** Lists in the response are cut to this length; the counts are exact. */
@@ -60,17 +42,17 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
   // The index is rebuilt after a restore. A plan from part of it would understate the effects.
   if (!view.isIndexComplete()) return { hold, resumed: false, indexing: true };
   const now = call.deps.group.stateTime();
-  const regions = await allRecords(view, recordTables.region.name);
-  const keys = await allRecords(view, recordTables.key.name);
-  const doomedKeys = keys.filter(({ content }) => recordTables.key.decode(content).deletion);
+  const regions = await allOf(view, recordTables.region);
+  const keys = await allOf(view, recordTables.key);
+  const doomedKeys = keys.filter(([key]) => key.deletion);
   const plan = {
     hold,
     rotations: await scheduled(call, "rotation", now),
     purges: await scheduled(call, "deletion", now),
     keyDeletionCount: doomedKeys.length,
-    keyDeletions: doomedKeys.slice(0, maxNames).map(({ id }) => id),
-    regions: regions.map(({ id }) => id),
-    webhooks: (await allRecords(view, recordTables.webhook.name)).map(({ id }) => id),
+    keyDeletions: doomedKeys.slice(0, maxNames).map(([, id]) => id),
+    regions: regions.map(([, id]) => id),
+    webhooks: (await allOf(view, recordTables.webhook)).map(([, id]) => id),
   };
   if (dryRun === true) return { ...plan, resumed: false };
   await changeRecords(call, (records) => {
@@ -101,10 +83,4 @@ async function scheduled(call: OperationCall, index: "rotation" | "deletion", no
     .filter(({ name }) => isVisible(name))
     .map(({ name, term }) => ({ name, dueAt: epochMs(Number(term)) }));
   return { count, dueCount, secrets };
-}
-
-async function allRecords(view: QueryView, table: string): Promise<readonly FoundRecord[]> {
-  const found: FoundRecord[] = [];
-  for await (const record of recordsOf(view, table)) found.push(record);
-  return found;
 }

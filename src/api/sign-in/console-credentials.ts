@@ -13,10 +13,11 @@ import {
   isRevoked,
   sessionsEndedOf,
   effectivePolicies,
-} from "../authorization/effective-policies.ts";
-import { changeRecords } from "../change-records.ts";
-import type { Handlers, OperationCall } from "../operation-call.ts";
-import { requireKeyring, type ServiceDeps } from "../deps.ts";
+} from "../../services/authorization/effective-policies.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import type { Handlers, OperationCall } from "../../services/operation-call.ts";
+import { requireKeyring, type ServiceDeps } from "../../services/deps.ts";
+import type { ConsoleCredential } from "../auth/credentials.ts";
 
 export interface ConsoleSettings {
   readonly enabled: boolean;
@@ -26,13 +27,6 @@ export interface ConsoleSettings {
   readonly lifetimeMs: number;
   /** Identifies the credentials of the configuration file's administrator, who has no record. */
   readonly administrator: string | undefined;
-}
-
-export interface ConsoleCredential {
-  readonly kind: ConsoleGrant["kind"];
-  readonly token: string;
-  /** For a `code`: the PKCE challenge of the CLI process that may redeem it. */
-  readonly challenge?: string | undefined;
 }
 
 interface Content {

@@ -7,7 +7,7 @@ import {
   ConsoleCredentials,
   consoleHandlers,
   type ConsoleSettings,
-} from "../../../src/services/access/console-credentials.ts";
+} from "../../../src/api/sign-in/console-credentials.ts";
 import { sessionPrincipal } from "../../../src/services/access/session-credentials.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
@@ -23,9 +23,9 @@ import {
   refusalOf,
   serviceNode,
   type ServiceNode,
-} from "../service-node.ts";
-import { callerWith, issuer, trustTokens } from "./known-identity.ts";
-import { addUser, callOn } from "./known-user.ts";
+} from "../../services/service-node.ts";
+import { callerWith, issuer, trustTokens } from "../../services/access/known-identity.ts";
+import { addUser, callOn } from "../../services/access/known-user.ts";
 
 const minuteMs = 60_000;
 const settings: ConsoleSettings = {

@@ -6,7 +6,6 @@ import type { UsageMonth } from "../../generated/record-types.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { monthOf, UsageTally, type CallBatch, type UsageCounts } from "../access-notes.ts";
 import { changeRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
@@ -14,10 +13,11 @@ import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { shownDay } from "../secrets/shown-secret.ts";
-import { visiblePage } from "../stand-in.ts";
+import { visiblePage } from "../regions/stand-in.ts";
 import { countSecrets, retainedMonths } from "./count-secrets.ts";
-import { memberIds, missingNode, queryMember } from "./member-queries.ts";
+import { memberIds, missingNode, queryMember } from "../reports/member-queries.ts";
 import { isMet, listing } from "../requirements.ts";
+import { type CallBatch, type UsageCounts, monthOf, UsageTally } from "./call-counts.ts";
 
 const { usageCalls, usageSecrets } = recordTables;
 

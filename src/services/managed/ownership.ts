@@ -3,7 +3,7 @@
 import { hasSessionPolicy, type Principal } from "../../access/principal.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ManagingService, PrincipalRecord } from "../../generated/record-types.ts";
-import { featureLevel, ownershipFeatureLevel } from "../../machine/feature-level.ts";
+import { requireSupport } from "../../machine/feature-level.ts";
 import { owningServiceOf } from "../../secrets/owning-service.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
@@ -61,8 +61,8 @@ export function ownerOfNew(call: Call, secretName: string): string | undefined {
   if (!isService(call.caller.principal, service)) {
     throw refuseCall("secret_name_reserved", { service: service.name });
   }
-  if (featureLevel(call.deps.group.view) >= ownershipFeatureLevel) return service.name;
-  throw refuseCall("upgrade_under_way", {});
+  requireSupport(call.deps.group.view, "ownership");
+  return service.name;
 }
 
 export interface Rotator {

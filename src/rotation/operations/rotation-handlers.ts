@@ -16,14 +16,14 @@ import {
 } from "../../secrets/rotation.ts";
 import { pendingLabel, type SecretRecord, type VersionId } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import type { Handler, OperationCall } from "../operation-call.ts";
-import { openPosition, sealPosition } from "../page-token.ts";
-import { requireNotOnHold } from "../recovery-hold.ts";
-import { findOwnSecret, findSecret } from "../secrets/find-secret.ts";
+import type { Handler, OperationCall } from "../../services/operation-call.ts";
+import { openPosition, sealPosition } from "../../services/page-token.ts";
+import { findOwnSecret, findSecret } from "../../services/secrets/find-secret.ts";
 import { changeRotation } from "./change-rotation.ts";
 import { byDeadline, troubledRotations, type OverdueRotation } from "./rotation-counts.ts";
 import { withEndByHand } from "./rotation-history.ts";
-import { tryAgain } from "./rotation.ts";
+import { tryAgain } from "./rotate-secret.ts";
+import { requireNotOnHold } from "../../storage/recovery-hold.ts";
 
 const standardPageSize = 100;
 
