@@ -73,11 +73,11 @@ async function main(words: readonly string[]): Promise<number> {
     return 0;
   }
   if (flags.instead !== undefined) return await measureInstead(flags.instead, means);
-  return tell(await measureAll(flags.length, means), flags);
+  return report(await measureAll(flags.length, means), flags);
 }
 
 /** Reports the result. The exit code is not 0 if no call succeeded or a run has regressed. */
-function tell(result: BenchmarkResult, { json, chart, before }: Flags): number {
+function report(result: BenchmarkResult, { json, chart, before }: Flags): number {
   console.log(`\n${describeResult(result)}`);
   if (json !== undefined) {
     writeFileSync(json, `${JSON.stringify(result, undefined, 2)}\n`);

@@ -21,7 +21,7 @@ export interface Newcomer {
   readonly becomes: Becoming;
 }
 
-const askAgainMs = 50;
+const retryMs = 50;
 
 export class Admissions {
   readonly #parts: AdmissionParts;
@@ -55,7 +55,7 @@ export class Admissions {
     while (!isGivenUp()) {
       const led = ledRegion(region);
       if (led === undefined) {
-        await pause(askAgainMs);
+        await pause(retryMs);
         continue;
       }
       try {
@@ -69,7 +69,7 @@ export class Admissions {
         if (!(error instanceof HoldfastError)) throw error;
         if (error.message !== complaint) console.error(`${nodeId} waits: ${error.message}`);
         complaint = error.message;
-        await pause(askAgainMs);
+        await pause(retryMs);
       }
     }
   }

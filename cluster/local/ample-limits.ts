@@ -4,13 +4,13 @@ import type { ConfigurationFile } from "../../src/node/config/config.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
 import { placesOf } from "./places.ts";
 
-const most = 1_000_000;
+const limit = 1_000_000;
 
 export const ampleLimits: NonNullable<ConfigurationFile["limits"]> = {
   requestsPerSecond: Object.fromEntries(
-    Object.keys(defaultRequestRates).map((group) => [group, most]),
+    Object.keys(defaultRequestRates).map((group) => [group, limit]),
   ),
-  failedSignIns: { perMinute: most },
+  failedSignIns: { perMinute: limit },
 };
 
 /** Optional settings that are added to the configuration of a local cluster's nodes. */

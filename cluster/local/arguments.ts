@@ -5,12 +5,12 @@ import type { Revival } from "./revive.ts";
 import {
   complaintAbout,
   defaultShape,
-  wholeFleet,
+  wholeCluster,
   type FleetPart,
   type FleetShape,
 } from "./shape.ts";
 
-export type FleetCommand = StartCommand | GrowCommand | StopCommand | StatusCommand;
+export type ClusterCommand = StartCommand | GrowCommand | StopCommand | StatusCommand;
 
 export interface StartCommand {
   readonly kind: "start";
@@ -135,7 +135,7 @@ export function parseCommand(
   kind: CommandName,
   words: readonly string[],
   surroundings: Surroundings,
-): FleetCommand {
+): ClusterCommand {
   refuseSwallowedFlags(kind, surroundings);
   const values = parseFlags(kind, words);
   const home = homeOf(values, surroundings);
@@ -159,7 +159,7 @@ function parseStart(values: Values, home: string): StartCommand | GrowCommand {
   if (change !== undefined) return { kind: "grow", home, change };
   const revival = revivalOf(values);
   // In a recovery, --region names the region to recover; all regions are then started.
-  const part = revival === undefined ? partOf(values) : wholeFleet;
+  const part = revival === undefined ? partOf(values) : wholeCluster;
   const contents = values["fresh"] === true ? "fresh" : "kept";
   if (contents === "fresh" && part.kind !== "all") {
     throw new UsageError(
@@ -257,7 +257,7 @@ function partOf({ region, node }: Values): FleetPart {
   }
   if (typeof region === "string") return { kind: "region", region };
   if (typeof node === "string") return { kind: "node", nodeId: node };
-  return wholeFleet;
+  return wholeCluster;
 }
 
 function shapeOf({ regions, nodes }: Values): FleetShape | undefined {

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { chmodSync, rmSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import {
-  askSupervisor,
+  callSupervisor,
   NotSupervised,
-  type ControlAnswer,
+  type ControlResponse,
   type ControlRequest,
 } from "./control.ts";
 
@@ -21,17 +21,17 @@ export class ControlServer {
 
   /**
    * Binds the socket, which locks the state directory. Returns undefined if a running supervisor
-   * holds it. `answer` may be slow: early requests wait.
+   * holds it. `respond` may be slow: early requests wait.
    */
   static async listen(
     socketPath: string,
-    answer: (request: ControlRequest) => Promise<ControlAnswer>,
+    respond: (request: ControlRequest) => Promise<ControlResponse>,
   ): Promise<ControlServer | undefined> {
-    if (await isAnswered(socketPath)) return undefined;
+    if (await isListening(socketPath)) return undefined;
     // Remove the stale socket of a supervisor that was killed.
     rmSync(socketPath, { force: true });
     const server = createServer({ allowHalfOpen: true }, (socket) => {
-      serve(socket, answer);
+      serve(socket, respond);
     });
     try {
       server.listen(socketPath);
@@ -52,16 +52,19 @@ export class ControlServer {
   }
 }
 
-async function isAnswered(socketPath: string): Promise<boolean> {
+async function isListening(socketPath: string): Promise<boolean> {
   try {
-    await askSupervisor(socketPath, { kind: "status" });
+    await callSupervisor(socketPath, { kind: "status" });
     return true;
   } catch (error) {
     return !(error instanceof NotSupervised);
   }
 }
 
-function serve(socket: Socket, answer: (request: ControlRequest) => Promise<ControlAnswer>): void {
+function serve(
+  socket: Socket,
+  respond: (request: ControlRequest) => Promise<ControlResponse>,
+): void {
   let line = "";
   socket.setEncoding("utf8");
   // If the client disconnects early, its request is still carried out.
@@ -71,16 +74,16 @@ function serve(socket: Socket, answer: (request: ControlRequest) => Promise<Cont
     if (line.length > longestRequest) socket.destroy();
   });
   socket.on("end", () => {
-    void answerLine(line, answer).then((answered) => socket.end(`${JSON.stringify(answered)}\n`));
+    void serveLine(line, respond).then((response) => socket.end(`${JSON.stringify(response)}\n`));
   });
 }
 
-async function answerLine(
+async function serveLine(
   line: string,
-  answer: (request: ControlRequest) => Promise<ControlAnswer>,
-): Promise<ControlAnswer> {
+  respond: (request: ControlRequest) => Promise<ControlResponse>,
+): Promise<ControlResponse> {
   try {
-    return await answer(JSON.parse(line) as ControlRequest);
+    return await respond(JSON.parse(line) as ControlRequest);
   } catch (error) {
     return { kind: "refused", sentence: error instanceof Error ? error.message : String(error) };
   }

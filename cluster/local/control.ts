@@ -16,7 +16,7 @@ export type ControlRequest =
   /** Permanently stops a node that its region has removed. */
   | { readonly kind: "retire"; readonly nodeId: string };
 
-export type ControlAnswer =
+export type ControlResponse =
   | { readonly kind: "done" }
   | { readonly kind: "status"; readonly status: FleetStatus }
   | { readonly kind: "added"; readonly nodeId: string }
@@ -60,29 +60,29 @@ export class ControlRefused extends Error {
  * to exit.
  * Throws `NotSupervised` if there is no supervisor and `ControlRefused` if it rejects the request.
  */
-export async function askSupervisor(
+export async function callSupervisor(
   socketPath: string,
   request: ControlRequest,
-): Promise<Exclude<ControlAnswer, { readonly kind: "refused" }>> {
+): Promise<Exclude<ControlResponse, { readonly kind: "refused" }>> {
   const line = await exchangeLines(socketPath, JSON.stringify(request));
-  const answer = JSON.parse(line) as ControlAnswer;
-  if (answer.kind === "refused") throw new ControlRefused(answer.sentence);
-  return answer;
+  const response = JSON.parse(line) as ControlResponse;
+  if (response.kind === "refused") throw new ControlRefused(response.sentence);
+  return response;
 }
 
 function exchangeLines(socketPath: string, line: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    let answer = "";
+    let response = "";
     const socket = connect(socketPath);
     socket.setEncoding("utf8");
     socket.on("connect", () => socket.end(`${line}\n`));
-    socket.on("data", (piece: string) => (answer += piece));
+    socket.on("data", (piece: string) => (response += piece));
     socket.on("error", () => {
       reject(new NotSupervised("The local cluster is not running."));
     });
     // The supervisor closes the connection after its response, or when it exits.
     socket.on("close", () => {
-      if (answer.endsWith("\n")) resolve(answer);
+      if (response.endsWith("\n")) resolve(response);
       else {
         reject(new NotSupervised("The supervisor exited without a response. Run npm run status."));
       }

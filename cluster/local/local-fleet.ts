@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import {
-  askSupervisor,
+  callSupervisor,
   NotSupervised,
   type ControlRequest,
   type FleetStatus,
@@ -20,7 +20,7 @@ import type { StopMode } from "./node-process.ts";
 import { nodePlaces, placesOf, regionPlaces } from "./places.ts";
 import { introduceRegions, replaceNode, type Becoming } from "./region-calls.ts";
 import { signalProcess } from "./running-process.ts";
-import { isInPart, wholeFleet, type FleetPart, type FleetShape } from "./shape.ts";
+import { isInPart, wholeCluster, type FleetPart, type FleetShape } from "./shape.ts";
 import type { StartReport, SupervisorOrders } from "./supervisor-orders.ts";
 
 export interface LaunchOptions {
@@ -52,10 +52,10 @@ export class FleetNotReady extends Error {
 }
 
 const readyWithinMs = 120_000;
-const askEveryMs = 100;
+const pollMs = 100;
 /** Grace period for a failed node: the supervisor may find that its region has removed it. */
 const judgedWithinMs = 2_500;
-const answerWithinMs = 1_000;
+const respondWithinMs = 1_000;
 /** Signals that end the process, so that its process ID must change. */
 const fatalSignals: readonly NodeJS.Signals[] = ["SIGKILL", "SIGTERM", "SIGABRT"];
 
@@ -79,7 +79,7 @@ export class LocalFleet implements AsyncDisposable {
       program: options.program ?? join(import.meta.dirname, "../../src/server/main.js"),
       shape: options.shape ?? null,
       contents: options.contents ?? "kept",
-      part: options.part ?? wholeFleet,
+      part: options.part ?? wholeCluster,
       lifetime: options.lifetime ?? "tethered",
     });
     return new LocalFleet(home, supervisor);
@@ -87,10 +87,10 @@ export class LocalFleet implements AsyncDisposable {
 
   /** Connects to the cluster running in `home`. Returns undefined if there is none. */
   static async attach(home: string): Promise<LocalFleet | undefined> {
-    const fleet = new LocalFleet(resolve(home), undefined);
+    const cluster = new LocalFleet(resolve(home), undefined);
     try {
-      await fleet.status();
-      return fleet;
+      await cluster.status();
+      return cluster;
     } catch (error) {
       if (error instanceof NotSupervised) return undefined;
       throw error;
@@ -103,13 +103,13 @@ export class LocalFleet implements AsyncDisposable {
   }
 
   async status(): Promise<FleetStatus> {
-    const answer = await this.#ask({ kind: "status" });
-    if (answer.kind !== "status") throw new Error("Unexpected response from the supervisor.");
-    return answer.status;
+    const response = await this.#send({ kind: "status" });
+    if (response.kind !== "status") throw new Error("Unexpected response from the supervisor.");
+    return response.status;
   }
 
   /** The selected nodes, in the order of cluster.json. */
-  async nodes(part: FleetPart = wholeFleet): Promise<readonly FleetNode[]> {
+  async nodes(part: FleetPart = wholeCluster): Promise<readonly FleetNode[]> {
     const { regions } = await this.status();
     return regions
       .flatMap(({ name, nodes }) => nodes.map((node) => ({ ...node, region: name })))
@@ -132,7 +132,7 @@ export class LocalFleet implements AsyncDisposable {
    * Throws `FleetNotReady` after `withinMs`, or sooner if a node has failed permanently.
    */
   async waitReady({
-    part = wholeFleet,
+    part = wholeCluster,
     withinMs = readyWithinMs,
   }: { readonly part?: FleetPart; readonly withinMs?: number } = {}): Promise<void> {
     const deadline = performance.now() + withinMs;
@@ -146,7 +146,7 @@ export class LocalFleet implements AsyncDisposable {
       if (isHopeless || performance.now() > deadline) {
         throw new FleetNotReady(unready.map((node) => this.#describe(node)).join("\n"));
       }
-      await pause(askEveryMs);
+      await pause(pollMs);
     }
   }
 
@@ -160,7 +160,7 @@ export class LocalFleet implements AsyncDisposable {
     const deadline = performance.now() + withinMs;
     for (const [place, one] of running.entries()) {
       for (const other of running.slice(place + 1)) {
-        while (!(await this.#areIntroduced(one, other, deadline))) await pause(askEveryMs);
+        while (!(await this.#areIntroduced(one, other, deadline))) await pause(pollMs);
       }
     }
   }
@@ -180,11 +180,14 @@ export class LocalFleet implements AsyncDisposable {
   async leader(region: string): Promise<FleetNode | undefined> {
     using probe = this.#probe(region);
     const nodes = await this.nodes({ kind: "region", region });
-    const asked = await Promise.all(
-      nodes.map(async (node) => ({ node, health: await probe.health(node.https, answerWithinMs) })),
+    const reports = await Promise.all(
+      nodes.map(async (node) => ({
+        node,
+        health: await probe.health(node.https, respondWithinMs),
+      })),
     );
     const termOf = (health: NodeHealth | undefined): number => health?.term ?? 0;
-    return asked
+    return reports
       .filter(({ health }) => health?.role === "leader")
       .sort((one, other) => termOf(other.health) - termOf(one.health))[0]?.node;
   }
@@ -205,7 +208,7 @@ export class LocalFleet implements AsyncDisposable {
         const nodes = await this.nodes({ kind: "region", region });
         throw new FleetNotReady(nodes.map((node) => this.#describe(node)).join("\n"));
       }
-      await pause(askEveryMs);
+      await pause(pollMs);
     }
   }
 
@@ -222,20 +225,20 @@ export class LocalFleet implements AsyncDisposable {
   }
 
   /** Stops nodes without restarting them. Stopping all of them also stops the supervisor. */
-  async stop(part: FleetPart = wholeFleet, mode: StopMode = "orderly"): Promise<void> {
-    await this.#ask({ kind: "stop", part, mode });
+  async stop(part: FleetPart = wholeCluster, mode: StopMode = "orderly"): Promise<void> {
+    await this.#send({ kind: "stop", part, mode });
   }
 
   /** Starts the selected nodes that are not running. Does not wait until they are ready. */
-  async start(part: FleetPart = wholeFleet): Promise<void> {
-    await this.#ask({ kind: "start", part });
+  async start(part: FleetPart = wholeCluster): Promise<void> {
+    await this.#send({ kind: "start", part });
   }
 
   /** Adds a node to a region and returns its ID. Does not wait for the node to join. */
   async addNode(region: string, becomes: Becoming = "voter"): Promise<string> {
-    const answer = await this.#ask({ kind: "add", region, becomes });
-    if (answer.kind !== "added") throw new Error("Unexpected response from the supervisor.");
-    return answer.nodeId;
+    const response = await this.#send({ kind: "add", region, becomes });
+    if (response.kind !== "added") throw new Error("Unexpected response from the supervisor.");
+    return response.nodeId;
   }
 
   /**
@@ -246,11 +249,11 @@ export class LocalFleet implements AsyncDisposable {
     const { region } = await this.node(nodeId);
     const replacementId = await this.addNode(region, "learner");
     const { regions } = await this.status();
-    const asked = regions.find(({ name }) => name === region);
-    if (asked === undefined) throw new Error(`There is no region ${region}.`);
+    const found = regions.find(({ name }) => name === region);
+    if (found === undefined) throw new Error(`There is no region ${region}.`);
     const withinMs = readyWithinMs;
-    await replaceNode(this.home, asked, { nodeId, replacementId, withinMs });
-    await this.#ask({ kind: "retire", nodeId });
+    await replaceNode(this.home, found, { nodeId, replacementId, withinMs });
+    await this.#send({ kind: "retire", nodeId });
     return replacementId;
   }
 
@@ -267,15 +270,15 @@ export class LocalFleet implements AsyncDisposable {
   /** Stops everything, if it still runs. */
   async [Symbol.asyncDispose](): Promise<void> {
     try {
-      await this.stop(wholeFleet, "at_once");
+      await this.stop(wholeCluster, "at_once");
     } catch (error) {
       if (!(error instanceof NotSupervised)) throw error;
     }
     await this.ended();
   }
 
-  #ask(request: ControlRequest): ReturnType<typeof askSupervisor> {
-    return askSupervisor(placesOf(this.home).controlSocket, request);
+  #send(request: ControlRequest): ReturnType<typeof callSupervisor> {
+    return callSupervisor(placesOf(this.home).controlSocket, request);
   }
 
   #probe(region: string): HealthProbe {
@@ -293,7 +296,7 @@ export class LocalFleet implements AsyncDisposable {
         const isLed = all.some((node) => node.region === region && node.role === "leader");
         if (health?.locked !== false || !isLed) return false;
         using probe = this.#probe(region);
-        return await probe.isReady(https, answerWithinMs);
+        return await probe.isReady(https, respondWithinMs);
       }),
     );
     return nodes.filter((_node, position) => readiness[position] !== true);

@@ -9,14 +9,14 @@ import {
   UsageError,
   type CommandName,
   type StartCommand,
-  type FleetCommand,
+  type ClusterCommand,
   type GrowCommand,
   type StatusCommand,
   type StopCommand,
   type Surroundings,
 } from "./arguments.ts";
 import { ControlRefused, NotSupervised } from "./control.ts";
-import { statusTable, welcomeText } from "./fleet-text.ts";
+import { statusTable, welcomeText } from "./cluster-text.ts";
 import { FleetNotReady, FleetRefused, LocalFleet } from "./local-fleet.ts";
 import { endOrphans, statusAtRest } from "./orphans.ts";
 import { regionPlaces } from "./places.ts";
@@ -32,7 +32,7 @@ export interface Invocation {
 }
 
 /** Runs the command and returns its exit code: 0, 1 for a failure, 2 for a usage error. */
-export async function runFleetCommand(invocation: Invocation): Promise<number> {
+export async function runClusterCommand(invocation: Invocation): Promise<number> {
   if (invocation.words.includes("--help")) {
     console.log(helpTexts[invocation.kind]);
     return 0;
@@ -54,7 +54,7 @@ export async function runFleetCommand(invocation: Invocation): Promise<number> {
   }
 }
 
-function dispatch(command: FleetCommand, invocation: Invocation): Promise<number> {
+function dispatch(command: ClusterCommand, invocation: Invocation): Promise<number> {
   switch (command.kind) {
     case "start":
       return start(command, invocation);
@@ -77,23 +77,25 @@ async function start(
     console.log(await reviveRegion(command.home, command.revival, command.shape));
   }
 
-  console.log(`Starting ${nameOfPart(command.part)} in ${shown(command.home, surroundings)} …`);
-  const fleet = await LocalFleet.launch({
+  console.log(
+    `Starting ${nameOfPart(command.part)} in ${displayPath(command.home, surroundings)} …`,
+  );
+  const cluster = await LocalFleet.launch({
     ...command,
     ...(program === undefined ? {} : { program }),
   });
-  const interrupted = command.lifetime === "tethered" ? stopOnInterrupt(fleet) : undefined;
-  const trouble = await troubleWith(fleet, command.part);
+  const interrupted = command.lifetime === "tethered" ? stopOnInterrupt(cluster) : undefined;
+  const trouble = await troubleWith(cluster, command.part);
   if (trouble !== undefined) {
     if (interrupted?.() === true) return 0;
     console.error(`The local cluster failed to start and was stopped.\n${trouble}`);
-    await fleet.stop();
+    await cluster.stop();
     return 1;
   }
-  await welcome(fleet, surroundings, "Holdfast is up.");
+  await welcome(cluster, surroundings, "Holdfast is up.");
   if (command.lifetime === "tethered") {
     console.log("Ctrl-C stops it.");
-    await fleet.ended();
+    await cluster.ended();
     console.log("The local cluster is stopped; its data is kept.");
   } else {
     console.log("npm stop stops it.");
@@ -102,10 +104,10 @@ async function start(
 }
 
 /** Waits until the nodes are ready and the regions are peered. On failure, returns the reason. */
-async function troubleWith(fleet: LocalFleet, part: FleetPart): Promise<string | undefined> {
+async function troubleWith(cluster: LocalFleet, part: FleetPart): Promise<string | undefined> {
   try {
-    await fleet.waitReady({ part });
-    await fleet.introduce();
+    await cluster.waitReady({ part });
+    await cluster.introduce();
     return undefined;
   } catch (error) {
     if (error instanceof FleetNotReady || error instanceof HoldfastError) return error.message;
@@ -115,7 +117,7 @@ async function troubleWith(fleet: LocalFleet, part: FleetPart): Promise<string |
 
 /** Handles `npm start` on a running cluster: starts the selected nodes, never a second cluster. */
 async function startMore(
-  fleet: LocalFleet,
+  cluster: LocalFleet,
   { part, contents, revival }: StartCommand,
   surroundings: Surroundings,
 ): Promise<number> {
@@ -128,15 +130,15 @@ async function startMore(
     return 1;
   }
   if (part.kind === "all") {
-    await welcome(fleet, surroundings, "Holdfast is already running.");
-    const stopped = (await fleet.nodes()).filter(({ pid }) => pid === null);
+    await welcome(cluster, surroundings, "Holdfast is already running.");
+    const stopped = (await cluster.nodes()).filter(({ pid }) => pid === null);
     for (const { id, role } of stopped) {
       console.log(`${id} is ${role}. To start it: npm start -- --detach --node ${id}`);
     }
     return 0;
   }
-  await fleet.start(part);
-  const trouble = await troubleWith(fleet, part);
+  await cluster.start(part);
+  const trouble = await troubleWith(cluster, part);
   if (trouble !== undefined) {
     console.error(trouble);
     return 1;
@@ -147,17 +149,17 @@ async function startMore(
 
 /** Adds or replaces a node, waits until it is ready and prints the IDs involved. */
 async function grow({ home, change }: GrowCommand): Promise<number> {
-  const fleet = await LocalFleet.attach(home);
-  if (fleet === undefined) {
+  const cluster = await LocalFleet.attach(home);
+  if (cluster === undefined) {
     console.error("The local cluster is not running. Start it first: npm start -- --detach");
     return 1;
   }
   try {
     const added =
       change.kind === "add"
-        ? await fleet.addNode(change.region ?? (await onlyRegion(fleet)))
-        : await fleet.replaceNode(change.nodeId);
-    await fleet.waitReady({ part: { kind: "node", nodeId: added } });
+        ? await cluster.addNode(change.region ?? (await onlyRegion(cluster)))
+        : await cluster.replaceNode(change.nodeId);
+    await cluster.waitReady({ part: { kind: "node", nodeId: added } });
     console.log(
       change.kind === "add"
         ? `${added} has joined as a voter.`
@@ -171,8 +173,8 @@ async function grow({ home, change }: GrowCommand): Promise<number> {
   }
 }
 
-async function onlyRegion(fleet: LocalFleet): Promise<string> {
-  const { regions } = await fleet.status();
+async function onlyRegion(cluster: LocalFleet): Promise<string> {
+  const { regions } = await cluster.status();
   const [first, ...others] = regions;
   if (first !== undefined && others.length === 0) return first.name;
   const known = regions.map(({ name }) => name).join(", ");
@@ -180,9 +182,9 @@ async function onlyRegion(fleet: LocalFleet): Promise<string> {
 }
 
 async function stop({ home, part, mode }: StopCommand): Promise<number> {
-  const fleet = await LocalFleet.attach(home);
-  if (fleet !== undefined) {
-    await fleet.stop(part, mode);
+  const cluster = await LocalFleet.attach(home);
+  if (cluster !== undefined) {
+    await cluster.stop(part, mode);
     console.log(`${capitalised(nameOfPart(part))} is stopped; its data is kept.`);
     return 0;
   }
@@ -196,8 +198,8 @@ async function stop({ home, part, mode }: StopCommand): Promise<number> {
 }
 
 async function showStatus({ home, output }: StatusCommand): Promise<number> {
-  const fleet = await LocalFleet.attach(home);
-  const status = fleet === undefined ? statusAtRest(home) : await fleet.status();
+  const cluster = await LocalFleet.attach(home);
+  const status = cluster === undefined ? statusAtRest(home) : await cluster.status();
   if (status === undefined) {
     console.error(`There is no local cluster in ${home}. Create one with npm start.`);
     return 1;
@@ -207,17 +209,17 @@ async function showStatus({ home, output }: StatusCommand): Promise<number> {
 }
 
 async function welcome(
-  fleet: LocalFleet,
+  cluster: LocalFleet,
   surroundings: Surroundings,
   heading: string,
 ): Promise<void> {
-  const status = await fleet.status();
+  const status = await cluster.status();
   const envFileOf = (region: string): string =>
-    shown(regionPlaces(fleet.home, region).envFile, surroundings);
+    displayPath(regionPlaces(cluster.home, region).envFile, surroundings);
   console.log(`${heading}\n\n${welcomeText(status, envFileOf)}`);
   const running = status.regions.find(({ nodes }) => nodes.some(({ role }) => role === "leader"));
   if (running === undefined) return;
-  const variables = fleet.environment(running.name);
+  const variables = cluster.environment(running.name);
   using client = new HoldfastClient({ ...optionsFromEnvironment(variables), deadlineMs: 3_000 });
   try {
     console.log(`${await consoleInvitation(client, variables["HOLDFAST_CA_FILE"])}\n`);
@@ -228,11 +230,11 @@ async function welcome(
 }
 
 /** The first Ctrl-C stops gracefully, the second kills. Returns a check for "was interrupted". */
-function stopOnInterrupt(fleet: LocalFleet): () => boolean {
+function stopOnInterrupt(cluster: LocalFleet): () => boolean {
   let interrupts = 0;
   const onInterrupt = (): void => {
     interrupts += 1;
-    fleet
+    cluster
       .stop({ kind: "all" }, interrupts === 1 ? "orderly" : "at_once")
       .catch((error: unknown) => {
         if (!(error instanceof NotSupervised)) console.error(error);
@@ -244,7 +246,7 @@ function stopOnInterrupt(fleet: LocalFleet): () => boolean {
 }
 
 /** The path relative to the working directory if it is inside it; otherwise unchanged. */
-function shown(path: string, { folder }: Surroundings): string {
+function displayPath(path: string, { folder }: Surroundings): string {
   const near = relative(folder, path);
   return near === "" || near.startsWith("..") ? path : near;
 }

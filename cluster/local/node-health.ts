@@ -28,22 +28,22 @@ export class HealthProbe implements Disposable {
 
   /** Returns undefined if the node does not respond in time or the response is malformed. */
   async health(https: string, timeoutMs: number): Promise<NodeHealth | undefined> {
-    const answer = await this.#get(`${https}/healthz`, timeoutMs);
-    if (answer === undefined) return undefined;
-    const parsed = healthSchema.safeParse(parseJson(answer.body));
+    const response = await this.#get(`${https}/healthz`, timeoutMs);
+    if (response === undefined) return undefined;
+    const parsed = healthSchema.safeParse(parseJson(response.body));
     return parsed.success ? parsed.data : undefined;
   }
 
   async isReady(https: string, timeoutMs: number): Promise<boolean> {
-    const answer = await this.#get(`${https}/readyz`, timeoutMs);
-    return answer?.status === 200;
+    const response = await this.#get(`${https}/readyz`, timeoutMs);
+    return response?.status === 200;
   }
 
   [Symbol.dispose](): void {
     this.#agent.destroy();
   }
 
-  #get(url: string, timeoutMs: number): Promise<Answer | undefined> {
+  #get(url: string, timeoutMs: number): Promise<Reply | undefined> {
     return new Promise((settle) => {
       const asking = request(url, { agent: this.#agent, signal: AbortSignal.timeout(timeoutMs) });
       asking.on("error", () => {
@@ -66,7 +66,7 @@ export class HealthProbe implements Disposable {
   }
 }
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly body: string;
 }

@@ -29,7 +29,7 @@ type State =
   | { readonly kind: "waiting"; readonly timer: NodeJS.Timeout }
   | { readonly kind: "failed" };
 
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 /** The variables a node inherits. They exclude credentials and Node.js options. */
 const passedOn = ["PATH", "HOME", "LANG", "TMPDIR", "TZ", "NODE_V8_COVERAGE"];
@@ -41,7 +41,7 @@ export class NodeProcess {
   readonly #options: NodeProcessOptions;
   #state: State;
   #health: NodeHealth | undefined;
-  #hasAnswered = false;
+  #hasResponded = false;
   #earlyDeaths = 0;
   #restarts = 0;
   #lastExit: string | undefined;
@@ -74,7 +74,7 @@ export class NodeProcess {
   }
 
   get hasAnswered(): boolean {
-    return this.#hasAnswered;
+    return this.#hasResponded;
   }
 
   get role(): NodeRole {
@@ -88,7 +88,7 @@ export class NodeProcess {
         return "restarting";
       case "running":
         if (this.#health !== undefined) return this.#health.role;
-        return this.#hasAnswered ? "unreachable" : "starting";
+        return this.#hasResponded ? "unreachable" : "starting";
     }
   }
 
@@ -116,9 +116,9 @@ export class NodeProcess {
     child.kill(mode === "orderly" ? "SIGTERM" : "SIGKILL");
     // A paused process handles SIGTERM only once it is resumed.
     child.kill("SIGCONT");
-    const patience = setTimeout(() => child.kill("SIGKILL"), patienceMs);
+    const timeouts = setTimeout(() => child.kill("SIGKILL"), timeoutMs);
     await ended;
-    clearTimeout(patience);
+    clearTimeout(timeouts);
   }
 
   /** Permanently stops a node that its region has removed. */
@@ -134,7 +134,7 @@ export class NodeProcess {
     if (pid !== this.pid) return;
     const before = this.role;
     this.#health = health;
-    this.#hasAnswered ||= health !== undefined;
+    this.#hasResponded ||= health !== undefined;
     if (before !== this.role) this.#options.onChange();
   }
 
@@ -151,7 +151,7 @@ export class NodeProcess {
     );
     closeSync(log);
     this.#health = undefined;
-    this.#hasAnswered = false;
+    this.#hasResponded = false;
     this.#stopping = false;
     child.on("error", (error) => {
       this.#lastExit = `it could not be started: ${error.message}`;
@@ -170,7 +170,7 @@ export class NodeProcess {
       return;
     }
     this.#lastExit = describeExit(exit);
-    const lifeSpan = this.#hasAnswered ? "answered" : "never_answered";
+    const lifeSpan = this.#hasResponded ? "answered" : "never_answered";
     const decision = decideRestart(exit, lifeSpan, this.#earlyDeaths);
     if (decision.kind === "removed") {
       this.#become({ kind: "removed" });

@@ -4,7 +4,7 @@ import type { FleetStatus, NodeStatus } from "./control.ts";
 import { nodePlaces, placesOf } from "./places.ts";
 import { endProcess, isProcess } from "./running-process.ts";
 
-const patienceMs = 5_000;
+const timeoutMs = 5_000;
 
 /** Returns undefined if no cluster was ever started in `home`. */
 export function statusAtRest(home: string): FleetStatus | undefined {
@@ -38,7 +38,7 @@ export async function endOrphans(home: string): Promise<number> {
       .filter((node) => isOrphan(home, name, node))
       .map(({ id, pid }) => ({ pid: Number(pid), marks: marksOf(home, name, id) })),
   );
-  await Promise.all(orphans.map(({ pid, marks }) => endProcess(pid, marks, patienceMs)));
+  await Promise.all(orphans.map(({ pid, marks }) => endProcess(pid, marks, timeoutMs)));
   const regions = file.regions.map((region) => ({
     ...region,
     nodes: region.nodes.map((node) => ({ ...node, pid: null, role: roleAtRest(node) })),

@@ -12,7 +12,7 @@ import { createHash } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-export interface FleetPlaces {
+export interface ClusterPaths {
   readonly home: string;
   readonly clusterFile: string;
   readonly controlSocket: string;
@@ -50,7 +50,7 @@ export interface PemPaths {
 /** The kernel limits a Unix socket's path to 108 bytes on Linux and 104 on macOS. */
 const socketPathLimit = 100;
 
-export function placesOf(home: string): FleetPlaces {
+export function placesOf(home: string): ClusterPaths {
   return {
     home,
     clusterFile: join(home, "cluster.json"),

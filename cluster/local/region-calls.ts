@@ -18,7 +18,7 @@ export interface CalledRegion {
   readonly nodes: readonly Pick<ClusterNode, "pid" | "grpc">[];
 }
 
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 const changeMs = 30_000;
 
 /** Creates a join token for a node. Throws a `HoldfastError`. */
@@ -27,7 +27,7 @@ export async function inviteNode(
   region: CalledRegion,
   { nodeId, becomes }: { readonly nodeId: string; readonly becomes: Becoming },
 ): Promise<NodeStart> {
-  using client = clientOf(home, region, patienceMs);
+  using client = clientOf(home, region, timeoutMs);
   const learner = becomes === "learner";
   const { token = "", through } = await client.inviteMember({ nodeId, learner });
   return { kind: "join", token, through: [...through] };
@@ -35,7 +35,7 @@ export async function inviteNode(
 
 /** The member IDs according to the leader. Throws a `HoldfastError`. */
 export async function memberIds(home: string, region: CalledRegion): Promise<ReadonlySet<string>> {
-  using client = clientOf(home, region, patienceMs);
+  using client = clientOf(home, region, timeoutMs);
   const { members } = await client.listMembers();
   return new Set(members.flatMap(({ nodeId }) => nodeId ?? []));
 }
@@ -63,7 +63,7 @@ export async function introduceRegions(
   await guest.regions("JoinRegion", { ticket });
 }
 
-const askAgainMs = 200;
+const retryMs = 200;
 
 /** Replaces a member once its replacement has caught up. Throws a `HoldfastError`. */
 export async function replaceNode(
@@ -80,7 +80,7 @@ export async function replaceNode(
       return;
     } catch (error) {
       if (!isEarly(error) || performance.now() > end) throw error;
-      await pause(askAgainMs);
+      await pause(retryMs);
     }
   }
 }

@@ -18,7 +18,7 @@ import {
   type ClusterRegion,
 } from "./cluster-file.ts";
 import { pointEnvFiles } from "./env-file.ts";
-import { foundFleet, layOutSuccessors, successorsOf } from "./found-fleet.ts";
+import { bootstrapCluster, layOutSuccessors, successorsOf } from "./bootstrap-cluster.ts";
 import { writeStart } from "./node-config.ts";
 import { nodePlaces, placesOf, regionPlaces } from "./places.ts";
 import type { FleetShape } from "./shape.ts";
@@ -98,7 +98,7 @@ async function restoreIntoNewHome(
         "the old one with --root-key-file.",
     );
   }
-  const region = regionOf(await foundFleet(home, shape), name);
+  const region = regionOf(await bootstrapCluster(home, shape), name);
   const [first] = region.nodes;
   if (first === undefined) throw new RevivalRefused(`Region ${region.name} has no node.`);
   copyFileSync(rootKeyFile, regionPlaces(home, region.name).rootKey);

@@ -13,9 +13,9 @@ export function isProcess(pid: number, marks: readonly string[]): boolean {
 export async function endProcess(
   pid: number,
   marks: readonly string[],
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<void> {
-  const deadline = performance.now() + patienceMs;
+  const deadline = performance.now() + timeoutMs;
   signalProcess(pid, "SIGTERM");
   // A paused process handles SIGTERM only once it is resumed.
   signalProcess(pid, "SIGCONT");

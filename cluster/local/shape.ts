@@ -12,7 +12,7 @@ export type FleetPart =
   | { readonly kind: "region"; readonly region: string }
   | { readonly kind: "node"; readonly nodeId: string };
 
-export const wholeFleet: FleetPart = { kind: "all" };
+export const wholeCluster: FleetPart = { kind: "all" };
 
 export const defaultShape: FleetShape = {
   regions: ["us-east-1", "eu-west-1"],

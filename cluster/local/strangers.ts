@@ -5,7 +5,7 @@ import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { ClusterRegion } from "./cluster-file.ts";
 import { memberIds } from "./region-calls.ts";
 
-export interface StrangerParts {
+export interface StrangerDeps {
   readonly home: string;
   /** The region's current state, or undefined while it has no leader. */
   readonly ledRegion: (name: string) => ClusterRegion | undefined;
@@ -15,26 +15,26 @@ export interface StrangerParts {
 }
 
 const untilLedMs = 150;
-const askAgainMs = 2_000;
+const retryMs = 2_000;
 
 export class Strangers {
-  readonly #parts: StrangerParts;
-  readonly #asked = new Set<string>();
+  readonly #parts: StrangerDeps;
+  readonly #probed = new Set<string>();
 
-  constructor(parts: StrangerParts) {
+  constructor(parts: StrangerDeps) {
     this.#parts = parts;
   }
 
   /** Polls the region's membership for as long as the node is down. */
   async ask(region: string, nodeId: string): Promise<void> {
-    if (this.#asked.has(nodeId)) return;
-    this.#asked.add(nodeId);
+    if (this.#probed.has(nodeId)) return;
+    this.#probed.add(nodeId);
     while (this.#parts.isDown(nodeId)) {
       const led = this.#parts.ledRegion(region);
       if (led !== undefined) await this.#judge(led, nodeId);
-      await pause(led === undefined ? untilLedMs : askAgainMs, undefined, { ref: false });
+      await pause(led === undefined ? untilLedMs : retryMs, undefined, { ref: false });
     }
-    this.#asked.delete(nodeId);
+    this.#probed.delete(nodeId);
   }
 
   async #judge(region: ClusterRegion, nodeId: string): Promise<void> {

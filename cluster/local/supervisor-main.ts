@@ -3,7 +3,7 @@
 import { mkdirSync } from "node:fs";
 import type { ClusterFile } from "./cluster-file.ts";
 import { ControlServer } from "./control-server.ts";
-import { openFleet } from "./open-fleet.ts";
+import { openCluster } from "./open-cluster.ts";
 import { placesOf } from "./places.ts";
 import type { StopMode } from "./node-process.ts";
 import { endOrphans } from "./orphans.ts";
@@ -63,7 +63,7 @@ async function open(orders: SupervisorOrders): Promise<ClusterFile> {
     if (orphans > 0) {
       console.error(`Stopped ${orphans} nodes that an earlier supervisor left behind.`);
     }
-    return await openFleet(orders);
+    return await openCluster(orders);
   } catch (error) {
     console.error(error);
     await report({

@@ -10,10 +10,10 @@ import {
   type ClusterRegion,
   type NodeRole,
 } from "./cluster-file.ts";
-import type { ControlAnswer, ControlRequest, FleetStatus, NodeStatus } from "./control.ts";
+import type { ControlResponse, ControlRequest, FleetStatus, NodeStatus } from "./control.ts";
 import { lastLines } from "./log-tail.ts";
 import { pointEnvFiles } from "./env-file.ts";
-import { layOutNode } from "./found-fleet.ts";
+import { layOutNode } from "./bootstrap-cluster.ts";
 import { startOf, writeStart } from "./node-config.ts";
 import { HealthProbe, type NodeHealth } from "./node-health.ts";
 import { NodeProcess, type StopMode } from "./node-process.ts";
@@ -34,7 +34,7 @@ export interface SupervisorOptions {
 /** The interval between health checks once a region has a leader. It is shorter until then. */
 const settledIntervalMs = 1_000;
 const startingIntervalMs = 150;
-const answerWithinMs = 900;
+const respondWithinMs = 900;
 const restingRoles: readonly NodeRole[] = ["stopped", "new", "removed"];
 
 export class Supervisor {
@@ -95,7 +95,7 @@ export class Supervisor {
     }
   }
 
-  async answer(request: ControlRequest): Promise<ControlAnswer> {
+  async answer(request: ControlRequest): Promise<ControlResponse> {
     if (request.kind === "status") return { kind: "status", status: this.status() };
     if (request.kind === "add") return this.#add(request.region, request.becomes);
     if (request.kind === "retire") return this.#retire(request.nodeId);
@@ -165,7 +165,7 @@ export class Supervisor {
     pointEnvFiles(regionPlaces(this.#options.home, region), present);
   }
 
-  async #add(region: string, becomes: Becoming): Promise<ControlAnswer> {
+  async #add(region: string, becomes: Becoming): Promise<ControlResponse> {
     const before = this.#layout.regions.find(({ name }) => name === region);
     if (before === undefined) {
       const known = this.#layout.regions.map(({ name }) => name).join(", ");
@@ -187,7 +187,7 @@ export class Supervisor {
     return { kind: "added", nodeId: node.id };
   }
 
-  async #retire(nodeId: string): Promise<ControlAnswer> {
+  async #retire(nodeId: string): Promise<ControlResponse> {
     await this.#nodes.get(nodeId)?.retire();
     return { kind: "done" };
   }
@@ -215,25 +215,25 @@ export class Supervisor {
   }
 
   #watch(region: string, { id, https }: ClusterNode): void {
-    let askedAt = -Infinity;
-    let isAsking = false;
-    const look = (): void => {
+    let requestedAt = -Infinity;
+    let isRequesting = false;
+    const check = (): void => {
       const node = this.#nodes.get(id);
       const pid = node?.pid;
       const wait = this.#isSettled(region, node) ? settledIntervalMs : startingIntervalMs;
-      if (pid === undefined || isAsking || performance.now() - askedAt < wait) return;
-      isAsking = true;
-      askedAt = performance.now();
+      if (pid === undefined || isRequesting || performance.now() - requestedAt < wait) return;
+      isRequesting = true;
+      requestedAt = performance.now();
       void this.#probes
         .get(region)
-        ?.health(https, answerWithinMs)
+        ?.health(https, respondWithinMs)
         .then((health) => {
-          isAsking = false;
+          isRequesting = false;
           node?.hear(pid, health);
           if (health !== undefined) this.#onStanding(region, id, health);
         });
     };
-    this.#timers.push(setInterval(look, startingIntervalMs));
+    this.#timers.push(setInterval(check, startingIntervalMs));
   }
 
   #isSettled(region: string, node: NodeProcess | undefined): boolean {

@@ -8,7 +8,7 @@ import {
   stringToSign,
   type Scope,
 } from "../../src/api/auth/signature.ts";
-import { HttpsPool, type HttpAnswer } from "./https-connection.ts";
+import { HttpsPool, type HttpResponse } from "./https-connection.ts";
 
 export interface AwsAccess {
   readonly ca: string;
@@ -43,7 +43,7 @@ export class AwsCaller {
   }
 
   /** `body` must be ASCII. */
-  call(operation: string, body: string, isFresh = false): Promise<HttpAnswer> {
+  call(operation: string, body: string, isFresh = false): Promise<HttpResponse> {
     return this.#pool.call(this.#request(operation, body), isFresh);
   }
 

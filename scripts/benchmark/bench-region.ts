@@ -47,10 +47,10 @@ export class BenchRegion implements Subject, AsyncDisposable {
   readonly fleet: LocalFleet;
   readonly access: Access;
 
-  private constructor(home: string, fleet: LocalFleet) {
+  private constructor(home: string, cluster: LocalFleet) {
     this.home = home;
-    this.fleet = fleet;
-    const environment = fleet.environment(regionName);
+    this.fleet = cluster;
+    const environment = cluster.environment(regionName);
     // Of the existing certificates, only the peer certificates are valid for client authentication.
     const { peer } = nodePlaces(home, regionName, this.nodes()[0]?.id ?? "");
     this.access = {
@@ -74,9 +74,9 @@ export class BenchRegion implements Subject, AsyncDisposable {
     const quotas = { versionsPerSecret, secretsPerRegion: 10_000_000 };
     const limits = { ...build.limits, quotas };
     giveAmpleLimits(home, { limits, grpcServer: frontEnd });
-    const fleet = await build.LocalFleet.launch({ home, shape });
-    const region = new BenchRegion(home, fleet);
-    await fleet.waitReady();
+    const cluster = await build.LocalFleet.launch({ home, shape });
+    const region = new BenchRegion(home, cluster);
+    await cluster.waitReady();
     return region;
   }
 

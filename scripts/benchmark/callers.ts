@@ -1,7 +1,7 @@
 // Makes each kind of call to each kind of server under test, and checks the response.
 import { randomBytes, randomUUID } from "node:crypto";
 import { AwsCaller } from "./aws-call.ts";
-import { HttpsPool, type HttpAnswer } from "./https-connection.ts";
+import { HttpsPool, type HttpResponse } from "./https-connection.ts";
 import { LeanGrpc, textField, type GrpcAccess } from "./lean-grpc.ts";
 import { batchSize, secretName, valueBytes, type LoadOrder, type Operation } from "./orders.ts";
 
@@ -136,7 +136,7 @@ function vaultCaller(pool: HttpsPool, { access, isFresh }: LoadOrder): Caller {
   };
 }
 
-function failureOf({ status, bodyBytes }: HttpAnswer, leastBytes: number): string | undefined {
+function failureOf({ status, bodyBytes }: HttpResponse, leastBytes: number): string | undefined {
   if (status !== 200) return status === 0 ? "no answer" : `HTTP ${status}`;
   return bodyBytes < leastBytes ? "an answer without a value" : undefined;
 }

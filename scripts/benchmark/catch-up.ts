@@ -25,7 +25,7 @@ export interface CatchUps {
 
 const longMs = 600_000;
 /** Capped because each secret is written twice over the network and replicated individually. */
-const mostOverLink = 2_000;
+const maxOverLink = 2_000;
 
 export async function measureCatchUps(options: CatchUpOptions): Promise<CatchUps> {
   const followers: Record<string, Meanwhile> = {};
@@ -41,7 +41,7 @@ export async function measureCatchUps(options: CatchUpOptions): Promise<CatchUps
     }
   }
   console.log("Another region catches up …");
-  const secrets = Math.min(options.secrets, mostOverLink);
+  const secrets = Math.min(options.secrets, maxOverLink);
   return { followers, link: await measureLink({ ...options, secrets }) };
 }
 

@@ -69,9 +69,9 @@ export async function measureConsole(count: number): Promise<number> {
   console.log(`The console with ${count} secrets, median and most of ${rounds} page loads:`);
   const met = Array.from(times, ([name, each]) => {
     const sorted = each.toSorted((a, b) => a - b);
-    const [median, most] = [quantile(sorted, 0.5), quantile(sorted, 1)];
+    const [median, limit] = [quantile(sorted, 0.5), quantile(sorted, 1)];
     const goal = name === "first list" ? goalsMs.list : goalsMs.search;
-    console.log(`  ${name}: ${median.toFixed(0)} ms, ${most.toFixed(0)} ms (goal ${goal} ms)`);
+    console.log(`  ${name}: ${median.toFixed(0)} ms, ${limit.toFixed(0)} ms (goal ${goal} ms)`);
     return median <= goal;
   });
   return met.every(Boolean) ? 0 : 1;

@@ -45,7 +45,7 @@ export interface WarmUp {
   readonly nodes: Run["nodes"];
 }
 
-type Asked = Pick<LoadOrder, "operation" | "concurrency"> & Partial<LoadOrder>;
+type Workload = Pick<LoadOrder, "operation" | "concurrency"> & Partial<LoadOrder>;
 
 const healthyTimeoutMs = 30_000;
 const workerCount = 2;
@@ -179,7 +179,7 @@ export class Contest {
     return this.#region.members().flatMap(({ id, https }) => (wanted.has(id) ? [https] : []));
   }
 
-  #order(face: LoadOrder["face"], asked: Asked): LoadOrder {
+  #order(face: LoadOrder["face"], load: Workload): LoadOrder {
     return {
       face,
       access: this.#region.access,
@@ -188,7 +188,7 @@ export class Contest {
       warmUpMs: 0,
       measuredMs: Infinity,
       secrets: { first: 0, count: this.#secrets },
-      ...asked,
+      ...load,
     };
   }
 

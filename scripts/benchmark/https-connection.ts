@@ -2,13 +2,13 @@
 // overhead of node:https would distort the measurement.
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 
-export interface HttpAnswer {
+export interface HttpResponse {
   /** 0 if the connection failed or the request timed out. */
   readonly status: number;
   readonly bodyBytes: number;
 }
 
-interface ReadHead extends HttpAnswer {
+interface ReadHead extends HttpResponse {
   /** Whether the server closes the connection after it. */
   readonly isLast: boolean;
 }
@@ -39,14 +39,14 @@ export class HttpsPool {
   }
 
   /** `isFresh`: use a new connection with a full handshake, as a new process would. */
-  async call(request: string, isFresh = false): Promise<HttpAnswer> {
+  async call(request: string, isFresh = false): Promise<HttpResponse> {
     let connection = isFresh ? undefined : this.#free.pop();
     while (connection?.isOpen === false) connection = this.#free.pop();
     connection ??= new HttpsConnection(this.#options);
-    const answer = await connection.call(request);
+    const response = await connection.call(request);
     if (connection.isOpen && !isFresh) this.#free.push(connection);
     else connection.close();
-    return answer;
+    return response;
   }
 
   close(): void {
@@ -56,7 +56,7 @@ export class HttpsPool {
 
 class HttpsConnection {
   readonly #socket: TLSSocket;
-  #resolve: ((answer: HttpAnswer) => void) | undefined;
+  #resolve: ((response: HttpResponse) => void) | undefined;
   /** The bytes received so far of a response whose headers are incomplete. */
   #start = "";
   #head: ReadHead | undefined;
@@ -80,7 +80,7 @@ class HttpsConnection {
   }
 
   /** `request` includes the headers. The previous request must have completed. */
-  call(request: string): Promise<HttpAnswer> {
+  call(request: string): Promise<HttpResponse> {
     return new Promise((resolve) => {
       this.#resolve = resolve;
       this.#socket.write(request, "latin1");
@@ -90,7 +90,7 @@ class HttpsConnection {
   close(): void {
     this.isOpen = false;
     this.#socket.destroy();
-    this.#answer({ status: 0, bodyBytes: 0 });
+    this.#settle({ status: 0, bodyBytes: 0 });
   }
 
   #read(bytes: Buffer): void {
@@ -105,16 +105,16 @@ class HttpsConnection {
       this.#start = "";
     }
     if (this.#missingBytes > 0) return;
-    const answer = this.#head;
+    const response = this.#head;
     this.#head = undefined;
-    if (answer.isLast) this.isOpen = false;
-    this.#answer(answer);
+    if (response.isLast) this.isOpen = false;
+    this.#settle(response);
   }
 
-  #answer(answer: HttpAnswer): void {
+  #settle(response: HttpResponse): void {
     const resolve = this.#resolve;
     this.#resolve = undefined;
-    resolve?.(answer);
+    resolve?.(response);
   }
 }
 

@@ -27,9 +27,9 @@ export async function measureLargeStore(secrets: number): Promise<Reached> {
   );
   await timed("restart until the node answers", () => region.resumeFleet(longMs));
   const used = processorTime([pidOf(region)])?.ofProcesses[0];
-  if (used !== undefined) tell("processor time of that start", seconds(used));
-  tell("resident memory once it answers", mebibytes(residentMemory(region)));
-  tell("disk that the node's data take", mebibytes(diskSpace(region)));
+  if (used !== undefined) report("processor time of that start", seconds(used));
+  report("resident memory once it answers", mebibytes(residentMemory(region)));
+  report("disk that the node's data take", mebibytes(diskSpace(region)));
   using client = region.client();
   await timed("the first page of ListSecrets", () => client.listSecrets({ maxResults: pageSize }));
   await timed("a read of one secret", () =>
@@ -47,19 +47,19 @@ export async function measureLargeStore(secrets: number): Promise<Reached> {
   await forgetLoopDelays(region.members(), region.access);
   const backup = await timed("backup to a file", () => holdfast(region, "backup", "create", file));
   const backupStall = await worstLoopDelay(region.members(), region.access, "1");
-  tell("latest that the event loop was meanwhile", `${backupStall?.toFixed(0) ?? "-"} ms`);
-  tell("size of the backup", mebibytes(statSync(file).size / 2 ** 20));
+  report("latest that the event loop was meanwhile", `${backupStall?.toFixed(0) ?? "-"} ms`);
+  report("size of the backup", mebibytes(statSync(file).size / 2 ** 20));
   await timed(`import of ${importedSecrets} more secrets`, () => importMore(region));
   const memory = residentMemory(region);
-  tell("most resident memory of the node, with the files that it maps", mebibytes(memory));
-  tell("memory of its own at the end", mebibytes(ownMemory(pidOf(region))));
+  report("most resident memory of the node, with the files that it maps", mebibytes(memory));
+  report("memory of its own at the end", mebibytes(ownMemory(pidOf(region))));
   await region.pauseFleet();
   const snapshot = await snapshotOfEtcd(region.home, secrets);
   await timed("verified restore of the backup", () => holdfast(region, "backup", "verify", file));
   return { backup: snapshot && backup / snapshot };
 }
 
-function tell(what: string, figure: string): void {
+function report(what: string, figure: string): void {
   console.log(`  ${what}: ${figure}`);
 }
 
@@ -68,7 +68,7 @@ async function timed(what: string, work: () => Promise<unknown>): Promise<number
   const begun = performance.now();
   await work();
   const tookMs = performance.now() - begun;
-  tell(what, seconds(tookMs));
+  report(what, seconds(tookMs));
   return tookMs / 1_000;
 }
 

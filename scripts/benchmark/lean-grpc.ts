@@ -10,7 +10,7 @@ import { messageHeadBytes } from "../../src/http2/grpc-call.ts";
 /** So large that flow control never makes a server wait. */
 const limits: ClientLimits = { messageBytes: 2 ** 30, windowBytes: 2 ** 30 };
 
-export interface GrpcAnswer {
+export interface GrpcResponse {
   /** 0 is success. Undefined if the connection failed or the call timed out. */
   readonly status: number | undefined;
   /** The size of the message, including its length prefix. */
@@ -39,7 +39,7 @@ export class LeanGrpc {
   }
 
   /** `path` has the form `/package.Service/Method`. `message` must be ASCII. */
-  call(path: string, message: string): Promise<GrpcAnswer> {
+  call(path: string, message: string): Promise<GrpcResponse> {
     const head = this.#heads.get(path) ?? this.#prepareHead(path);
     const body = Buffer.allocUnsafe(messageHeadBytes + message.length);
     body[0] = 0;

@@ -137,10 +137,10 @@ async function measure(
   const latencies: number[] = [];
   const usedBefore = usedMs();
   for (let call = -callsEach.warmUp; call < callsEach.measured; call += 1) {
-    const asked = performance.now();
+    const startedMs = performance.now();
     const { status } = await caller.call("ListSecrets", body);
     if (status !== 200) throw new Error(`${name}: a call was answered with ${status}.`);
-    if (call >= 0) latencies.push(performance.now() - asked);
+    if (call >= 0) latencies.push(performance.now() - startedMs);
   }
   const used = usedMs();
   const calls = callsEach.warmUp + callsEach.measured;

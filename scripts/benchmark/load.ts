@@ -41,9 +41,9 @@ export class Workers implements Disposable {
       orders.map(async (order, at) => {
         const worker = this.#processes[at];
         if (worker === undefined) throw new Error(`There is no worker ${at}.`);
-        const answer = once(worker, "message");
+        const response = once(worker, "message");
         worker.send(order);
-        const [report] = (await answer) as [LoadReport];
+        const [report] = (await response) as [LoadReport];
         return report;
       }),
     );

@@ -50,7 +50,7 @@ export async function forgetLoopDelays(
 }
 
 async function metricsOf(node: string, { ca }: Authority): Promise<string> {
-  const asked = request(new URL("/metrics", node), { ca, agent: false }).end();
-  const [response] = (await once(asked, "response")) as [NodeJS.ReadableStream];
+  const scrape = request(new URL("/metrics", node), { ca, agent: false }).end();
+  const [response] = (await once(scrape, "response")) as [NodeJS.ReadableStream];
   return text(response);
 }

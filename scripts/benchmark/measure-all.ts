@@ -167,12 +167,12 @@ async function measureFailures(
   { workers, secrets, region }: { workers: Workers; secrets: number; region: BenchRegion },
 ): Promise<BenchmarkResult["silences"]> {
   const silences: Record<string, Record<string, readonly number[]>> = {};
-  for (const [failure, most] of Object.entries(failures)) {
+  for (const [failure, limit] of Object.entries(failures)) {
     console.log(`Leaders are ${failure} …`);
     const ofSubjects: Record<string, readonly number[]> = {};
     for (const subject of subjects) {
       // Vault's trials are slow, so it gets at most three.
-      const trials = subject.face === "vault" ? Math.min(most, 3) : most;
+      const trials = subject.face === "vault" ? Math.min(limit, 3) : limit;
       const settings = { trials, secrets, access: region.access, failure: failure as Failure };
       ofSubjects[subject.name] = await measureFailover(subject, workers, settings);
     }

@@ -28,7 +28,7 @@ const partMs = 500;
 const partsBefore = 6;
 /** The nodes have just started, and the JIT needs several thousand calls to optimize. */
 const warmUpCalls = 10_000;
-const askAgainMs = 250;
+const retryMs = 250;
 const concurrency = 64;
 
 export async function readMeanwhile(
@@ -56,7 +56,7 @@ export async function readMeanwhile(
   const event = { isUnderWay: true };
   const ending = (async () => {
     await begin();
-    while (!(await isOver())) await pause(askAgainMs);
+    while (!(await isOver())) await pause(retryMs);
     event.isUnderWay = false;
     return performance.now() - begun;
   })();

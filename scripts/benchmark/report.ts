@@ -35,7 +35,7 @@ export interface BenchmarkResult {
 }
 
 /** A call to a healthy region that takes longer than this causes a warning. */
-const patienceMs = 1_000;
+const timeoutMs = 1_000;
 
 export function describeResult(result: BenchmarkResult): string {
   const { conditions, frontEnd, secrets, rounds, runs, silences } = result;
@@ -85,7 +85,7 @@ export function plainTable(head: readonly string[], texts: number): InstanceType
   });
 }
 
-function shown(figure: number | undefined, digits = 0): string {
+function formatted(figure: number | undefined, digits = 0): string {
   return figure === undefined ? "-" : figure.toFixed(digits);
 }
 
@@ -107,15 +107,19 @@ function tableOf(runs: readonly RunResult[]): string {
     for (const [place, [name, own]] of Object.entries(result.rounds).entries()) {
       const standing = standingOf(own);
       const ratios = ["vault", "etcd", "echo"].map((other) =>
-        name === "holdfast" ? shown(rateRatio(result, other), 2) : "",
+        name === "holdfast" ? formatted(rateRatio(result, other), 2) : "",
       );
       table.push([
         place === 0 ? result.run.name : "",
         ...[name, Math.round(standing.rate), ...ratios],
-        ...[standing.p50, standing.p99, standing.max].map((ms) => shown(ms, ms < 10 ? 2 : 1)),
-        ...[standing.failed, shown(standing.nodeUs)],
+        ...[standing.p50, standing.p99, standing.max].map((ms) => formatted(ms, ms < 10 ? 2 : 1)),
+        ...[standing.failed, formatted(standing.nodeUs)],
         standing.nodes.map((share) => share.toFixed(2)).join(" "),
-        ...[shown(standing.clients, 2), shown(standing.others, 2), shown(standing.loopDelayMs)],
+        ...[
+          formatted(standing.clients, 2),
+          formatted(standing.others, 2),
+          formatted(standing.loopDelayMs),
+        ],
       ]);
     }
   }
@@ -149,7 +153,7 @@ function describeUnmeasured(reached: Reached): string {
 function describeSilences(failure: string, gaps: BySubject<readonly number[]>): string {
   const lines = Object.entries(gaps).map(
     ([name, own]) =>
-      `  ${name}: median ${shown(median(own))} ms, most ${shown(Math.max(...own))} ms ` +
+      `  ${name}: median ${formatted(median(own))} ms, most ${formatted(Math.max(...own))} ms ` +
       `(${own.map(Math.round).join(", ")})`,
   );
   return [`leader ${failure}: longest gap between acknowledged writes`, ...lines].join("\n");
@@ -170,10 +174,10 @@ function describeMeanwhile(what: string, { before, during, tookMs }: Meanwhile):
       parts.map((measured) => ({ measured, usage: undefined })),
     );
     const times = [p50, p99, max].map((ms) => ms.toFixed(1)).join(", ");
-    return `  ${when}: ${shown(rate)} a second; p50, p99, most ${times} ms; ${failed} errors`;
+    return `  ${when}: ${formatted(rate)} a second; p50, p99, most ${times} ms; ${failed} errors`;
   });
   return [
-    `${what}, for ${shown(tookMs / 1_000, 1)} s: reads on the leader, 64 at once`,
+    `${what}, for ${formatted(tookMs / 1_000, 1)} s: reads on the leader, 64 at once`,
     ...lines,
   ].join("\n");
 }
@@ -181,7 +185,7 @@ function describeMeanwhile(what: string, { before, during, tookMs }: Meanwhile):
 export function describeSoak(soak: Soak): string {
   const nodes = growthOf(soak).map(
     ({ early, late, isGrowing }) =>
-      `  ${shown(early)} MiB early, ${shown(late)} MiB late${isGrowing ? " !!! IT GROWS !!!" : ""}`,
+      `  ${formatted(early)} MiB early, ${formatted(late)} MiB late${isGrowing ? " !!! IT GROWS !!!" : ""}`,
   );
   const { minutes, calls, failed } = soak;
   return [
@@ -196,7 +200,7 @@ export function describeListing({ secrets, pageSize, results }: Listing): string
     1,
   );
   for (const { name, found, processorMs, p50, p99, max } of results) {
-    table.push([name, found, ...[processorMs, p50, p99, max].map((ms) => shown(ms, 1))]);
+    table.push([name, found, ...[processorMs, p50, p99, max].map((ms) => formatted(ms, 1))]);
   }
   return [
     table.toString(),
@@ -212,7 +216,7 @@ function warningsFor(runs: readonly RunResult[]): readonly string[] {
     const longest = Math.max(...measured.map(({ max }) => max));
     // Paced runs are exempt: at a rate that the region cannot sustain, latency grows unbounded.
     const slow =
-      longest > patienceMs && run.isPaced !== true
+      longest > timeoutMs && run.isPaced !== true
         ? [`!!! ${run.name}: A CALL TOOK ${Math.round(longest)} ms WHILE ALL WAS WELL !!!`]
         : [];
     const failed = measured.flatMap(({ errors }) =>

@@ -30,5 +30,5 @@ export async function measureFill(secrets: number, { frontEnd, workers }: Means)
 
 function longestGap(times: readonly number[]): number {
   const sorted = Float64Array.from(times).sort();
-  return sorted.reduce((most, time, at) => Math.max(most, time - (sorted[at - 1] ?? time)), 0);
+  return sorted.reduce((limit, time, at) => Math.max(limit, time - (sorted[at - 1] ?? time)), 0);
 }

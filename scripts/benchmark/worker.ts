@@ -36,7 +36,7 @@ async function carryOut(order: LoadOrder): Promise<LoadReport> {
       if (earlyMs > 0) await pause(earlyMs);
       // A timer may fire early. A late call's latency counts from when it was due.
       const since = Math.min(due, performance.now());
-      const failure = await caller(drawn(order.operation), nextSecret());
+      const failure = await caller(concreteOperation(order.operation), nextSecret());
       const now = performance.now();
       if (failure !== undefined) await pause(failurePauseMs);
       if (now < countFrom) continue;
@@ -83,7 +83,7 @@ function choice({ operation, secrets, writesEach, isEachOnce }: LoadOrder): () =
   return isInOrder ? () => next++ : () => first + randomInt(count);
 }
 
-function drawn(operation: Operation): CallOperation {
+function concreteOperation(operation: Operation): CallOperation {
   if (operation !== "mixed") return operation;
   return randomInt(readsToOneWrite + 1) === 0 ? "put" : "get";
 }

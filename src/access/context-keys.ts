@@ -1,6 +1,6 @@
 // The condition keys of a request, computed when a policy reads one. Key names, including tag keys,
 // are compared in lower case (AWS: IAM User Guide, "AWS global condition context keys").
-import type { AccessFacts, CallerFacts } from "./access-facts.ts";
+import type { AccessAttributes, CallerAttributes } from "./access-attributes.ts";
 import { dateText } from "./policy-number.ts";
 import type { ContextKeys } from "./policy-pattern.ts";
 import {
@@ -21,7 +21,7 @@ import { claimValues, isClaimKey, oidcProviderArn } from "./web-identity.ts";
  * `action` is spelled as in a policy. Holdfast's own actions have all the keys of a secret, so that
  * a Deny by tag covers them. An action of an unknown service has only the global keys.
  */
-export function contextKeysOf(action: string, facts: AccessFacts): ContextKeys {
+export function contextKeysOf(action: string, facts: AccessAttributes): ContextKeys {
   const { single, tags } = keysByAction.get(action) ?? keysOfOthers(action);
   return (key) => {
     const read = single.get(key);
@@ -36,7 +36,10 @@ export function contextKeysOf(action: string, facts: AccessFacts): ContextKeys {
   };
 }
 
-function claimOf(key: string, { webIdentity, claims }: CallerFacts): readonly string[] | undefined {
+function claimOf(
+  key: string,
+  { webIdentity, claims }: CallerAttributes,
+): readonly string[] | undefined {
   return webIdentity && claimValues(key, webIdentity, claims);
 }
 
@@ -77,7 +80,7 @@ function secondsBetween(from: number | undefined, to: number): number | undefine
   return from === undefined ? undefined : Math.max(0, Math.floor((to - from) / 1000));
 }
 
-function principalType({ arn }: CallerFacts): string {
+function principalType({ arn }: CallerAttributes): string {
   if (arn.endsWith(":root")) return "Account";
   if (arn.includes(":assumed-role/")) return "AssumedRole";
   return arn.includes(":federated-user/") ? "FederatedUser" : "User";
@@ -145,7 +148,7 @@ function keysOf(
       ...Object.entries(more),
     ]),
     tags: inSmallLetters([
-      ["aws:PrincipalTag", ({ caller }: AccessFacts) => caller.tags],
+      ["aws:PrincipalTag", ({ caller }: AccessAttributes) => caller.tags],
       ...ofAction<TagReader>(secretTagReaders),
     ]),
   };

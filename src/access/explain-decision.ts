@@ -19,7 +19,7 @@ import {
 } from "./decide.ts";
 import { type PolicyCondition, isNegated } from "./policy-condition.ts";
 import type { PolicyStatement, Clause } from "./policy-document.ts";
-import { shownText } from "./policy-json.ts";
+import { displayText } from "./policy-json.ts";
 
 export interface Explanation {
   readonly request: AccessRequest;
@@ -133,12 +133,12 @@ export function denialReason(
 export function describeExplanation(explanation: Explanation): readonly string[] {
   const { request, decision, considered } = explanation;
   const { caller, action, resource } = request;
-  const asked = `${action}${resource === "*" ? "" : ` on ${resource}`}`;
+  const attempt = `${action}${resource === "*" ? "" : ` on ${resource}`}`;
   const onAction = considered.filter(({ misses }) => !misses.some(({ kind }) => kind === "action"));
   return [
     decision.allowed
-      ? `${caller.arn} may call ${asked}.`
-      : `${caller.arn} may not call ${asked}, ${denialReason(decision, action)}.`,
+      ? `${caller.arn} may call ${attempt}.`
+      : `${caller.arn} may not call ${attempt}, ${denialReason(decision, action)}.`,
     ...onAction.map(describeStatement),
     ...(onAction.length === 0 ? [`No policy statement applies to ${action}.`] : []),
   ];
@@ -146,8 +146,8 @@ export function describeExplanation(explanation: Explanation): readonly string[]
 
 function describeStatement(considered: ConsideredStatement): string {
   const { source, policy, place, statement, misses } = considered;
-  const sid = statement.sid === undefined ? "" : ` (${shownText(statement.sid)})`;
-  const name = `Statement[${place}]${sid} of the ${kindNames[source]} ${shownText(policy)}`;
+  const sid = statement.sid === undefined ? "" : ` (${displayText(statement.sid)})`;
+  const name = `Statement[${place}]${sid} of the ${kindNames[source]} ${displayText(policy)}`;
   const verb = statement.effect === "allow" ? "allow" : "deny";
   if (misses.length === 0) return `${name} ${verb === "deny" ? "denies" : "allows"} it.`;
   const reasons = misses.map((miss) => describeMiss(miss, considered)).join("; ");
@@ -187,13 +187,13 @@ function operatorName({ operator, quantifier, whenMissing }: PolicyCondition): s
 }
 
 /** Enough for the ARN of a secret with a long name. */
-const mostShown = { texts: 5, characters: 200 } as const;
+const maxListed = { texts: 5, characters: 200 } as const;
 
 function listed(texts: readonly string[]): string {
   const shown = texts
-    .slice(0, mostShown.texts)
-    .map((text) => shownText(text, mostShown.characters))
+    .slice(0, maxListed.texts)
+    .map((text) => displayText(text, maxListed.characters))
     .join(" or ");
-  const more = texts.length - mostShown.texts;
+  const more = texts.length - maxListed.texts;
   return more > 0 ? `${shown} or ${more} more` : shown;
 }

@@ -64,10 +64,10 @@ function parseGroup(group: string): readonly number[] | undefined {
   return [value >> 8, value & 0xff];
 }
 
-function parseDecimal(text: string, most: number): number | undefined {
+function parseDecimal(text: string, limit: number): number | undefined {
   if (!/^(?:0|[1-9][0-9]{0,2})$/.test(text)) return undefined;
   const value = Number(text);
-  return value <= most ? value : undefined;
+  return value <= limit ? value : undefined;
 }
 
 function allOf<Item>(items: readonly (Item | undefined)[]): readonly Item[] | undefined {

@@ -1,7 +1,7 @@
 // Parses the conditions of a statement: the operators, and the values that each one accepts (AWS:
 // IAM JSON policy, "Condition operators").
 import { parseAddressRange } from "./policy-address.ts";
-import { shownText, type PolicyJson, type PolicyObject } from "./policy-json.ts";
+import { displayText, type PolicyJson, type PolicyObject } from "./policy-json.ts";
 import { parseDate, parseNumber } from "./policy-number.ts";
 import type { ProblemList } from "./policy-problems.ts";
 import { isClaimKey } from "./web-identity.ts";
@@ -90,7 +90,7 @@ const valueForms: readonly ValueForm[] = [
 ];
 
 const keyForm = /^[A-Za-z0-9-]+:.+$/s;
-const mostKeyCharacters = 512;
+const maxKeyCharacters = 512;
 const quantifiers = {
   "ForAllValues:": "for_all_values",
   "ForAnyValue:": "for_any_value",
@@ -105,7 +105,7 @@ export function readConditions(
     const placeOfOperator = `${at}.${name}`;
     const operator = readOperator(name);
     if (operator === undefined) {
-      problems.report("syntax", at, `${shownText(name)} is not a condition operator`);
+      problems.report("syntax", at, `${displayText(name)} is not a condition operator`);
       return [];
     }
     const members = membersOf(keys, placeOfOperator, problems);
@@ -113,8 +113,8 @@ export function readConditions(
       problems.report("syntax", placeOfOperator, "it has no condition keys");
     }
     return members.flatMap(([key, values]) => {
-      if (!(keyForm.test(key) || isClaimKey(key)) || key.length > mostKeyCharacters) {
-        problems.report("syntax", placeOfOperator, `${shownText(key)} is not a condition key`);
+      if (!(keyForm.test(key) || isClaimKey(key)) || key.length > maxKeyCharacters) {
+        problems.report("syntax", placeOfOperator, `${displayText(key)} is not a condition key`);
         return [];
       }
       const valuesAt = `${placeOfOperator}.${key}`;
@@ -153,7 +153,7 @@ function readValues(
     const form = valueForms.find(({ begins }) => begins.test(operator));
     // A variable's value is known only at request time, so it cannot be validated here.
     if (form !== undefined && !item.text.includes("${") && !form.fits(item.text)) {
-      problems.report("syntax", itemAt, `${shownText(item.text)} is not ${form.expected}`);
+      problems.report("syntax", itemAt, `${displayText(item.text)} is not ${form.expected}`);
     }
     return [item.text];
   });

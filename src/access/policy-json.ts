@@ -105,7 +105,9 @@ class JsonReader {
       if (this.#next() !== '"') throw this.#trouble("a key in double quotes is expected");
       const keyAt = this.#at;
       const key = this.#string();
-      if (members.has(key)) throw new JsonTrouble(keyAt, `the key ${shownText(key)} appears twice`);
+      if (members.has(key)) {
+        throw new JsonTrouble(keyAt, `the key ${displayText(key)} appears twice`);
+      }
       if (this.#next() !== ":") throw this.#trouble("a colon is expected");
       this.#at += 1;
       members.set(key, this.#value());
@@ -170,10 +172,10 @@ class JsonReader {
   }
 }
 
-/** Quotes a string for an error message, truncated to `most` characters. */
-export function shownText(text: string, most = 60): string {
+/** Quotes a string for an error message, truncated to `limit` characters. */
+export function displayText(text: string, limit = 60): string {
   const characters = Array.from(text);
   return JSON.stringify(
-    characters.length > most ? `${characters.slice(0, most).join("")}...` : text,
+    characters.length > limit ? `${characters.slice(0, limit).join("")}...` : text,
   );
 }

@@ -1,7 +1,7 @@
 // The statements that release 0.2.0 applied differently, each with what to do. A policy is judged
 // alone, so a finding may ask for a permission that the principal has from another policy.
 import type { PolicyStatement } from "./policy-document.ts";
-import { shownText } from "./policy-json.ts";
+import { displayText } from "./policy-json.ts";
 import {
   aliasActions,
   allowsOf,
@@ -138,7 +138,7 @@ function* bindings(statement: PolicyStatement, context: Context): Generator<stri
 
 function* functions(statement: PolicyStatement, context: Context): Generator<string> {
   for (const arn of functionsOnlyQualified(statement, context)) {
-    yield `${invokeFunction} is now authorized on the ARN without a qualifier; allow ${shownText(arn, 200)}`;
+    yield `${invokeFunction} is now authorized on the ARN without a qualifier; allow ${displayText(arn, 200)}`;
   }
   if (hasCondition(statement, /^secretsmanager:(?:resource\/Allow)?RotationLambdaArn$/i)) {
     yield "the condition now sees the function's ARN without a qualifier; remove qualifiers from its values";
@@ -193,7 +193,7 @@ function* awsNames(statement: PolicyStatement, context: Context): Generator<stri
       .map(({ action }) => action);
     if (actions.length === 0) continue;
     const calls = `calls that are authorized as ${someOf([...new Set(actions)])}`;
-    yield `${shownText(item)} now ${isAllow ? "excludes" : "denies"} ${calls}, on every API; remove it to keep them`;
+    yield `${displayText(item)} now ${isAllow ? "excludes" : "denies"} ${calls}, on every API; remove it to keep them`;
   }
 }
 
@@ -253,7 +253,7 @@ const newKeys = [
 function* newConditionKeys({ conditions }: PolicyStatement): Generator<string> {
   for (const key of new Set(conditions.map((condition) => condition.key))) {
     if (!newKeys.includes(key.toLowerCase().replace(/\/.*/s, ""))) continue;
-    yield `the condition key ${shownText(key)} now has a value, where it was always absent; check that the condition says what you intend`;
+    yield `the condition key ${displayText(key)} now has a value, where it was always absent; check that the condition says what you intend`;
   }
 }
 

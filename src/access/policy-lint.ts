@@ -4,7 +4,7 @@ import { closestWord } from "../base/closest-word.ts";
 import { isKnownConditionKey, knownConditionKeys } from "./context-keys.ts";
 import { covers, type PolicyDocument, type PolicyStatement } from "./policy-document.ts";
 import { malformedFindings } from "./policy-findings.ts";
-import { shownText } from "./policy-json.ts";
+import { displayText } from "./policy-json.ts";
 import { parsePolicy, type PolicyKind } from "./policy-parse.ts";
 import { isCovered, matchesPattern, patternOf, type MatchingAllowance } from "./policy-pattern.ts";
 import { isClaimKey } from "./web-identity.ts";
@@ -88,7 +88,7 @@ function* lintStatement(statement: PolicyStatement, context: Context): Generator
   yield* lintAliases(statement, context);
   for (const arn of functionsOnlyQualified(statement, context)) {
     const why = "a function is authorized by its ARN without a qualifier";
-    yield ["QualifiedFunction", `${why}; allow ${shownText(arn, 200)}`];
+    yield ["QualifiedFunction", `${why}; allow ${displayText(arn, 200)}`];
   }
   if (admitsAnyToken(statement)) {
     const fix = "add a condition on its sub claim, such as HOST/PATH:sub";
@@ -111,7 +111,7 @@ function* lintAction(item: string, statement: PolicyStatement, context: Context)
   const awsNames = context.awsNames.filter(({ name }) => matches(name.toLowerCase()));
   if (context.neverEvaluated.some((action) => action.toLowerCase() === item.toLowerCase())) {
     const why = "every authenticated caller may use it, whatever a policy says";
-    yield ["NoEffect", `${shownText(item)} has no effect: ${why}`];
+    yield ["NoEffect", `${displayText(item)} has no effect: ${why}`];
   } else if (matched.length === 0 && awsNames.length > 0) {
     yield* lintAwsName(item, awsNames, statement, context);
   } else if (matched.length === 0) {
@@ -119,13 +119,13 @@ function* lintAction(item: string, statement: PolicyStatement, context: Context)
       item,
       context.actions.map(({ action }) => action),
     );
-    yield ["UnknownAction", `${shownText(item)} matches no action${hint}`];
+    yield ["UnknownAction", `${displayText(item)} matches no action${hint}`];
   } else if (!matched.some((action) => mayApply(action, statement))) {
     const isGlobal = matched.every(({ about }) => about === "nothing");
     const why = isGlobal
       ? 'is authorized only on the Resource "*"'
       : "belongs to a different service than the resources";
-    yield ["NoEffect", `${shownText(item)} has no effect here: it ${why}`];
+    yield ["NoEffect", `${displayText(item)} has no effect here: it ${why}`];
   }
 }
 
@@ -144,7 +144,7 @@ function* lintAwsName(
   if (missing.length === 0) return;
   const [effect, fix] = isAllow ? ["grants", "allow"] : ["exempts", "list"];
   const why = "Holdfast authorizes AWS's call as another action";
-  yield ["NoEffect", `${shownText(item)} ${effect} nothing: ${why}; ${fix} ${someOf(missing)}`];
+  yield ["NoEffect", `${displayText(item)} ${effect} nothing: ${why}; ${fix} ${someOf(missing)}`];
 }
 
 /** A wildcard for more than aliases, such as `kms:*`, shows no intent to manage them. */
@@ -201,7 +201,7 @@ function* lintResource(resource: string, context: Context): Generator<Found> {
   const why = "a secret's ARN ends in a hyphen and six random characters";
   yield [
     "MissingArnSuffix",
-    `${shownText(arn, 200)} matches no secret, because ${why}; append -??????`,
+    `${displayText(arn, 200)} matches no secret, because ${why}; append -??????`,
   ];
 }
 
@@ -211,24 +211,24 @@ function* lintText(text: string, { policy }: Context): Generator<Found> {
   if (stray.test(text.replace(/\$\{[^${}]*\}/g, "x"))) {
     yield [
       "StrayWhiteSpace",
-      `${shownText(text, 200)} has white space that must match too; remove it`,
+      `${displayText(text, 200)} has white space that must match too; remove it`,
     ];
   }
   if (policy.version !== "2012-10-17" && text.includes("${")) {
     const fix = 'add "Version": "2012-10-17"';
     yield [
       "VariableWithoutVersion",
-      `the variable in ${shownText(text, 200)} is plain text; ${fix}`,
+      `the variable in ${displayText(text, 200)} is plain text; ${fix}`,
     ];
   }
 }
 
 function* lintConditionKey(key: string): Generator<Found> {
   if (key !== key.trim()) {
-    yield ["StrayWhiteSpace", `the condition key ${shownText(key)} has white space; remove it`];
+    yield ["StrayWhiteSpace", `the condition key ${displayText(key)} has white space; remove it`];
   } else if (!isKnownConditionKey(key)) {
     const hint = suggestion(key, knownConditionKeys);
-    yield ["UnknownConditionKey", `no request has the condition key ${shownText(key)}${hint}`];
+    yield ["UnknownConditionKey", `no request has the condition key ${displayText(key)}${hint}`];
   }
 }
 

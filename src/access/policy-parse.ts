@@ -2,7 +2,7 @@
 // position, so that the author can fix them in one pass.
 import { readConditions } from "./policy-condition.ts";
 import type { Clause, PolicyDocument, PolicyStatement, PolicyVersion } from "./policy-document.ts";
-import { readPolicyJson, shownText, type PolicyJson } from "./policy-json.ts";
+import { readPolicyJson, displayText, type PolicyJson } from "./policy-json.ts";
 import { readPrincipals, type PolicyPrincipal } from "./policy-principal.ts";
 import { ProblemList, type PolicyProblem, textsOf } from "./policy-problems.ts";
 
@@ -136,7 +136,7 @@ function elementsOf(
   }
   for (const name of json.members.keys()) {
     if (known.includes(name)) continue;
-    problems.report("syntax", shownAt, `${shownText(name)} is not a valid element`);
+    problems.report("syntax", shownAt, `${displayText(name)} is not a valid element`);
   }
   return { at, members: json.members };
 }
@@ -182,7 +182,7 @@ function readStatements(
     if (elements === undefined) return [];
     const statement = readStatement(elements, problems, rules);
     if (statement.sid !== undefined && sids.has(statement.sid)) {
-      const reason = `${shownText(statement.sid)} is the Sid of another statement too`;
+      const reason = `${displayText(statement.sid)} is the Sid of another statement too`;
       problems.report("syntax", placeOf(elements, "Sid"), reason);
     }
     sids.add(statement.sid ?? "");
@@ -313,7 +313,7 @@ function patternsOf(
   problems: ProblemList,
 ): readonly string[] {
   return textsOf(json, at, problems).map(({ text, at: textAt }) => {
-    if (!fits(text)) problems.report("syntax", textAt, `${shownText(text)} is not ${expected}`);
+    if (!fits(text)) problems.report("syntax", textAt, `${displayText(text)} is not ${expected}`);
     return text;
   });
 }

@@ -1,5 +1,5 @@
 // Parses and matches the principals of a resource policy (AWS: IAM JSON policy, Principal).
-import { shownText, type PolicyJson, type PolicyObject } from "./policy-json.ts";
+import { displayText, type PolicyJson, type PolicyObject } from "./policy-json.ts";
 import { hasWildcard } from "./policy-pattern.ts";
 import { type ProblemList, textsOf } from "./policy-problems.ts";
 import { issuerInArn } from "./web-identity.ts";
@@ -24,7 +24,7 @@ const arnForm =
 const uniqueIdForm = /^A[A-Z]{3}[A-Z0-9]{12,124}$/;
 const serviceForm = /^[a-z0-9-]+(?:\.[a-z0-9-]+)*\.(?:amazonaws\.com(?:\.cn)?|amazon\.com)$/;
 const canonicalUserForm = /^[0-9a-f]{64}$/;
-const mostCharacters = 2048;
+const maxCharacters = 2048;
 
 type PrincipalReader = (text: string) => PolicyPrincipal | undefined;
 
@@ -52,7 +52,7 @@ export function readPrincipals(
   if (json.kind !== "object") {
     const reason =
       json.kind === "text"
-        ? `${shownText(json.text)} is neither "*" nor an object`
+        ? `${displayText(json.text)} is neither "*" nor an object`
         : '"*" or an object is expected';
     problems.report("syntax", at, reason);
     return [];
@@ -70,7 +70,7 @@ function readByKind(
     const read = readers.get(kind);
     if (read === undefined) {
       const known = [...readers.keys()].join(", ");
-      problems.report("syntax", at, `${shownText(kind)} is not a principal type (${known})`);
+      problems.report("syntax", at, `${displayText(kind)} is not a principal type (${known})`);
       return [];
     }
     return readOfKind(kind, read, { json: named, at: `${at}.${kind}` }, problems);
@@ -84,10 +84,10 @@ function readOfKind(
   problems: ProblemList,
 ): readonly PolicyPrincipal[] {
   return textsOf(json, at, problems).flatMap(({ text, at: textAt }) => {
-    const principal = text.length > mostCharacters ? undefined : read(text);
+    const principal = text.length > maxCharacters ? undefined : read(text);
     if (principal !== undefined) return [principal];
     const problem = kind === "Service" ? "service_principal" : "principal";
-    problems.report(problem, textAt, `${shownText(text)} is not a valid principal`);
+    problems.report(problem, textAt, `${displayText(text)} is not a valid principal`);
     return [];
   });
 }

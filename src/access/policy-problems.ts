@@ -16,7 +16,7 @@ export interface PolicyProblem {
  * Further problems are only counted: a policy can have thousands, and the message must fit into a
  * gRPC trailer.
  */
-const most = { problems: 10, characters: 3_000 } as const;
+const limit = { problems: 10, characters: 3_000 } as const;
 
 export class ProblemList {
   readonly #kept: PolicyProblem[] = [];
@@ -35,7 +35,7 @@ export class ProblemList {
     this.#count += 1;
     const problem = { kind, at, reason };
     this.#characters += describeProblem(problem, "resource policy").length;
-    const isKept = this.#kept.length < most.problems && this.#characters <= most.characters;
+    const isKept = this.#kept.length < limit.problems && this.#characters <= limit.characters;
     if (isKept) this.#kept.push(problem);
   }
 }

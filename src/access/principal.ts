@@ -1,8 +1,8 @@
 // Principals and role sessions: the result of authentication.
-import type { FactTag } from "./access-facts.ts";
+import type { ContextTag } from "./access-attributes.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { Claims, WebIdentity } from "./web-identity.ts";
-import { remembering } from "../base/lru-cache.ts";
+import { memoized } from "../base/lru-cache.ts";
 import { recordNamed } from "./policy-principal.ts";
 
 export interface Principal {
@@ -74,7 +74,7 @@ export function personId({ issuer, subject }: Pick<FederatedPerson, "issuer" | "
 }
 
 /** The ID of the record that an ARN names, such as `user/alice`. */
-export const recordIdOf = remembering(recordNamed);
+export const recordIdOf = memoized(recordNamed);
 
 /** A grant only restricts access: `credential` is still that of the original authentication. */
 export interface ConsoleGrant {
@@ -121,7 +121,7 @@ export interface Session {
   /** The token that started it, or the first of its chain. Deleting the provider ends it. */
   readonly webIdentity?: WebIdentity | undefined;
   /** `aws:PrincipalTag/<key>`; each overrides the role's tag with the same key. */
-  readonly tags?: readonly FactTag[] | undefined;
+  readonly tags?: readonly ContextTag[] | undefined;
   /**
    * The principals that started it, if any: a user, or the role of a session and that session's
    * starters. Disabling or removing any of them ends it.

@@ -1,6 +1,6 @@
 // The resource type and the condition keys of each Secrets Manager action (AWS: Service
 // Authorization Reference, "Actions, resources, and condition keys for AWS Secrets Manager").
-import type { AccessFacts, FactTag } from "./access-facts.ts";
+import type { AccessAttributes, ContextTag } from "./access-attributes.ts";
 
 export interface SecretAction {
   /** `any`: a policy allows it on `*` only. */
@@ -87,7 +87,7 @@ export const secretActions = {
 /** One value or several, of any type; the condition's operator converts it. */
 export type KeyValue = string | number | boolean | readonly string[] | undefined;
 
-export type KeyReader = (facts: AccessFacts) => KeyValue;
+export type KeyReader = (facts: AccessAttributes) => KeyValue;
 
 export const secretKeyReaders = {
   "aws:TagKeys": ({ request: { tags, tagKeys, removeTags } }) => {
@@ -159,7 +159,7 @@ export const roleKeyReaders: Readonly<Record<string, KeyReader>> = {
   "sts:TransitiveTagKeys": ({ request }) => request.transitiveTagKeys,
 };
 
-export type TagReader = (facts: AccessFacts) => readonly FactTag[] | undefined;
+export type TagReader = (facts: AccessAttributes) => readonly ContextTag[] | undefined;
 
 /** Keys that end in the key of a tag, such as `aws:RequestTag/team`. */
 export const secretTagReaders = {

@@ -81,7 +81,7 @@ export class Service implements AsyncDisposable {
 }
 
 /** Logs at most one warning a minute. */
-function holdWarning(log: Logger): (answer: AnswerNote) => void {
+function holdWarning(log: Logger): (response: AnswerNote) => void {
   let warnedAt = -Infinity;
   return ({ endpoint, onHold }) => {
     if (onHold !== true || performance.now() - warnedAt < 60_000) return;

@@ -16,7 +16,7 @@ import {
 } from "../contract/operations.ts";
 import { callerOf, type Caller, type Origin } from "../services/authorization/caller.ts";
 import {
-  answeredWith,
+  respondedWith,
   askedBy,
   requestEvent,
   sourceOf,
@@ -138,7 +138,7 @@ export class AuditGate {
     request: AuditedRequest,
     response: object,
   ): Promise<void> {
-    const events = answeredWith(request, response).map(([each, outcome]) =>
+    const events = respondedWith(request, response).map(([each, outcome]) =>
       requestEvent(this.#deps, each, outcome),
     );
     if (!needsRecord(operation)) return this.#recordIfWritable(events);

@@ -78,32 +78,32 @@ export interface RequestOutcome {
 
 export function requestEvent(
   deps: EventDeps,
-  asked: AuditedRequest,
+  request: AuditedRequest,
   cameTo: RequestOutcome,
 ): AuditEvent {
   const { region, account, clock, entropy } = deps;
   const { responseElements = null, secrets, error } = cameTo;
-  const { clientCertificate, invokedBy: inside = "" } = asked;
+  const { clientCertificate, invokedBy: inside = "" } = request;
   const { errorCode, errorMessage } = cameTo.refused ?? errorMembers(error);
   return {
     eventTime: timeText(clock.now()),
-    eventSource: asked.source,
-    eventName: asked.eventName ?? "Unknown",
+    eventSource: request.source,
+    eventName: request.eventName ?? "Unknown",
     eventType: "AwsApiCall",
     awsRegion: region,
     recipientAccountId: account,
-    sourceIPAddress: asked.sourceIp ?? inside,
-    userAgent: asked.userAgent ?? inside,
-    userIdentity: identityOf(asked),
-    requestParameters: asked.parameters ?? null,
+    sourceIPAddress: request.sourceIp ?? inside,
+    userAgent: request.userAgent ?? inside,
+    userIdentity: identityOf(request),
+    requestParameters: request.parameters ?? null,
     responseElements,
-    additionalEventData: additionalDataOf(asked, cameTo),
+    additionalEventData: additionalDataOf(request, cameTo),
     errorCode,
     errorMessage,
-    requestID: asked.requestId,
+    requestID: request.requestId,
     eventID: entropy.uuid(),
-    resources: resourcesOf(asked, secrets, account),
-    readOnly: asked.readOnly,
+    resources: resourcesOf(request, secrets, account),
+    readOnly: request.readOnly,
     tlsDetails: clientCertificate === undefined ? undefined : { clientCertificate },
   };
 }
@@ -251,7 +251,7 @@ export function sourceOf(operation: PublicOperationName | undefined): EventSourc
 }
 
 /** The response fields that may be recorded. Each response has only some of them. */
-interface Answer {
+interface Reply {
   readonly arn?: string | undefined;
   readonly name?: string | undefined;
   readonly versionId?: string | undefined;
@@ -272,22 +272,24 @@ interface BatchError {
 }
 
 /** One record, and for a batch one more for each secret, as in CloudTrail. */
-export function answeredWith(
-  asked: AuditedRequest,
+export function respondedWith(
+  request: AuditedRequest,
   response: object,
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {
-  const answer: Answer = response;
-  const own = [asked, toldOf(asked, answer)] as const;
-  if (asked.changes !== undefined) return [own, ...recordsOfBatch(asked, response)];
-  const operation = publicOperationNamed(asked.eventName ?? "");
+  const reply: Reply = response;
+  const own = [request, reportOf(request, reply)] as const;
+  if (request.changes !== undefined) return [own, ...recordsOfBatch(request, response)];
+  const operation = publicOperationNamed(request.eventName ?? "");
   const each = operation && operations[operation].auditEach;
   if (each === undefined) return [own];
-  const items = (Reflect.get(response, each.of) ?? []) as readonly Answer[];
-  const { errors = [] } = answer;
-  const one: AuditedRequest = { ...asked, eventName: each.as, allowedBy: undefined };
+  const items = (Reflect.get(response, each.of) ?? []) as readonly Reply[];
+  const { errors = [] } = reply;
+  const one: AuditedRequest = { ...request, eventName: each.as, allowedBy: undefined };
   return [
     own,
-    ...items.map((value) => [{ ...one, parameters: idOf(value.arn) }, toldOf(one, value)] as const),
+    ...items.map(
+      (value) => [{ ...one, parameters: idOf(value.arn) }, reportOf(one, value)] as const,
+    ),
     ...errors.map(
       ({ secretId, errorCode, message = "" }) =>
         [
@@ -345,7 +347,7 @@ function stepsOf(
         readOnly: operationKind(operation) !== "write",
         parameters: auditedRequest(operation, draft),
       };
-      return [one, toldOf(one, { arn, name, versionId })] as const;
+      return [one, reportOf(one, { arn, name, versionId })] as const;
     }),
   );
 }
@@ -354,18 +356,18 @@ function idOf(secretId: string | undefined): AuditFields {
   return { secretId: fittingText(secretId ?? "") };
 }
 
-function toldOf({ readOnly }: AuditedRequest, answer: Answer): RequestOutcome {
-  const { arn, name, versionId, deletionDate, keyMetadata, keyId = keyMetadata?.keyId } = answer;
-  const { accessKeyId, tokenId, identityId } = answer;
+function reportOf({ readOnly }: AuditedRequest, response: Reply): RequestOutcome {
+  const { arn, name, versionId, deletionDate, keyMetadata, keyId = keyMetadata?.keyId } = response;
+  const { accessKeyId, tokenId, identityId } = response;
   // In some responses, `arn` identifies a principal instead of a secret.
   const secrets = arn?.startsWith("arn:aws:secretsmanager:") === true ? [arn] : [];
   // CloudTrail records no response for a read, but auditors need to know which version was read.
   if (readOnly) {
-    const isTold = versionId !== undefined || accessKeyId !== undefined;
-    return { secrets, additionalEventData: isTold ? { versionId, accessKeyId } : undefined };
+    const isReported = versionId !== undefined || accessKeyId !== undefined;
+    return { secrets, additionalEventData: isReported ? { versionId, accessKeyId } : undefined };
   }
   const date = deletionDate === undefined ? undefined : new Date(deletionDate).toISOString();
-  const told = {
+  const fields = {
     arn,
     name,
     versionId,
@@ -375,8 +377,8 @@ function toldOf({ readOnly }: AuditedRequest, answer: Answer): RequestOutcome {
     tokenId,
     identityId,
   };
-  const isEmpty = Object.values(told).every((member) => member === undefined);
-  return { secrets, responseElements: isEmpty ? undefined : told };
+  const isEmpty = Object.values(fields).every((member) => member === undefined);
+  return { secrets, responseElements: isEmpty ? undefined : fields };
 }
 
 /** An oversized request is rejected but still recorded, truncated to these limits. */
@@ -409,13 +411,13 @@ function digestOfText(text: unknown): unknown {
 
 /** Returns the fields to record from a request that has not been validated yet. */
 function auditedRequest(operation: PublicOperationName, draft: object): AuditFields {
-  const told: Record<string, unknown> = {};
+  const fields: Record<string, unknown> = {};
   for (const name of operations[operation].audit) {
     const member: unknown = Object.hasOwn(draft, name) ? Reflect.get(draft, name) : undefined;
     if (member === undefined) continue;
-    told[name] = (reductions.get(name) ?? fitting)(member);
+    fields[name] = (reductions.get(name) ?? fitting)(member);
   }
-  return told;
+  return fields;
 }
 
 /** Records only the keys: tag values are free text and may be sensitive. */

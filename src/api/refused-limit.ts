@@ -1,7 +1,7 @@
 // Maps an error to the limits that it reports, if any, so that the code that enforces a limit need
 // not know about metrics.
 import type { RateGroup } from "../contract/errors/requests.ts";
-import type { Refusal, RefusalCode, RefusalFacts } from "../contract/errors/errors.ts";
+import type { Refusal, RefusalCode, ErrorDetailsByCode } from "../contract/errors/errors.ts";
 import type { LimitName } from "../observability/limit-names.ts";
 import { nestedTooDeeply, tooManyValues } from "../contract/guarded-json.ts";
 import { tooManyFields } from "./auth/sigv4.ts";
@@ -9,7 +9,7 @@ import { tooManyFields } from "./auth/sigv4.ts";
 type LimitOf = {
   readonly [Code in RefusalCode]?:
     | LimitName
-    | ((facts: Readonly<RefusalFacts[Code]>) => LimitName | undefined);
+    | ((facts: Readonly<ErrorDetailsByCode[Code]>) => LimitName | undefined);
 };
 
 /** Covers every error that reports an exhausted resource to the caller. */
@@ -59,7 +59,7 @@ export const limitOfRate: Readonly<Record<RateGroup, LimitName>> = {
   status: "status_rate",
 };
 
-const limitOfKeys: Readonly<Record<RefusalFacts["too_many_of_keys"]["of"], LimitName>> = {
+const limitOfKeys: Readonly<Record<ErrorDetailsByCode["too_many_of_keys"]["of"], LimitName>> = {
   keys: "keys",
   "aliases of a key": "key_aliases",
   "versions of a key": "key_versions",

@@ -56,7 +56,7 @@ const usualQueueBytes = 64 * 1024 * 1024;
 const batchBytes = 1024 * 1024;
 const backoff = { firstMs: 500, mostMs: 30_000 };
 /** For what is left when the node stops. */
-const lastPatienceMs = 2_000;
+const lastTimeoutMs = 2_000;
 
 export class CollectorSink implements AuditSink {
   readonly #deps: CollectorDeps;
@@ -90,7 +90,7 @@ export class CollectorSink implements AuditSink {
     this.#stopTimer();
     this.#isClosed = true;
     const isOver = new Promise<void>((resolve) => {
-      this.#stopTimer = this.#deps.later(lastPatienceMs, resolve);
+      this.#stopTimer = this.#deps.later(lastTimeoutMs, resolve);
     });
     await Promise.race([this.#underWay ?? this.#sendAll(), isOver]);
     this.#stopTimer();

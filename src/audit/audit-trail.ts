@@ -123,9 +123,7 @@ export class AuditTrail {
     };
   }
 
-  /**
-   * Queues an event without waiting. If the log is closed or the queue full, counts it as missed.
-   */
+  /** Queues an event without waiting. A closed log or a full queue counts it as missed. */
   record(event: AuditEvent): void {
     if (this.#isClosed || this.#waiting.isFull) {
       this.miss();
@@ -162,8 +160,8 @@ export class AuditTrail {
    */
   async recall({ chainId, seq, hash }: ChainHead): Promise<void> {
     if (!this.isWritable) throw refuseCall("audit_unavailable", {});
-    const told = { chainId, seq, hash, foundSeq: this.#foundSeq } satisfies RecalledHead;
-    await this.recordFirst(serviceEvent(this.#deps, "RecallAuditHead", told));
+    const fields = { chainId, seq, hash, foundSeq: this.#foundSeq } satisfies RecalledHead;
+    await this.recordFirst(serviceEvent(this.#deps, "RecallAuditHead", fields));
   }
 
   /**
@@ -175,8 +173,8 @@ export class AuditTrail {
     const { clock } = this.#deps;
     const event = serviceEvent(this.#deps, "SignAuditTrail");
     const textAfter = (before: ChainHead): string => {
-      const told = { appliedIndex, monotonicMs: Math.round(clock.monotonicMs()) };
-      const additionalEventData = { ...signatureOn(before, signer, told) };
+      const fields = { appliedIndex, monotonicMs: Math.round(clock.monotonicMs()) };
+      const additionalEventData = { ...signatureOn(before, signer, fields) };
       return eventText({ ...event, additionalEventData });
     };
     await new Promise<Fate>((settle) => {
@@ -291,8 +289,8 @@ export class AuditTrail {
     this.#surplus = surplus.files;
   }
 
-  #own(name: ServiceEventName, told: AuditFields): WaitingEvent {
-    return { text: eventText(serviceEvent(this.#deps, name, told)) };
+  #own(name: ServiceEventName, fields: AuditFields): WaitingEvent {
+    return { text: eventText(serviceEvent(this.#deps, name, fields)) };
   }
 
   /** A failure settles every waiting caller with `not_written`. */

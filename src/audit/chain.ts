@@ -79,8 +79,8 @@ export class ChainedLines {
   add(text: string): void {
     const { chainId, hash: prev } = this.#head;
     const seq = this.#head.seq + 1;
-    const mostBytes = 3 * (text.length + chainId.length) + aroundBytes;
-    const room = mostBytes <= usualRoom.length ? usualRoom : Buffer.alloc(mostBytes);
+    const maxBytes = 3 * (text.length + chainId.length) + aroundBytes;
+    const room = maxBytes <= usualRoom.length ? usualRoom : Buffer.alloc(maxBytes);
     writeLatin1(room, prev, lay(room, labelBytes, 0));
     // Each part overwrites the adjacent JSON brace, so the parts merge into one object.
     let end = lineAt + opening.length - 1;
@@ -163,9 +163,7 @@ export interface WholeBeginning {
   readonly last: ChainedRecord | undefined;
 }
 
-/**
- * Finds the intact prefix of a file, for recovery: a crash can leave arbitrary bytes at the end.
- */
+/** Finds a file's intact prefix, for recovery: a crash can leave arbitrary bytes at the end. */
 export function wholeBeginning(file: Uint8Array): WholeBeginning {
   let whole: WholeBeginning = { bytes: 0, last: undefined };
   for (const { text, end, isEnded } of recordLines(file)) {

@@ -25,10 +25,10 @@ export interface TrailSignature {
 export function signatureOn(
   before: ChainHead,
   signer: TrailSigner,
-  told: Omit<TrailSignature, "signature">,
+  fields: Omit<TrailSignature, "signature">,
 ): TrailSignature {
-  const signature = signer.sign(messageOn(before, told.appliedIndex));
-  return { ...told, signature: Buffer.from(signature).toString("base64") };
+  const signature = signer.sign(messageOn(before, fields.appliedIndex));
+  return { ...fields, signature: Buffer.from(signature).toString("base64") };
 }
 
 /** Whether `record`, whose line is `text`, holds a valid signature of the preceding record. */
@@ -66,8 +66,8 @@ export function recalledHeads(file: Uint8Array): readonly RecalledHead[] {
   const heads: RecalledHead[] = [];
   for (const { text } of recordLines(file)) {
     if (!text.includes(mark) || readLink(text) === undefined) continue;
-    const told = JSON.parse(text) as { readonly additionalEventData?: RecalledHead };
-    if (told.additionalEventData !== undefined) heads.push(told.additionalEventData);
+    const fields = JSON.parse(text) as { readonly additionalEventData?: RecalledHead };
+    if (fields.additionalEventData !== undefined) heads.push(fields.additionalEventData);
   }
   return heads;
 }

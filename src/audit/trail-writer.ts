@@ -16,9 +16,7 @@ export interface TrailFolder {
   names(): Promise<readonly string[]>;
   sizeOf(name: string): Promise<number>;
   read(name: string): Promise<Uint8Array>;
-  /**
-   * Opens a file for appending, truncated to `bytes`. Throws `TrailFileChanged` if it is shorter.
-   */
+  /** Opens a file for appending, cut to `bytes`. Throws `TrailFileChanged` if it is shorter. */
   open(name: string, bytes: number): Promise<TrailFile>;
   remove(name: string): Promise<void>;
 }

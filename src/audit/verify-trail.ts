@@ -35,9 +35,7 @@ export interface VerifiedTrail {
   readonly records: number;
   readonly first: ChainHead | undefined;
   readonly last: ChainHead | undefined;
-  /**
-   * The last record that a signature covers; 0 if there is none, or signatures were not checked.
-   */
+  /** The last record that a signature covers; 0 if there is none, or none was checked. */
   readonly signedSeq: number;
   /** The first problem found. Later records were not verified. */
   readonly problem: TrailProblem | undefined;

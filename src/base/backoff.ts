@@ -11,10 +11,10 @@ export interface Backoff {
  * Milliseconds to wait before attempt `attempt` (the first retry is 1), with full jitter: uniform
  * between zero and the bound, so that callers that failed together do not retry together.
  *
- * `draw` is a random number in `[0, 1)`.
+ * `random` is a random number in `[0, 1)`.
  */
-export function backoffMs(backoff: Backoff, attempt: number, draw: number): number {
+export function backoffMs(backoff: Backoff, attempt: number, random: number): number {
   // Past 2^30 times the first wait the cap decides anyway, and the power stays a safe integer.
   const doublings = Math.min(Math.max(attempt - 1, 0), 30);
-  return Math.floor(draw * Math.min(backoff.firstMs * 2 ** doublings, backoff.mostMs));
+  return Math.floor(random * Math.min(backoff.firstMs * 2 ** doublings, backoff.mostMs));
 }

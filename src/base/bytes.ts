@@ -42,7 +42,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
 // Buffer's internal methods. Direct calls avoid creating a Buffer and looking up the encoding.
 const { latin1Slice, latin1Write } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
-  readonly latin1Write: (this: Uint8Array, text: string, at: number, most: number) => number;
+  readonly latin1Write: (this: Uint8Array, text: string, at: number, limit: number) => number;
 };
 
 /** One character for each byte. */

@@ -21,7 +21,7 @@ const ahead = new Uint8Array(4_096);
 /** The bytes before this offset have been handed out. */
 let spent = ahead.length;
 
-function drawnAhead(count: number): Uint8Array {
+function generatedAhead(count: number): Uint8Array {
   if (spent + count > ahead.length) {
     randomFillSync(ahead);
     spent = 0;
@@ -34,7 +34,7 @@ function drawnAhead(count: number): Uint8Array {
 }
 
 export const systemEntropy: Entropy = {
-  bytes: (count) => (count <= 64 ? drawnAhead(count) : new Uint8Array(randomBytes(count))),
+  bytes: (count) => (count <= 64 ? generatedAhead(count) : new Uint8Array(randomBytes(count))),
   below: (below) => randomInt(below),
   uuid: () => randomUUID(),
 };

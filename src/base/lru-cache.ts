@@ -19,8 +19,8 @@ export class LruCache<Key, Kept> {
   #older = new Map<Key, Kept>();
   #youngerWeight = 0;
 
-  constructor(most: number, options: LruCacheOptions<Kept> = {}) {
-    this.#half = most / 2;
+  constructor(limit: number, options: LruCacheOptions<Kept> = {}) {
+    this.#half = limit / 2;
     this.#options = options;
   }
 
@@ -100,11 +100,11 @@ export class LruCache<Key, Kept> {
 
 // Memoization of pure functions of recurring strings, such as a header or a principal.
 
-const rememberedTexts = 1_000;
+const maxCachedStrings = 1_000;
 
 /** Memoizes `make`. Exceptions are not cached. The caller must bound the string's length. */
-export function remembering<Made>(make: (text: string) => Made): (text: string) => Made {
-  const known = new LruCache<string, { readonly made: Made }>(rememberedTexts);
+export function memoized<Made>(make: (text: string) => Made): (text: string) => Made {
+  const known = new LruCache<string, { readonly made: Made }>(maxCachedStrings);
   return (text) => {
     const found = known.get(text);
     if (found !== undefined) return found.made;

@@ -17,9 +17,9 @@ export interface MemoryPlan {
 }
 
 export function memoryPlan(memoryMiB: number = memorySetting.default): MemoryPlan {
-  const share = (divisor: number, most = Infinity): number =>
-    Math.min(Math.round(memoryMiB / divisor), most);
-  const bytes = (divisor: number, mostMiB?: number): number => share(divisor, mostMiB) * 2 ** 20;
+  const share = (divisor: number, limit = Infinity): number =>
+    Math.min(Math.round(memoryMiB / divisor), limit);
+  const bytes = (divisor: number, maxMiB?: number): number => share(divisor, maxMiB) * 2 ** 20;
   return {
     semiSpaceMiB: share(32, 32),
     heapGrowthPercent: share(12, 200),

@@ -75,16 +75,12 @@ function requireNotPlanted({ uid }: Stats, folder: Stats): void {
   );
 }
 
-/**
- * A name for what belongs to the file at `path`. The dot hides it from patterns like `conf.d/*`.
- */
+/** A name for a companion of the file at `path`. The dot hides it from patterns like `conf.d/*`. */
 export function companionName(path: string): string {
   return `.holdfast-${createHash("sha256").update(path).digest("hex").slice(0, 16)}`;
 }
 
-/**
- * Follows links, also to a file that does not exist yet. A number is a descriptor of this process.
- */
+/** Follows links, also dangling ones. A number is a descriptor of this process. */
 export function targetOf(path: string): string | number {
   if (path.endsWith("/")) throw new TextError("it is a directory");
   const owners: number[] = [];
@@ -182,9 +178,7 @@ function overwrite(fd: number, content: Buffer): void {
   fs.fsyncSync(fd);
 }
 
-/**
- * Undefined if the file has another hard link, or its directory or owner prevents a replacement.
- */
+/** Undefined if the file has another hard link, or its directory or owner prevents this. */
 function replacingIfPossible(
   path: string,
   content: Buffer,

@@ -3,6 +3,6 @@
 import { timingSafeEqual } from "node:crypto";
 
 /** Constant-time comparison. Only a difference in length returns early. */
-export function isSameSecret(shown: Uint8Array, expected: Uint8Array): boolean {
-  return shown.length === expected.length && timingSafeEqual(shown, expected);
+export function isSameSecret(presented: Uint8Array, expected: Uint8Array): boolean {
+  return presented.length === expected.length && timingSafeEqual(presented, expected);
 }

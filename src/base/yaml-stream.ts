@@ -21,9 +21,7 @@ export interface YamlNode {
   readonly offset: number;
   /** A scalar without its quotes and escapes, or the name in an alias. */
   readonly text: string;
-  /**
-   * A scalar as YAML types it; a symbol is the merge key. A mapping has keys and values in turn.
-   */
+  /** A scalar as YAML types it; a symbol is the merge key. A mapping alternates keys and values. */
   value: unknown;
   readonly anchor: string | undefined;
 }
@@ -80,9 +78,7 @@ class Converter implements ParsedYaml {
   readonly documents: YamlNode[] = [];
   readonly doubts: ParsedYaml["doubts"] = [];
   readonly #text: string;
-  /**
-   * For each open collection, the items that were taken from between its first and its last two.
-   */
+  /** For each open collection, the items taken from between its first and its last two. */
   readonly #drained = new WeakMap<object, YamlNode[][]>();
   #directives: CST.Token[] = [];
   #count = 0;

@@ -11,9 +11,7 @@ import { tooLarge } from "./json-text.ts";
 /** Of all scalars, with aliases expanded. */
 const maxCharacters = 64 * 1024 * 1024;
 
-/**
- * One document of YAML 1.2, with aliases and merge keys. Keys stay as written. Throws `TextError`.
- */
+/** One YAML 1.2 document, with aliases and merges. Keys stay as written. Throws `TextError`. */
 export function parseYaml(text: string): { content: unknown; notes: readonly Note[] } {
   const {
     documents: [document, second],

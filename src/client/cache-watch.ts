@@ -41,41 +41,43 @@ const uselessPositions: ReadonlySet<CallErrorCode> = new Set([
   "position_elsewhere",
 ]);
 
-/**
- * Resolves when `signal` aborts. Never rejects: while the watch is down, callers rely on polling.
- */
+/** Resolves when `signal` aborts. Never rejects: while the watch is down, callers poll. */
 export async function followChanges(deps: FollowDeps, signal: AbortSignal): Promise<void> {
-  const heard: Heard = { position: undefined, isLive: false };
+  const watchState: WatchState = { position: undefined, isLive: false };
   let failures = 0;
   while (!signal.aborted) {
-    const error = await endOf(followStream(deps, heard, signal));
-    if (heard.isLive) deps.onState("lost");
-    failures = heard.isLive ? 1 : failures + 1;
-    heard.isLive = false;
+    const error = await endOf(followStream(deps, watchState, signal));
+    if (watchState.isLive) deps.onState("lost");
+    failures = watchState.isLive ? 1 : failures + 1;
+    watchState.isLive = false;
     if (isUnauthenticated(error)) deps.onUnauthenticated?.();
-    if (isUseless(error)) heard.position = undefined;
+    if (isUseless(error)) watchState.position = undefined;
     await deps.wait(backoffMs(backoff, failures, deps.entropy.below(1_000) / 1_000), signal);
   }
 }
 
-interface Heard {
+interface WatchState {
   position: string | undefined;
   isLive: boolean;
 }
 
-async function followStream(deps: FollowDeps, heard: Heard, signal: AbortSignal): Promise<void> {
+async function followStream(
+  deps: FollowDeps,
+  watchState: WatchState,
+  signal: AbortSignal,
+): Promise<void> {
   const { watch, namePrefixes, onChange } = deps;
-  const from = heard.position;
+  const from = watchState.position;
   for await (const { event, heartbeat } of watch({ namePrefixes, position: from, signal })) {
     if (signal.aborted) return;
-    if (!heard.isLive) {
-      heard.isLive = true;
+    if (!watchState.isLive) {
+      watchState.isLive = true;
       deps.onState("live");
       // A stream that starts without a position does not report earlier changes.
       if (from === undefined) deps.onGap();
     }
     if (event !== undefined) onChange(event);
-    heard.position = event?.position ?? heartbeat?.position ?? heard.position;
+    watchState.position = event?.position ?? heartbeat?.position ?? watchState.position;
   }
 }
 

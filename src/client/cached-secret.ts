@@ -5,7 +5,7 @@ import { textOf, utf8 } from "../base/bytes.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 
 /** The metadata of a version. */
-export interface VersionFacts {
+export interface VersionAttributes {
   readonly arn: string;
   readonly name: string;
   readonly versionId: string;
@@ -16,20 +16,20 @@ export interface VersionFacts {
 
 /** A value in the cache. Its owner must dispose of it, which wipes it. */
 export class KeptValue implements Disposable {
-  readonly facts: VersionFacts;
+  readonly facts: VersionAttributes;
   /** When the read began, in milliseconds on the monotonic clock. */
   readonly readAt: number;
   readonly #kind: "text" | "binary";
   readonly #bytes: Uint8Array;
 
   /** Copies the value, and wipes the response's `secretBinary`. */
-  constructor(answer: GetSecretValueResponse, readAt: number) {
-    const { arn = "", name = "", versionId = "", versionStages, createdDate } = answer;
+  constructor(response: GetSecretValueResponse, readAt: number) {
+    const { arn = "", name = "", versionId = "", versionStages, createdDate } = response;
     this.facts = { arn, name, versionId, versionStages: [...versionStages], createdDate };
     this.readAt = readAt;
-    this.#kind = answer.secretBinary === undefined ? "text" : "binary";
-    this.#bytes = answer.secretBinary?.slice() ?? utf8(answer.secretString ?? "");
-    answer.secretBinary?.fill(0);
+    this.#kind = response.secretBinary === undefined ? "text" : "binary";
+    this.#bytes = response.secretBinary?.slice() ?? utf8(response.secretString ?? "");
+    response.secretBinary?.fill(0);
   }
 
   get sizeBytes(): number {
@@ -66,7 +66,7 @@ interface OwnValue {
  * The caller's own copy of a value. `using` or `dispose()` wipes it, after which reading it throws.
  * A string that was read from it cannot be wiped.
  */
-export class CachedSecret implements VersionFacts, Freshness, Disposable {
+export class CachedSecret implements VersionAttributes, Freshness, Disposable {
   readonly arn: string;
   readonly name: string;
   readonly versionId: string;
@@ -76,7 +76,7 @@ export class CachedSecret implements VersionFacts, Freshness, Disposable {
   readonly isStale: boolean;
   #value: OwnValue | undefined;
 
-  constructor(facts: VersionFacts, value: OwnValue, { ageMs, isStale }: Freshness) {
+  constructor(facts: VersionAttributes, value: OwnValue, { ageMs, isStale }: Freshness) {
     this.arn = facts.arn;
     this.name = facts.name;
     this.versionId = facts.versionId;

@@ -94,22 +94,20 @@ export function failureOf(error: ServiceError, repeatability: Repeatability): Fa
   if (refusal === undefined) return failureWithoutRefusal(error, repeatability);
 
   if (throttles.has(refusal)) {
-    const refused = new HoldfastError(error.details, factsOf(error, refusal), { cause: error });
+    const refused = new HoldfastError(error.details, detailsOf(error, refusal), { cause: error });
     const throttle = { leastMs: retryWishMs(error) ?? 0 };
     return { error: refused, again: "retry", node: "fine", throttle };
   }
   const isDefinite = error.code === status.UNAVAILABLE;
   const mayRepeat = refusal === "outcome_unknown" && repeatability !== "once";
   return {
-    error: new HoldfastError(error.details, factsOf(error, refusal), { cause: error }),
+    error: new HoldfastError(error.details, detailsOf(error, refusal), { cause: error }),
     again: isDefinite || mayRepeat ? "retry" : "give_up",
     node: isDefinite || refusal === "outcome_unknown" ? "doubtful" : "fine",
   };
 }
 
-/**
- * Throws a `HoldfastError` for a token that is invalid in a header: grpc-js's error would leak it.
- */
+/** Throws for a token that is invalid in a header: grpc-js's own error would leak it. */
 export function requireSendable(token: string): void {
   if (/^[ -~]*$/.test(token)) return;
   throw new HoldfastError(
@@ -124,9 +122,7 @@ export function unreachable(endpoint: string, reason: string): HoldfastError {
   return new HoldfastError(`Cannot reach ${endpoint}: ${reason}`, facts as CallErrorFacts);
 }
 
-/**
- * For a status from gRPC itself: a broken connection, a missed deadline or an oversized message.
- */
+/** For a status from gRPC itself: a broken connection, a missed deadline, an oversized message. */
 function failureWithoutRefusal(error: ServiceError, repeatability: Repeatability): Failure {
   const isCutOff =
     error.code === status.UNAVAILABLE || error.code === status.CANCELLED || isWithoutStatus(error);
@@ -141,7 +137,7 @@ function failureWithoutRefusal(error: ServiceError, repeatability: Repeatability
       ? "No answer came in time. Nothing was changed; try again."
       : "The outcome is not known: no answer came back. Look before you try again.";
   return {
-    error: new HoldfastError(sentence, factsOf(error, code), { cause: error }),
+    error: new HoldfastError(sentence, detailsOf(error, code), { cause: error }),
     again: repeatability === "once" ? "give_up" : "retry",
     node: "doubtful",
   };
@@ -158,10 +154,10 @@ function foreign(error: ServiceError): HoldfastError {
     [status.UNIMPLEMENTED]: "unknown_operation",
   };
   const code = codes[error.code] ?? "internal_error";
-  return new HoldfastError(error.details, factsOf(error, code), { cause: error });
+  return new HoldfastError(error.details, detailsOf(error, code), { cause: error });
 }
 
-function factsOf(error: ServiceError, code: CallErrorCode): CallErrorFacts {
+function detailsOf(error: ServiceError, code: CallErrorCode): CallErrorFacts {
   return {
     code,
     awsType: firstText(error, "holdfast-error") ?? "InternalServiceError",
@@ -184,9 +180,7 @@ function firstValue(error: ServiceError, name: string): unknown {
 /** The longest delay that a server can impose. */
 const longestMs = 60_000;
 
-/**
- * The delay in the status's `google.rpc.RetryInfo`, in milliseconds, if there is a readable one.
- */
+/** The delay in the status's `google.rpc.RetryInfo`, in milliseconds, if it is readable. */
 export function retryWishMs(error: ServiceError): number | undefined {
   const bytes = firstValue(error, "grpc-status-details-bin");
   if (!(bytes instanceof Uint8Array)) return undefined;

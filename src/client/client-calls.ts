@@ -49,7 +49,7 @@ export interface CallSettings {
   readonly ca: string | undefined;
   readonly deadlineMs: number;
   readonly reads: ReadRouting;
-  readonly onAnswer: ((answer: AnswerNote) => void) | undefined;
+  readonly onAnswer: ((response: AnswerNote) => void) | undefined;
 }
 
 /** Metadata of a response. */
@@ -84,7 +84,7 @@ interface BegunStream {
   readonly rest: AsyncGenerator<Message>;
 }
 
-interface Answered<Reply> {
+interface Responded<Reply> {
   readonly kind: "reply";
   readonly reply: Reply;
 }
@@ -94,7 +94,7 @@ type Failed =
   /** Nothing was sent. */
   | { readonly kind: "unreachable"; readonly node: NodeConnection };
 
-type Attempt<Reply = object> = Answered<Reply> | Failed;
+type Attempt<Reply = object> = Responded<Reply> | Failed;
 
 /** The failed attempts of one call. */
 interface FailureCounts {
@@ -104,12 +104,12 @@ interface FailureCounts {
 }
 
 const backoff = { firstMs: 50, mostMs: 1_000 };
-const mostAttempts = 12;
+const maxAttempts = 12;
 /** A throttled caller waits longer, and retries less often. */
 const throttleBackoff = { firstMs: 200, mostMs: 5_000 };
-const mostThrottled = 5;
+const maxThrottled = 5;
 /** How often each node may be unreachable before the call fails. */
-const mostRounds = 2;
+const maxRounds = 2;
 /** A node that accepts no connection in this time is skipped. */
 const connectMs = 1_500;
 
@@ -187,7 +187,7 @@ export class ClientCalls {
         return;
       }
       failures.all += 1;
-      const isLast = failures.all >= mostRounds * this.#routes.size;
+      const isLast = failures.all >= maxRounds * this.#routes.size;
       if (isLast || isFinal(begun)) {
         throw await errorOf(begun);
       }
@@ -245,20 +245,18 @@ export class ClientCalls {
 
   #isEnough({ all, unreachable: unreached, throttled }: FailureCounts): boolean {
     return (
-      all >= mostAttempts ||
-      unreached >= mostRounds * this.#routes.size ||
-      throttled >= mostThrottled
+      all >= maxAttempts || unreached >= maxRounds * this.#routes.size || throttled >= maxThrottled
     );
   }
 
   /** Every node is tried once before the first pause. */
   #pauseMs(result: Failed, failures: FailureCounts): number {
     if (result.kind === "unreachable" && failures.all < this.#routes.size) return 0;
-    const draw = this.#world.entropy.below(1_000) / 1_000;
+    const random = this.#world.entropy.below(1_000) / 1_000;
     const throttle = result.kind === "failure" ? result.throttle : undefined;
-    if (throttle === undefined) return backoffMs(backoff, failures.all, draw);
+    if (throttle === undefined) return backoffMs(backoff, failures.all, random);
     // Jitter keeps clients that got the same retry delay from retrying together.
-    return throttle.leastMs + backoffMs(throttleBackoff, failures.throttled, draw);
+    return throttle.leastMs + backoffMs(throttleBackoff, failures.throttled, random);
   }
 
   /** One node's status, without retries. */

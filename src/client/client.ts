@@ -68,7 +68,7 @@ export interface ClientOptions extends RegionAccess {
    */
   readonly reads?: ReadRouting;
   /** Called for each response before its call resolves, with the log index that it reflects. */
-  readonly onAnswer?: (answer: AnswerNote) => void;
+  readonly onAnswer?: (response: AnswerNote) => void;
 }
 
 type UnaryName = Exclude<CallName, StreamName>;

@@ -72,7 +72,7 @@ export class NodeConnection {
   #client: Client;
   #connectingSince: number | undefined;
   #isClosed = false;
-  #patienceMs: number = connectingMs.first;
+  #timeoutMs: number = connectingMs.first;
 
   constructor(endpoint: string, trust: Trust, clock: Clock) {
     this.endpoint = endpoint;
@@ -112,13 +112,13 @@ export class NodeConnection {
       state = channel.getConnectivityState(true);
     }
     this.#connectingSince = undefined;
-    this.#patienceMs = connectingMs.first;
+    this.#timeoutMs = connectingMs.first;
     return true;
   }
 
   call({ definition, request, metadata }: EncodedCall, timeoutMs: number): Promise<UnaryResult> {
     return new Promise((resolve) => {
-      let answer: Message = {};
+      let response: Message = {};
       const sent = this.#client.makeUnaryRequest(
         definition.path,
         definition.requestSerialize,
@@ -128,13 +128,13 @@ export class NodeConnection {
         { deadline: Date.now() + timeoutMs },
         (error, reply) => {
           if (error !== null) resolve({ ok: false, error });
-          else answer = (reply ?? {}) as Message;
+          else response = (reply ?? {}) as Message;
         },
       );
       // The response's metadata is in the trailers, which arrive last, with the status.
       sent.on("status", (end) => {
         const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;
-        resolve({ ok: true, reply: answer, index: indexIn(end.metadata), isOnHold });
+        resolve({ ok: true, reply: response, index: indexIn(end.metadata), isOnHold });
       });
     });
   }
@@ -211,12 +211,12 @@ export class NodeConnection {
     const since = this.#connectingSince;
     const state = this.#client.getChannel().getConnectivityState(false);
     if (since === undefined || state !== connectivityState.CONNECTING) return;
-    if (this.#clock.monotonicMs() - since < this.#patienceMs) return;
+    if (this.#clock.monotonicMs() - since < this.#timeoutMs) return;
     this.#client.close();
     this.#client = this.#connection();
     this.#connectingSince = undefined;
     // Back off: each stalled attempt leaves a socket behind, and a slow link needs more time.
-    this.#patienceMs = Math.min(2 * this.#patienceMs, connectingMs.most);
+    this.#timeoutMs = Math.min(2 * this.#timeoutMs, connectingMs.most);
   }
 }
 

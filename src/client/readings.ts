@@ -3,7 +3,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import type { ReadCause } from "./cache-settings.ts";
-import type { Asked } from "./cache-shelf.ts";
+import type { ValueRequest } from "./cache-store.ts";
 import { KeptValue, type CachedSecret } from "./cached-secret.ts";
 
 /** A caller that waits for a read in flight. */
@@ -16,7 +16,7 @@ interface Waiter {
 /** A read in flight: one request, repeated if the secret changes meanwhile. */
 export interface Reading {
   readonly key: string;
-  readonly asked: Asked;
+  readonly asked: ValueRequest;
   readonly cause: ReadCause;
   readonly waiters: Waiter[];
   /** The number of changes to the secret since the read began. */
@@ -30,7 +30,7 @@ export interface FoundValue {
 }
 
 export interface ReadingDeps {
-  readonly ask: (asked: Asked) => Promise<GetSecretValueResponse>;
+  readonly ask: (request: ValueRequest) => Promise<GetSecretValueResponse>;
   readonly clock: Pick<Clock, "monotonicMs">;
   /** Takes ownership of the value, and must settle the waiters. */
   readonly onValue: (reading: Reading, found: FoundValue) => void;
@@ -39,7 +39,7 @@ export interface ReadingDeps {
 }
 
 /** The maximum number of requests for one read of a secret that keeps changing. */
-const mostRequests = 3;
+const maxRequests = 3;
 
 export class Readings {
   readonly #parts: ReadingDeps;
@@ -55,23 +55,23 @@ export class Readings {
   }
 
   /** Waits for the read in flight for `key`, and starts one if there is none. */
-  join(key: string, asked: Asked, cause: ReadCause): Promise<CachedSecret> {
+  join(key: string, request: ValueRequest, cause: ReadCause): Promise<CachedSecret> {
     return new Promise((resolve, reject) => {
-      this.begin(key, asked, cause).waiters.push({ resolve, reject, cause });
+      this.begin(key, request, cause).waiters.push({ resolve, reject, cause });
     });
   }
 
-  begin(key: string, asked: Asked, cause: ReadCause): Reading {
+  begin(key: string, request: ValueRequest, cause: ReadCause): Reading {
     const underWay = this.#underWay.get(key);
     if (underWay !== undefined) return underWay;
-    const reading: Reading = { key, asked, cause, waiters: [], changes: 0 };
+    const reading: Reading = { key, asked: request, cause, waiters: [], changes: 0 };
     this.#underWay.set(key, reading);
     void this.#carryOut(reading);
     return reading;
   }
 
   /** Marks the matching reads in flight as possibly returning a value from before a change. */
-  outdate(isMeant: (asked: Asked) => boolean): void {
+  outdate(isMeant: (request: ValueRequest) => boolean): void {
     for (const reading of this.#underWay.values()) {
       if (isMeant(reading.asked)) reading.changes += 1;
     }
@@ -104,10 +104,10 @@ export class Readings {
     const { ask, clock } = this.#parts;
     for (let count = 1; ; count += 1) {
       const { changes } = reading;
-      const askedAt = clock.monotonicMs();
-      const value = new KeptValue(await ask(reading.asked), askedAt);
+      const requestedAt = clock.monotonicMs();
+      const value = new KeptValue(await ask(reading.asked), requestedAt);
       const isOutdated = reading.changes > changes;
-      if (!isOutdated || count === mostRequests || this.#isClosed) return { value, isOutdated };
+      if (!isOutdated || count === maxRequests || this.#isClosed) return { value, isOutdated };
       value[Symbol.dispose]();
     }
   }

@@ -40,8 +40,8 @@ const notThere: ReadonlySet<CallErrorCode> = new Set([
   "unrecognized_client",
 ]);
 
-const rememberedHomes = 1_000;
-const rememberedSources = 10_000;
+const maxCachedPrimaries = 1_000;
+const maxSources = 10_000;
 const probeIntervalMs = 1_000;
 
 /** The timer does not keep the process alive. */
@@ -53,11 +53,11 @@ export class RegionCalls {
   readonly #near: Region;
   readonly #others: readonly Region[];
   /** For each secret written, the region that accepted the write. */
-  readonly #homes = new LruCache<string, Region>(rememberedHomes);
+  readonly #homes = new LruCache<string, Region>(maxCachedPrimaries);
   /** For each secret, the last region that served it while not on hold. */
-  readonly #sources = new LruCache<string, Region>(rememberedSources);
+  readonly #sources = new LruCache<string, Region>(maxSources);
   /** For each secret and label, the last region whose value was returned. */
-  readonly #valueSources = new LruCache<string, Region>(rememberedSources);
+  readonly #valueSources = new LruCache<string, Region>(maxSources);
   /** A region that is not serving is probed until it is. */
   readonly #conditions = new Map<Region, Condition>();
   readonly #probed = new Set<Region>();
@@ -93,9 +93,7 @@ export class RegionCalls {
     yield* this.#near.watch(resume);
   }
 
-  /**
-   * Records the position in `resume`. Another cluster rejects it, so the caller learns of a gap.
-   */
+  /** Records the position in `resume`. Another cluster rejects it, which reveals a gap. */
   async *#watchUnlessOnHold(
     region: Region,
     resume: { position?: string | undefined },
@@ -304,7 +302,7 @@ function passedFailure(
   if (!mayAskOthers(call, last, from === "meant" ? elsewhere : notThere)) {
     throw finalError(earlier, last);
   }
-  return tellingFailure(earlier, last, from);
+  return reportedFailure(earlier, last, from);
 }
 
 function mayAskOthers(
@@ -318,7 +316,7 @@ function mayAskOthers(
 }
 
 /** An unavailable primary region explains why the others reject a write. */
-function tellingFailure(
+function reportedFailure(
   earlier: HoldfastError | undefined,
   last: HoldfastError,
   from: "meant" | "tried",

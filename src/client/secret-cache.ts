@@ -10,7 +10,7 @@ import type {
   GetSecretValueResponse,
 } from "../generated/public-contract.ts";
 import { AuthRefreshes, Readings, type FoundValue, type Reading } from "./readings.ts";
-import { CacheShelf, type Asked, type Entry } from "./cache-shelf.ts";
+import { CacheStore, type ValueRequest, type Entry } from "./cache-store.ts";
 import {
   settingsOf,
   type CacheEvent,
@@ -54,7 +54,7 @@ const realWorld: CacheWorld = {
 
 const retryBackoff = { firstMs: 1_000, mostMs: 60_000 };
 /** Jitter, as a fraction of the TTL, so that caches filled together do not refresh together. */
-const drawnPart = 0.1;
+const randomPart = 0.1;
 
 /** Errors that probably apply to every version of the secret, under each of its IDs. */
 const secretWide: ReadonlySet<CallErrorCode> = new Set([
@@ -67,13 +67,13 @@ const secretWide: ReadonlySet<CallErrorCode> = new Set([
 const deletions = ["deletion_planned", "removed"];
 
 /** Selects a version. Default: the one labelled AWSCURRENT. */
-export type Which = Omit<Asked, "secretId">;
+export type Which = Omit<ValueRequest, "secretId">;
 
 export class SecretCache implements Disposable {
   readonly #source: SecretSource;
   readonly #settings: CacheSettings;
   readonly #world: CacheWorld;
-  readonly #shelf: CacheShelf;
+  readonly #store: CacheStore;
   readonly #readings: Readings;
   readonly #authRefreshes: AuthRefreshes;
   readonly #closing = new AbortController();
@@ -84,14 +84,14 @@ export class SecretCache implements Disposable {
     this.#source = source;
     this.#settings = settingsOf(options);
     this.#world = world;
-    this.#shelf = new CacheShelf({
+    this.#store = new CacheStore({
       ...this.#settings,
       onEvicted: ({ asked: { secretId } }, why) => {
-        this.#tell({ kind: "evicted", secretId, why });
+        this.#emit({ kind: "evicted", secretId, why });
       },
     });
     this.#readings = new Readings({
-      ask: (asked) => source.getSecretValue(asked),
+      ask: (request) => source.getSecretValue(request),
       clock: world.clock,
       onValue: (reading, found) => {
         this.#settle(reading, found);
@@ -100,23 +100,23 @@ export class SecretCache implements Disposable {
         this.#fail(reading, error);
       },
     });
-    const { authRefreshMs: everyMs, maxEntries: most } = this.#settings;
-    this.#authRefreshes = new AuthRefreshes(world.clock, { everyMs, most });
+    const { authRefreshMs: everyMs, maxEntries: limit } = this.#settings;
+    this.#authRefreshes = new AuthRefreshes(world.clock, { everyMs, most: limit });
   }
 
   /** The number of entries, including cached errors. */
   get size(): number {
-    return this.#shelf.size;
+    return this.#store.size;
   }
 
   /** The size of the values, plus 512 bytes for each entry. */
   get bytes(): number {
-    return this.#shelf.bytes;
+    return this.#store.bytes;
   }
 
   /** Whether any value is young enough to be returned during an outage. */
   get hasUsableValue(): boolean {
-    return this.#shelf.all().some(([, { value }]) => value !== undefined && this.#isUsable(value));
+    return this.#store.all().some(([, { value }]) => value !== undefined && this.#isUsable(value));
   }
 
   /**
@@ -126,22 +126,22 @@ export class SecretCache implements Disposable {
   async get(secretId: string, which: Which = {}): Promise<CachedSecret> {
     this.#mustBeOpen();
     this.#follow();
-    const asked = { ...which, secretId };
-    const key = keyOf(asked);
+    const request = { ...which, secretId };
+    const key = keyOf(request);
     const now = this.#now();
-    const entry = this.#shelf.touch(key, now);
+    const entry = this.#store.touch(key, now);
     if (entry?.refusal !== undefined) this.#refuseAgain(secretId, entry.refusal, now);
-    if (entry?.value === undefined) return await this.#readings.join(key, asked, "missing");
+    if (entry?.value === undefined) return await this.#readings.join(key, request, "missing");
     if (now < entry.expiresAt) {
-      this.#tell({ kind: "hit", secretId });
+      this.#emit({ kind: "hit", secretId });
       return entry.value.handOut({ ageMs: now - entry.value.readAt, isStale: false });
     }
     // The last read found an outage: return the stale value now, and retry in the background.
     if (this.#isInOutage(entry, now) && this.#isUsable(entry.value)) {
-      if (now >= entry.retryAt) this.#readings.begin(key, asked, "expired");
+      if (now >= entry.retryAt) this.#readings.begin(key, request, "expired");
       return this.#handOutStale(entry.asked, entry.value);
     }
-    return await this.#readings.join(key, asked, "expired");
+    return await this.#readings.join(key, request, "expired");
   }
 
   /**
@@ -149,15 +149,15 @@ export class SecretCache implements Disposable {
    * cached value stays.
    */
   async refresh(secretId: string, which: Which = {}): Promise<CachedSecret> {
-    const asked = { ...which, secretId };
-    const key = keyOf(asked);
+    const request = { ...which, secretId };
+    const key = keyOf(request);
     if (this.#readings.has(key)) {
-      (await this.#readings.join(key, asked, "requested").catch(() => undefined))?.dispose();
+      (await this.#readings.join(key, request, "requested").catch(() => undefined))?.dispose();
     }
     this.#mustBeOpen();
     this.#follow();
-    this.#shelf.touch(key, this.#now());
-    return this.#readings.join(key, asked, "requested");
+    this.#store.touch(key, this.#now());
+    return this.#readings.join(key, request, "requested");
   }
 
   /**
@@ -189,13 +189,13 @@ export class SecretCache implements Disposable {
 
   /** Wipes the cached values. The cache stays usable. */
   clear(): void {
-    for (const [key] of this.#shelf.all()) this.#shelf.drop(key);
+    for (const [key] of this.#store.all()) this.#store.drop(key);
   }
 
   /** Wipes the cached values. Pending and later calls are rejected. */
   dispose(): void {
     this.#closing.abort();
-    this.#shelf[Symbol.dispose]();
+    this.#store[Symbol.dispose]();
     this.#readings.close(closedError());
   }
 
@@ -218,41 +218,48 @@ export class SecretCache implements Disposable {
     now: number,
   ): void {
     if (now >= until) return;
-    this.#tell({ kind: "refused", secretId, code: error.code });
+    this.#emit({ kind: "refused", secretId, code: error.code });
     throw error;
   }
 
   #settle({ key, asked, cause, waiters }: Reading, { value, isOutdated }: FoundValue): void {
-    this.#tell({ kind: "read", secretId: asked.secretId, cause });
+    this.#emit({ kind: "read", secretId: asked.secretId, cause });
     const now = this.#now();
     // Copy the value for the waiters first: storing it may evict and wipe it immediately.
     for (const { resolve } of waiters) {
       resolve(value.handOut({ ageMs: now - value.readAt, isStale: false }));
     }
-    const askedAt = this.#shelf.find(key)?.askedAt ?? now;
+    const requestedAt = this.#store.find(key)?.askedAt ?? now;
     const expiresAt = isOutdated ? -Infinity : now + this.#lifeMs();
-    this.#shelf.keep(key, { asked, value, expiresAt, failures: 0, retryAt: 0, askedAt });
+    this.#store.keep(key, {
+      asked,
+      value,
+      expiresAt,
+      failures: 0,
+      retryAt: 0,
+      askedAt: requestedAt,
+    });
   }
 
   #fail({ key, asked, waiters }: Reading, error: unknown): void {
     const code = codeOf(error);
-    this.#tell({ kind: "failed", secretId: asked.secretId, code });
-    const before = this.#shelf.find(key);
+    this.#emit({ kind: "failed", secretId: asked.secretId, code });
+    const before = this.#store.find(key);
     if (error instanceof HoldfastError && !isOutage(code)) {
       this.#dropAffected(error, before);
       this.#keepRefusal(key, asked, error);
     } else if (before?.value !== undefined && this.#isUsable(before.value)) {
       const failures = before.failures + 1;
-      const pauseMs = backoffMs(retryBackoff, failures, this.#draw());
+      const pauseMs = backoffMs(retryBackoff, failures, this.#random());
       const retryAt = this.#now() + Math.min(pauseMs, this.#settings.revalidateMs);
-      this.#shelf.keep(key, { ...before, failures, retryAt });
+      this.#store.keep(key, { ...before, failures, retryAt });
       for (const { resolve, reject, cause } of waiters) {
         if (cause === "requested") reject(error);
         else resolve(this.#handOutStale(asked, before.value));
       }
       return;
     } else {
-      this.#shelf.drop(key);
+      this.#store.drop(key);
     }
     for (const { reject } of waiters) reject(error);
   }
@@ -266,7 +273,7 @@ export class SecretCache implements Disposable {
   }
 
   #dropSecret(arn: string): void {
-    for (const [key] of this.#shelf.under(arn)) this.#shelf.drop(key);
+    for (const [key] of this.#store.under(arn)) this.#store.drop(key);
   }
 
   /** Only a recent failure counts as evidence that the region is still down. */
@@ -274,11 +281,11 @@ export class SecretCache implements Disposable {
     return failures > 0 && now <= retryAt + this.#settings.revalidateMs;
   }
 
-  #keepRefusal(key: string, asked: Asked, error: HoldfastError): void {
+  #keepRefusal(key: string, request: ValueRequest, error: HoldfastError): void {
     const now = this.#now();
     const refusal = { error, until: now + this.#settings.negativeTtlMs };
-    this.#shelf.keep(key, {
-      asked,
+    this.#store.keep(key, {
+      asked: request,
       expiresAt: -Infinity,
       refusal,
       failures: 0,
@@ -289,9 +296,9 @@ export class SecretCache implements Disposable {
 
   /** Returns a version other than `used`, which failed to authenticate, if there is one. */
   async #otherThan(used: CachedSecret, secretId: string): Promise<CachedSecret | undefined> {
-    const asked = { secretId };
-    const key = keyOf(asked);
-    const kept = this.#shelf.find(key)?.value;
+    const request = { secretId };
+    const key = keyOf(request);
+    const kept = this.#store.find(key)?.value;
     // The cache already has another version, for example after another caller's refresh.
     if (kept !== undefined && kept.facts.versionId !== used.versionId) {
       return kept.handOut({ ageMs: this.#now() - kept.readAt, isStale: false });
@@ -300,7 +307,7 @@ export class SecretCache implements Disposable {
       return undefined;
     }
     try {
-      const fresh = await this.#readings.join(key, asked, "auth_failure");
+      const fresh = await this.#readings.join(key, request, "auth_failure");
       if (fresh.versionId !== used.versionId) return fresh;
       fresh.dispose();
       return undefined;
@@ -322,7 +329,7 @@ export class SecretCache implements Disposable {
       entropy,
       wait,
       onChange: (change: SecretChange) => {
-        this.#tell({ kind: "changed", name: change.name ?? "" });
+        this.#emit({ kind: "changed", name: change.name ?? "" });
         if (deletions.includes(change.kind ?? "")) this.#dropSecret(change.arn ?? "");
         this.#outdate(change, "at_once");
       },
@@ -333,7 +340,7 @@ export class SecretCache implements Disposable {
         this.#outdateAll();
       },
       onState: (state: "live" | "lost") => {
-        this.#tell({ kind: "watch", state });
+        this.#emit({ kind: "watch", state });
       },
     };
     void followChanges(parts, this.#closing.signal);
@@ -342,7 +349,7 @@ export class SecretCache implements Disposable {
   #outdate(change: SecretChange, when: "at_once" | "next_time"): void {
     this.#readings.outdate(({ secretId }) => mayMean(secretId, change));
     const { name = "", arn = "" } = change;
-    const found = new Map([...this.#shelf.under(name), ...this.#shelf.under(arn)]);
+    const found = new Map([...this.#store.under(name), ...this.#store.under(arn)]);
     for (const [key, entry] of found) {
       this.#expire(key, entry);
       // Refresh eagerly only an entry that a caller requested within the last TTL.
@@ -356,17 +363,17 @@ export class SecretCache implements Disposable {
 
   #outdateAll(): void {
     this.#readings.outdate(() => true);
-    for (const [key, entry] of this.#shelf.all()) this.#expire(key, entry);
+    for (const [key, entry] of this.#store.all()) this.#expire(key, entry);
   }
 
   #expire(key: string, entry: Entry): void {
-    if (entry.value === undefined) this.#shelf.drop(key);
-    else this.#shelf.keep(key, { ...entry, expiresAt: -Infinity, failures: 0 });
+    if (entry.value === undefined) this.#store.drop(key);
+    else this.#store.keep(key, { ...entry, expiresAt: -Infinity, failures: 0 });
   }
 
-  #handOutStale({ secretId }: Asked, value: KeptValue): CachedSecret {
+  #handOutStale({ secretId }: ValueRequest, value: KeptValue): CachedSecret {
     const ageMs = this.#now() - value.readAt;
-    this.#tell({ kind: "stale", secretId, ageMs });
+    this.#emit({ kind: "stale", secretId, ageMs });
     return value.handOut({ ageMs, isStale: true });
   }
 
@@ -376,10 +383,10 @@ export class SecretCache implements Disposable {
 
   #lifeMs(): number {
     const { ttlMs, revalidateMs } = this.#settings;
-    return Math.min(ttlMs, revalidateMs) * (1 - drawnPart * this.#draw());
+    return Math.min(ttlMs, revalidateMs) * (1 - randomPart * this.#random());
   }
 
-  #draw(): number {
+  #random(): number {
     return this.#world.entropy.below(1_000) / 1_000;
   }
 
@@ -387,7 +394,7 @@ export class SecretCache implements Disposable {
     return this.#world.clock.monotonicMs();
   }
 
-  #tell(event: CacheEvent): void {
+  #emit(event: CacheEvent): void {
     this.#settings.onEvent?.(event);
   }
 
@@ -404,7 +411,7 @@ function closedError(): TypeError {
   return new TypeError("The cache was disposed of: it has no secrets any more");
 }
 
-function keyOf({ secretId, versionId, versionStage }: Asked): string {
+function keyOf({ secretId, versionId, versionStage }: ValueRequest): string {
   return JSON.stringify([secretId, versionId, versionStage]);
 }
 

@@ -14,10 +14,10 @@ interface Seen {
   isReported?: true;
 }
 
-const maxRemembered = 2_000;
+const maxCached = 2_000;
 
 export class SeenVersions {
-  readonly #seen = new LruCache<string, Seen>(maxRemembered);
+  readonly #seen = new LruCache<string, Seen>(maxCached);
   readonly #onKept: (message: string) => void;
 
   /** `onKept` is called once for each version that stays in use although the region lacks it. */

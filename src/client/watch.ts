@@ -138,21 +138,21 @@ async function* stream(
   };
   stop.addEventListener("abort", onStop);
   const fallSilent = (): (() => void) => later(progress.silenceMs, onStop);
-  let heard = fallSilent();
+  let received = fallSilent();
   try {
-    const asked = { ...request, position: progress.position };
+    const requested = { ...request, position: progress.position };
     if (stop.aborted) return;
-    for await (const response of node.watch(asked, cut.signal)) {
-      heard();
+    for await (const response of node.watch(requested, cut.signal)) {
+      received();
       note(response, progress);
       yield response;
       // The idle timer does not run while the caller processes a message.
-      heard = fallSilent();
+      received = fallSilent();
     }
   } catch (error) {
     throw failureOf(error as ServiceError, "read").error;
   } finally {
-    heard();
+    received();
     stop.removeEventListener("abort", onStop);
     cut.abort();
   }

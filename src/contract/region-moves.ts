@@ -1,9 +1,7 @@
 // How a caller drives SwitchOver, FailOver and FailBack, for the command line and the console.
 import type { FailBackRequest, TornBatch } from "../generated/public-contract.ts";
 
-/**
- * Sends a name as the prefix too, so that a release that ignores `name` does not move everything.
- */
+/** Sends a name as the prefix too, or a release that ignores `name` would move everything. */
 export function moveScope({ prefix, name, dryRun }: FailBackRequest): FailBackRequest {
   return { prefix: name ?? prefix, name, dryRun };
 }

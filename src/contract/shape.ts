@@ -191,9 +191,7 @@ export interface NamedMember {
 
 const listed = new WeakMap<Members, readonly NamedMember[]>();
 
-/**
- * The fields in declaration order. Cached, because every request and response iterates over them.
- */
+/** The fields in declaration order. Cached, because every message iterates over them. */
 export function namedMembers(members: Members): readonly NamedMember[] {
   const known = listed.get(members);
   if (known !== undefined) return known;

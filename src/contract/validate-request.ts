@@ -16,7 +16,7 @@ import {
 } from "./shape.ts";
 
 /** Longer values are truncated in the error message, which must fit in a gRPC trailer. */
-const shownBytes = 2048;
+const displayBytes = 2048;
 
 /** The size limit for all violations in one error. A single violation always fits. */
 const violationsBytes = 4096;
@@ -94,7 +94,7 @@ function violationsOf(value: unknown, shape: Shape, path: string): string[] {
   }
   const broken = brokenConstraints(value, shape).map(
     (constraint) =>
-      `Value${shown(value, shape)} at '${path}' failed to satisfy constraint: ${constraint}`,
+      `Value${quoted(value, shape)} at '${path}' failed to satisfy constraint: ${constraint}`,
   );
   return [...broken, ...violationsWithin(value, shape, path)];
 }
@@ -169,10 +169,10 @@ function violationsWithin(value: unknown, shape: Shape, path: string): string[] 
   return [];
 }
 
-function shown(value: unknown, shape: Shape): string {
+function quoted(value: unknown, shape: Shape): string {
   if ("sensitive" in shape) return "";
   const whole = plainly(value);
-  const beginning = beginningOf(whole, shownBytes);
+  const beginning = beginningOf(whole, displayBytes);
   return ` '${beginning === whole ? whole : `${beginning}...`}'`;
 }
 

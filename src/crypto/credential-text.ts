@@ -64,10 +64,10 @@ interface PresentedToken {
   readonly claim: TokenClaim | undefined;
 }
 
-const rememberedTokens = 1_000;
+const maxCachedTokens = 1_000;
 /** Longer tokens are not cached. Holdfast's own are shorter; others may have any length. */
-const rememberedLength = 128;
-const shownTokens = new LruCache<string, PresentedToken>(rememberedTokens);
+const maxCachedLength = 128;
+const presentedTokens = new LruCache<string, PresentedToken>(maxCachedTokens);
 
 /**
  * Parses and hashes a presented token, for comparison with stored digests. The result is cached,
@@ -75,11 +75,11 @@ const shownTokens = new LruCache<string, PresentedToken>(rememberedTokens);
  * who already has the token.
  */
 export function parsePresentedToken(token: string): PresentedToken {
-  const known = shownTokens.get(token);
+  const known = presentedTokens.get(token);
   if (known !== undefined) return known;
-  const shown = { sha256: hash("sha256", token, "buffer"), claim: readToken(token) };
-  if (token.length <= rememberedLength) shownTokens.set(token, shown);
-  return shown;
+  const presented = { sha256: hash("sha256", token, "buffer"), claim: readToken(token) };
+  if (token.length <= maxCachedLength) presentedTokens.set(token, presented);
+  return presented;
 }
 
 function digestOfSecret(secret: string): Uint8Array {

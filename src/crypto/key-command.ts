@@ -36,10 +36,10 @@ export async function unwrapKey(
   home: KeyringHome,
   wrappedKey: Uint8Array,
 ): Promise<SecretKey> {
-  const answer = await run({ command, verb: "unwrap", home, input: wrappedKey });
+  const response = await run({ command, verb: "unwrap", home, input: wrappedKey });
   const key = new Uint8Array(keyBytes);
-  const isKey = decodeKey(answer, key);
-  answer.fill(0);
+  const isKey = decodeKey(response, key);
+  response.fill(0);
   if (isKey) return SecretKey.take(key);
   throw failure(command, "returned neither 32 raw bytes nor 64 hexadecimal digits");
 }

@@ -77,7 +77,7 @@ interface OpenedVersion extends Omit<ValueHome, "arn"> {
 }
 
 /** Cache capacity. At least half this many entries are retained: see `LruCache`. */
-const rememberedOpeners = 32_768;
+const maxCachedOpeners = 32_768;
 
 export class Keyring implements Disposable {
   readonly #home: KeyringHome;
@@ -87,7 +87,7 @@ export class Keyring implements Disposable {
    * The most recently decrypted version of each secret, by ARN, so that repeated reads derive its
    * keys only once. Reading another version replaces the entry and wipes its key.
    */
-  readonly #opened = new LruCache<string, OpenedVersion>(rememberedOpeners, {
+  readonly #opened = new LruCache<string, OpenedVersion>(maxCachedOpeners, {
     onForgotten: ({ opener }) => {
       opener[Symbol.dispose]();
     },
@@ -459,9 +459,7 @@ export function openKey(key: SecretKey, context: Uint8Array, blob: Uint8Array): 
   throw new OpenError("malformed");
 }
 
-/**
- * Accepts only canonical base64url: Buffer skips invalid characters, so tokens could be aliased.
- */
+/** Accepts only canonical base64url: Buffer skips invalid characters, which aliases tokens. */
 export function blobOf(text: string): Uint8Array {
   const blob = Buffer.from(text, "base64url");
   if (blob.toString("base64url") !== text) throw new OpenError("malformed");

@@ -14,7 +14,7 @@ type PassphraseSource = Extract<SealSource, { kind: "passphrase" }>;
 /** Each attempt takes half a second and 128 MiB. */
 const usualCostLog2 = 17;
 const leastCostLog2 = 15;
-const mostCostLog2 = 20;
+const maxCostLog2 = 20;
 const saltBytes = 16;
 const blockSize = 8;
 
@@ -35,7 +35,7 @@ export async function passphraseKey(
   passphrase: string,
   { salt, costLog2 }: PassphraseSource,
 ): Promise<SecretKey> {
-  const isUsual = costLog2 >= leastCostLog2 && costLog2 <= mostCostLog2;
+  const isUsual = costLog2 >= leastCostLog2 && costLog2 <= maxCostLog2;
   if (!isUsual || salt.length !== saltBytes) throw new KeyringError("damaged_record");
   // The same characters can have more than one Unicode representation.
   const typed = utf8(passphrase.normalize("NFKC"));

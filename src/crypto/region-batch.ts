@@ -1,4 +1,4 @@
-// Encrypts and signs a replication batch (a parcel) for one region. The context has the direction,
+// Encrypts and signs a replication batch for one region. The context has the direction,
 // sequence number and previous batch's digest, so a batch cannot be redirected or replayed.
 //
 //   key       = HKDF-SHA-256(X25519(fresh, receiver) ‖ X25519(sender, receiver),

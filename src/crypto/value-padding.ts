@@ -57,6 +57,6 @@ export function valueIn(padded: Uint8Array): Plaintext {
 export function paddedLength(valueLength: number, padding: Padding): number {
   assert(valueLength >= 0, "a length is not negative");
   const needed = lengthBytes + valueLength;
-  const [, step] = steps[padding].find(([most]) => needed <= most) ?? [undefined, largestStep];
+  const [, step] = steps[padding].find(([limit]) => needed <= limit) ?? [undefined, largestStep];
   return Math.ceil(needed / step) * step;
 }

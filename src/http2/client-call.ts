@@ -60,7 +60,7 @@ export function endingOf(fields: readonly Field[] | "too_long"): CallEnding {
 export class ClientCall implements StreamListener {
   readonly #request: CallRequest;
   readonly #owner: CallOwner;
-  readonly #answer = new MessageReader();
+  readonly #response = new MessageReader();
   #stream: Http2Stream | undefined;
   #isOver = false;
 
@@ -119,7 +119,7 @@ export class ClientCall implements StreamListener {
   }
 
   onBody(bytes: Buffer): void {
-    this.#answer.add(bytes);
+    this.#response.add(bytes);
     for (let message = this.#next(); message !== undefined; message = this.#next()) {
       this.#stream?.release(messageHeadBytes + message.length);
       this.#request.onMessage(message);
@@ -138,10 +138,10 @@ export class ClientCall implements StreamListener {
 
   #next(): Buffer | undefined {
     if (this.#isOver) return undefined;
-    if ((this.#answer.promised ?? 0) > this.#owner.messageBytes) {
+    if ((this.#response.promised ?? 0) > this.#owner.messageBytes) {
       throw wrong("a message is too long");
     }
-    const message = this.#answer.take();
+    const message = this.#response.take();
     if (message?.isCompressed === true) throw wrong("nobody has asked for compression");
     return message?.bytes;
   }

@@ -186,11 +186,11 @@ export class FrameParser {
   }
 
   #takeSettings(flags: number, id: number, content: Buffer): void {
-    const isAnswer = (flags & flag.acknowledged) !== 0;
-    if (isAnswer) requireLength(content, 0);
+    const isAck = (flags & flag.acknowledged) !== 0;
+    if (isAck) requireLength(content, 0);
     if (id !== 0) throw misplaced();
     this.#hasSettings = true;
-    if (!isAnswer) this.#listener.onSettings(parseSettings(content));
+    if (!isAck) this.#listener.onSettings(parseSettings(content));
   }
 
   #takePing(flags: number, id: number, content: Buffer): void {

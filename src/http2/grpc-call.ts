@@ -68,9 +68,9 @@ export class GrpcCall implements Call, StreamListener {
   #listener: Listener | undefined;
   #isReading = false;
   #isDelivering = false;
-  #isEndTold = false;
+  #isEndReported = false;
   #hasHeaders = false;
-  #isAnswered = false;
+  #hasResponded = false;
   #hasSaidAll = false;
   #isOver = false;
   #deadline = Infinity;
@@ -97,7 +97,7 @@ export class GrpcCall implements Call, StreamListener {
   }
 
   sendMetadata(metadata: Metadata): void {
-    if (this.#isOver || this.#isAnswered || this.#hasHeaders) return;
+    if (this.#isOver || this.#hasResponded || this.#hasHeaders) return;
     this.#hasHeaders = true;
     const own = fieldsOf(metadata);
     this.#stream.sendHeaders(
@@ -109,7 +109,7 @@ export class GrpcCall implements Call, StreamListener {
   }
 
   sendMessage(message: unknown, callback: () => void): void {
-    if (this.#isOver || this.#isAnswered) return;
+    if (this.#isOver || this.#hasResponded) return;
     const framed = this.#framed(message);
     if (framed === undefined) return;
     this.sendMetadata(new Metadata());
@@ -118,10 +118,10 @@ export class GrpcCall implements Call, StreamListener {
 
   /** Sends the only message and an OK status. May call the listener's `onCancel` synchronously. */
   answer(message: unknown, trailers: readonly Field[]): void {
-    if (this.#isOver || this.#isAnswered) return;
+    if (this.#isOver || this.#hasResponded) return;
     const framed = this.#framed(message);
     if (framed === undefined) return;
-    this.#isAnswered = true;
+    this.#hasResponded = true;
     this.#hasSaidAll = true;
     this.#stream.sendHeaders(plainResponse, "first");
     this.#stream.sendBody(framed, taken);
@@ -129,9 +129,9 @@ export class GrpcCall implements Call, StreamListener {
   }
 
   sendStatus(status: CallStatus): void {
-    if (this.#isOver || this.#isAnswered) return;
+    if (this.#isOver || this.#hasResponded) return;
     const { code: ended, details, metadata } = this.#options.completed?.(status) ?? status;
-    this.#isAnswered = true;
+    this.#hasResponded = true;
     const fields: readonly Field[] = [
       ...(this.#hasHeaders ? [] : responseFields),
       ["grpc-status", String(ended)],
@@ -179,17 +179,15 @@ export class GrpcCall implements Call, StreamListener {
     this.#isOver = true;
     clearTimeout(this.#timer);
     // Nothing follows `answer`. Defer for other senders, so that they are not re-entered.
-    if (this.#hasSaidAll) this.#tellOver();
-    else process.nextTick(this.#tellOver.bind(this));
+    if (this.#hasSaidAll) this.#notifyOver();
+    else process.nextTick(this.#notifyOver.bind(this));
   }
 
-  #tellOver(): void {
+  #notifyOver(): void {
     this.#listener?.onCancel();
   }
 
-  /**
-   * Loops, because a listener reads from within its callback: recursion could be thousands deep.
-   */
+  /** Loops, because a listener reads from within its callback: recursion would be too deep. */
   #deliver(): void {
     if (this.#isDelivering) return;
     this.#isDelivering = true;
@@ -202,7 +200,7 @@ export class GrpcCall implements Call, StreamListener {
 
   /** Returns whether it delivered a message. Parses nothing until the listener asks to read. */
   #deliverNext(): boolean {
-    if (!this.#isReading || this.#isOver || this.#isAnswered) return false;
+    if (!this.#isReading || this.#isOver || this.#hasResponded) return false;
     const { messageBytes } = this.#options;
     const promised = this.#body.promised ?? 0;
     if (promised > messageBytes.received) {
@@ -216,8 +214,8 @@ export class GrpcCall implements Call, StreamListener {
       this.#stream.release(messageHeadBytes + message.bytes.length);
       this.#pass(message);
     } else if (!this.#stream.hasBodyEnded) this.#stream.wantMore();
-    else if (!this.#isEndTold) {
-      this.#isEndTold = true;
+    else if (!this.#isEndReported) {
+      this.#isEndReported = true;
       this.#listener?.onReceiveHalfClose();
     }
     return message !== undefined;
@@ -243,13 +241,13 @@ export class GrpcCall implements Call, StreamListener {
       this.#refuse(code.INTERNAL, "Failed to decompress message");
       return;
     }
-    const most = this.#options.messageBytes.received;
-    const details = `Received message that decompresses to a size larger than ${most}`;
+    const limit = this.#options.messageBytes.received;
+    const details = `Received message that decompresses to a size larger than ${limit}`;
     this.#refuse(code.RESOURCE_EXHAUSTED, details);
   }
 
   #receive(bytes: Buffer): void {
-    if (this.#isOver || this.#isAnswered) return;
+    if (this.#isOver || this.#hasResponded) return;
     let message: unknown;
     try {
       message = this.#options.method.requestDeserialize(bytes);
@@ -302,7 +300,7 @@ export class GrpcCall implements Call, StreamListener {
     this.#deadline = Date.now() + wholeMs;
     this.#timer = setTimeout(() => {
       // The response is still queued for a caller whose deadline has passed.
-      if (this.#isAnswered) this.#stream.breakOff();
+      if (this.#hasResponded) this.#stream.breakOff();
       else this.#refuse(code.DEADLINE_EXCEEDED, "Deadline exceeded");
     }, wholeMs);
   }
@@ -319,7 +317,7 @@ function fieldsOf(metadata: Metadata): readonly Field[] {
 }
 
 /** Responds with headers only, to a request that is not a gRPC call. */
-export function answerWithoutCall(stream: Http2Stream, fields: readonly Field[]): void {
+export function respondWithoutCall(stream: Http2Stream, fields: readonly Field[]): void {
   stream.sendHeaders(headerBlock(fields), "last");
 }
 

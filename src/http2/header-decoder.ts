@@ -205,9 +205,9 @@ class BlockReader {
 
   /** Reads an integer with a prefix of `bits` bits (RFC 7541 5.1). */
   integer(bits: number): number {
-    const most = 2 ** bits - 1;
-    let value = this.#byte() & most;
-    if (value < most) return value;
+    const limit = 2 ** bits - 1;
+    let value = this.#byte() & limit;
+    if (value < limit) return value;
     for (let shift = 0; shift <= 21; shift += 7) {
       const byte = this.#byte();
       value += (byte & 0x7f) << shift;

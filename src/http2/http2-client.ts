@@ -23,9 +23,7 @@ export interface ClientLimits {
 const lateByMs = 20;
 /** Half of the stream ID space, so that calls still queued at retirement get IDs too. */
 const maxStreamId = 2 ** 30;
-/**
- * Backpressure stops bodies far below this: only a server that pings and never reads reaches it.
- */
+/** Backpressure stops bodies far below this: only a server that never reads reaches it. */
 const maxUnsentBytes = 4 * 1_048_576;
 
 export class Http2Client implements FrameListener {

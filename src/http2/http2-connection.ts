@@ -10,7 +10,7 @@ import { HeaderDecoder } from "./header-decoder.ts";
 import { windowBytes, OpenStreams, Outbox, type Http2Stream } from "./http2-stream.ts";
 import { requestHead, type RequestHead } from "./request-head.ts";
 import type { Settings } from "./settings.ts";
-import { answerWithoutCall } from "./grpc-call.ts";
+import { respondWithoutCall } from "./grpc-call.ts";
 
 // The per-connection limits of a port. Clients and the other nodes of a region get different
 // values; DESIGN.md lists both.
@@ -79,7 +79,7 @@ export class Http2Connection implements FrameListener {
       onBodySent: () => {
         this.#allowIdleFrames();
       },
-      onAnswered: (stream) => {
+      onResponded: (stream) => {
         // The peer need not send the rest of its request.
         if (!stream.hasBodyEnded) this.#sendReset(stream.id, errorCode.none);
         this.#forget(stream);
@@ -325,9 +325,9 @@ export class ConnectionTime {
   readonly #ageMs: number;
   readonly #bornMs = performance.now();
   #hasSpoken = false;
-  #heardMs = this.#bornMs;
+  #lastContactMs = this.#bornMs;
   #pingedMs: number | undefined;
-  #lookedMs = this.#bornMs;
+  #checkedMs = this.#bornMs;
   #agedMs: number | undefined;
   #overMs: number | undefined;
 
@@ -367,17 +367,17 @@ export class ConnectionTime {
   silenceAt(nowMs: number): "none" | "silent" | "gone" {
     const { silentMs, answerMs, lookEveryMs } = this.#keepAlive;
     // Time in which this process was paused does not count yet: the reply may be waiting unread.
-    const listenedMs = Math.min(nowMs, this.#lookedMs + lookEveryMs);
-    this.#lookedMs = nowMs;
+    const listenedMs = Math.min(nowMs, this.#checkedMs + lookEveryMs);
+    this.#checkedMs = nowMs;
     if (this.#hasSpoken) {
       this.#hasSpoken = false;
-      this.#heardMs = nowMs;
+      this.#lastContactMs = nowMs;
       this.#pingedMs = undefined;
     }
     if (this.#pingedMs !== undefined) {
       return listenedMs - this.#pingedMs >= answerMs ? "gone" : "none";
     }
-    if (nowMs - this.#heardMs < silentMs) return "none";
+    if (nowMs - this.#lastContactMs < silentMs) return "none";
     this.#pingedMs = nowMs;
     return "silent";
   }
@@ -403,13 +403,13 @@ export class ServedConnections {
       ...this.#options,
       accept: (stream, head) => {
         if (head.contentType.startsWith("application/grpc")) accept(stream, head);
-        else answerWithoutCall(stream, [[":status", "415"]]);
+        else respondWithoutCall(stream, [[":status", "415"]]);
       },
     });
     this.#connections.add(connection);
     socket.once("close", () => {
       this.#connections.delete(connection);
-      this.#tellClosed();
+      this.#notifyClosed();
     });
     this.#looking ??= setInterval(() => {
       for (const each of this.#connections) each.look(performance.now());
@@ -422,7 +422,7 @@ export class ServedConnections {
     return new Promise((resolve) => {
       this.#onClosed = resolve;
       for (const connection of this.#connections) connection.close();
-      this.#tellClosed();
+      this.#notifyClosed();
     });
   }
 
@@ -431,7 +431,7 @@ export class ServedConnections {
     for (const connection of this.#connections) connection.cut();
   }
 
-  #tellClosed(): void {
+  #notifyClosed(): void {
     if (this.#onClosed === undefined || this.#connections.size > 0) return;
     clearInterval(this.#looking);
     this.#onClosed();

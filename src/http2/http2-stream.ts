@@ -30,7 +30,7 @@ interface StreamEvents {
   /** Called for each DATA frame sent, which the peer may answer with control frames. */
   readonly onBodySent?: () => void;
   /** Called when the final headers of a response have been sent. */
-  readonly onAnswered?: (stream: Http2Stream) => void;
+  readonly onResponded?: (stream: Http2Stream) => void;
   readonly onBroken: (stream: Http2Stream, code: ErrorCode) => void;
 }
 
@@ -193,7 +193,7 @@ export class Http2Stream {
     this.#pieces.shift();
     const flags = place === "last" ? flag.endStream : 0;
     this.#shared.outbox.headers(flags, this.id, block);
-    if (place === "last") this.#shared.onAnswered?.(this);
+    if (place === "last") this.#shared.onResponded?.(this);
     return true;
   }
 

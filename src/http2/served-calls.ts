@@ -29,7 +29,7 @@ export function serveCall(call: Call, method: ServedMethod): void {
 }
 
 /** What unary and streaming calls both expose to their handler. */
-interface CallFacts {
+interface CallAttributes {
   readonly path: string;
   readonly metadata: Metadata;
   readonly request?: unknown;
@@ -42,7 +42,7 @@ class UnaryCall extends EventEmitter {
   readonly #call: Call;
   readonly #path: string;
 
-  constructor(call: Call, { path, metadata, request }: CallFacts) {
+  constructor(call: Call, { path, metadata, request }: CallAttributes) {
     super();
     this.#call = call;
     this.#path = path;
@@ -77,7 +77,7 @@ class StreamedCall extends Duplex {
   readonly #path: string;
   #ending: Status = { code: code.OK, details: "OK", metadata: null };
 
-  constructor(call: Call, { path, metadata, request }: CallFacts) {
+  constructor(call: Call, { path, metadata, request }: CallAttributes) {
     super({ objectMode: true });
     this.#call = call;
     this.#path = path;

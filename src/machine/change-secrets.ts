@@ -144,10 +144,10 @@ function rowsOf(
   const change = nextDocument(before, planned, counters.lastAt);
   const { secret: after } = change;
   const changed = changedRows(found, change, counters.lastAt);
-  const told = historyRows(change, countersAfter(counters, before, after));
+  const history = historyRows(change, countersAfter(counters, before, after));
   const update = after === before ? undefined : steps.find((step) => step.kind === "update_secret");
-  const changes = changed.concat(dataKeyRows(view, after, update?.dataKeys ?? []), told.changes);
-  return { changes, counters: told.counters };
+  const changes = changed.concat(dataKeyRows(view, after, update?.dataKeys ?? []), history.changes);
+  return { changes, counters: history.counters };
 }
 
 type Handler<C> = (

@@ -10,7 +10,7 @@ import {
   enterChange,
   isJoint,
   leaveJoint,
-  objectionTo,
+  problemWith,
   type MembershipChange,
 } from "../raft/membership-change.ts";
 import type { Applied } from "./applied.ts";
@@ -187,7 +187,7 @@ function refusalOfChange(view: StateView, change: MembershipChange): Refusal | u
   if (isJoint(configuration)) return refuse("membership_changing", {}).refusal;
   const used = change.addLearners.find((node) => isUsed(view, node));
   if (used !== undefined) return refuse("node_id_used", { node: used }).refusal;
-  const reason = objectionTo(configuration, change);
+  const reason = problemWith(configuration, change);
   return reason === undefined
     ? undefined
     : refuse("membership_change_impossible", { reason }).refusal;

@@ -10,9 +10,7 @@ import type { JoinTokenRecord, MemberRecord, RemovedNode } from "./member-record
 import type { FoundRecord, RecordPlace, RecordRange, StoredRecord } from "./record-place.ts";
 
 export interface StateView {
-  /**
-   * `once`, here and below, is a hint that the row will not be read again soon: do not cache it.
-   */
+  /** `once`, here and below, hints that the row will not be read again soon: do not cache it. */
   secret(name: string, use?: "once"): SecretRecord | undefined;
   sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined;
   /** A secret's resource policy, verbatim. The secret's record says whether it has one. */

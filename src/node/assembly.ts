@@ -60,7 +60,7 @@ export interface NodeContext {
   readonly onFatal: (error: unknown) => void;
   /** Every background job adds itself. */
   readonly jobs: BackgroundJob[];
-  readonly answerDiscovery?: RegionsDeps["answerDiscovery"];
+  readonly serveDiscovery?: RegionsDeps["serveDiscovery"];
 }
 
 /** A node's components, apart from its listeners. */
@@ -74,7 +74,7 @@ export interface Components {
   readonly queries: MemberQueries;
   readonly backups: BackupService;
   readonly schedule: ScheduledBackups | undefined;
-  readonly upkeep: NodeJobs;
+  readonly nodeJobs: NodeJobs;
   readonly rotations: RotationScheduler;
   readonly audit: NodeAudit;
   readonly regions: NodeRegions;
@@ -89,7 +89,7 @@ export interface RunningNode {
   readonly services: ServiceDeps;
   readonly managedCertificates: Pick<ManagedCertificates, "isCurrent">;
   /** Reloads the certificates immediately, without waiting for the periodic reload. */
-  lookForCertificates(): void;
+  reloadCertificates(): void;
   /** Gives calls in flight `graceMs` to finish, then closes everything. */
   close(graceMs: number): Promise<void>;
 }
@@ -104,7 +104,7 @@ export async function startNode(
   configuration: Configuration,
   log: Log,
   onFatal: (error: unknown) => void,
-  answerDiscovery?: RegionsDeps["answerDiscovery"],
+  serveDiscovery?: RegionsDeps["serveDiscovery"],
 ): Promise<RunningNode> {
   const clock = systemClock;
   checkKeyFiles(configuration);
@@ -126,12 +126,12 @@ export async function startNode(
     onFatal,
     jobs: [],
   };
-  const components = await startComponents({ ...context, answerDiscovery });
+  const components = await startComponents({ ...context, serveDiscovery });
   loadPendingUsage(context, components.services.callCounts);
   const { nodeId } = configuration;
   const stopSampling = addNodeMetrics(metrics, { ...components, certificates, clock, nodeId });
-  const figures = [...backupMetrics({ ...context, ...components }), ...jobMetrics(context.jobs)];
-  for (const figure of figures) metrics.add(figure);
+  const measured = [...backupMetrics({ ...context, ...components }), ...jobMetrics(context.jobs)];
+  for (const metric of measured) metrics.add(metric);
   const listeners = await openListeners({ ...context, ...components }, administrator);
   const webhooks = new WebhookDelivery({
     ...context,
@@ -149,7 +149,7 @@ export async function startNode(
   return {
     services: components.services,
     managedCertificates,
-    lookForCertificates: () => {
+    reloadCertificates: () => {
       certificates.look();
     },
     close: async (graceMs) => {
@@ -171,7 +171,7 @@ export async function startNode(
 async function closeJobs(components: Components): Promise<void> {
   // Without a quorum, as on the last node to stop, jobs would wait out deadlines of up to 30 s.
   const cutOff = setTimeout(components.node.stopWaiting.bind(components.node), backgroundGraceMs);
-  const jobs = [components.regions, components.upkeep, components.rotations, components.schedule];
+  const jobs = [components.regions, components.nodeJobs, components.rotations, components.schedule];
   await Promise.all(jobs.map(async (job) => job?.close()));
   clearTimeout(cutOff);
 }
@@ -181,7 +181,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
   const { nodeId, firstStartFile: bootstrapFile } = configuration;
   // eslint-disable-next-line prefer-const -- the callbacks below may come before it is there
   let running: Components | undefined;
-  let tellServing: (serving: boolean) => void = () => undefined;
+  let onServingChange: (serving: boolean) => void = () => undefined;
 
   const onProgress = (): void => {
     if (running === undefined) return;
@@ -190,7 +190,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     for (const job of [...jobs, rotations, running.schedule]) job?.poll();
     audit.poll(node, keys);
     regions.poll();
-    tellServing(keys.status().kind === "open" && node.status().leader !== undefined);
+    onServingChange(keys.status().kind === "open" && node.status().leader !== undefined);
   };
   const node = await startRaft(context, {
     onFatal,
@@ -199,7 +199,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     requireLiveToken: (digest) => {
       requireLiveJoinToken(started(running).services, digest);
     },
-    onForwarded: (request) => answerForwarded(configuration, started(running), request),
+    onForwarded: (request) => serveForwarded(configuration, started(running), request),
   });
   // Opened after Raft, because the lock on the data directory also protects the audit trail.
   const audit = await openNodeAudit({ ...context, entropy: systemEntropy });
@@ -207,7 +207,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     ...context,
     group: node,
     onOrder: (order, outcome) => {
-      audit.tellOrder(order, outcome);
+      audit.recordOrder(order, outcome);
       onProgress();
     },
   });
@@ -231,7 +231,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     regions,
     health,
     audit,
-    upkeep: startNodeJobs({
+    nodeJobs: startNodeJobs({
       ...jobDeps,
       dispatcher,
       ...recoveryWindowsOf(node, log),
@@ -240,7 +240,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     }),
     rotations: startRotations(jobDeps, log),
     onServing: (callback) => {
-      tellServing = callback;
+      onServingChange = callback;
       onProgress();
     },
   };
@@ -267,7 +267,7 @@ function started(running: Components | undefined): Components {
 }
 
 /** A request that a member sent to this node: a query, or a call for the leader. */
-function answerForwarded(
+function serveForwarded(
   configuration: Configuration,
   running: Components,
   request: ReceivedRequest,
@@ -288,9 +288,9 @@ function startRotations(deps: ServiceJobDeps, log: Log): RotationScheduler {
     ...deps,
     functionAt: (place) => functionAt(place, services.functionRules),
     onEvent: (event) => {
-      const { name, errorMessage, ...told } = event;
+      const { name, errorMessage, ...fields } = event;
       const requestID = rotationRequestId(event.SecretId, event);
-      services.trail.tell(name, told, { errorMessage, requestID });
+      services.trail.record(name, fields, { errorMessage, requestID });
       logEvent(log, event);
     },
     // The message is not logged: it may contain anything that a database or its driver returned.

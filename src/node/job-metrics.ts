@@ -1,8 +1,8 @@
 // The metrics of the background jobs.
-import type { Figure } from "../observability/node-metrics.ts";
+import type { Metric } from "../observability/node-metrics.ts";
 import type { BackgroundJob } from "../services/background-job.ts";
 
-export function jobMetrics(jobs: readonly BackgroundJob[]): readonly Figure[] {
+export function jobMetrics(jobs: readonly BackgroundJob[]): readonly Metric[] {
   const outcomes = [
     [
       "success",

@@ -3,7 +3,7 @@ import { createHistogram } from "node:perf_hooks";
 import type { Clock } from "../base/clock.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { RegionHealth } from "../health/region-health.ts";
-import type { Figure, NodeMetrics, Sample } from "../observability/node-metrics.ts";
+import type { Metric, NodeMetrics, Sample } from "../observability/node-metrics.ts";
 import type { RotationCounts } from "../rotation/operations/rotation-counts.ts";
 import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
 import type { NodeAudit } from "./node-audit.ts";
@@ -29,12 +29,12 @@ export function addNodeMetrics(
   parts: MeasuredNode,
 ): () => void {
   const loopDelay = eventLoopDelay(metrics.observeLoopLag);
-  const figures = [
-    ...raftFigures(parts),
-    ...standingFigures(parts),
-    ...certificateFigures(parts),
-    ...rotationFigures(parts),
-    ...regionFigures(parts),
+  const measured = [
+    ...raftMetrics(parts),
+    ...memberRoleMetrics(parts),
+    ...certificateMetrics(parts),
+    ...rotationMetrics(parts),
+    ...regionMetrics(parts),
     gauge(
       "holdfast_health_findings",
       "Findings of the health checks, from the leader and from any node that knows no leader.",
@@ -45,13 +45,13 @@ export function addNodeMetrics(
     ),
     loopDelay,
   ];
-  for (const figure of figures) metrics.add(figure);
+  for (const metric of measured) metrics.add(metric);
   return loopDelay.stop;
 }
 
 const roles = ["leader", "follower", "candidate"] as const;
 
-function raftFigures({ node, nodeId: self }: MeasuredNode): readonly Figure[] {
+function raftMetrics({ node, nodeId: self }: MeasuredNode): readonly Metric[] {
   const roleNow = (): string => node.status().role.replace("pre_", "");
   return [
     gauge("holdfast_raft_role", "1 for the node's current Raft role.", {
@@ -89,7 +89,7 @@ function raftFigures({ node, nodeId: self }: MeasuredNode): readonly Figure[] {
   ];
 }
 
-function standingFigures({ node, keys, audit }: MeasuredNode): readonly Figure[] {
+function memberRoleMetrics({ node, keys, audit }: MeasuredNode): readonly Metric[] {
   return [
     gauge("holdfast_sealed", "Whether the node is sealed and rejects API requests.", () =>
       Number(keys.status().kind === "locked"),
@@ -115,7 +115,7 @@ function standingFigures({ node, keys, audit }: MeasuredNode): readonly Figure[]
   ];
 }
 
-function certificateFigures({ certificates }: MeasuredNode): readonly Figure[] {
+function certificateMetrics({ certificates }: MeasuredNode): readonly Metric[] {
   const labels = ["certificate"];
   return [
     gauge("holdfast_certificate_expires_at_seconds", "When the certificate in use expires.", {
@@ -140,7 +140,7 @@ function certificateFigures({ certificates }: MeasuredNode): readonly Figure[] {
   ];
 }
 
-function rotationFigures({ rotations }: MeasuredNode): readonly Figure[] {
+function rotationMetrics({ rotations }: MeasuredNode): readonly Metric[] {
   const read = (pick: (counts: RotationCounts) => number) => (): readonly Sample[] =>
     rotations.counts === undefined ? [] : only(pick(rotations.counts));
   return [
@@ -163,7 +163,7 @@ function rotationFigures({ rotations }: MeasuredNode): readonly Figure[] {
   ];
 }
 
-function regionFigures({ regions, clock }: MeasuredNode): readonly Figure[] {
+function regionMetrics({ regions, clock }: MeasuredNode): readonly Metric[] {
   // The gauges of one scrape share one call, so the index is scanned once.
   let underWay: Promise<readonly LinkMetrics[]> | undefined;
   const linked = (): Promise<readonly LinkMetrics[]> =>
@@ -228,13 +228,13 @@ function only(value: number): readonly Sample[] {
 function gauge(
   name: string,
   help: string,
-  how: (() => number) | Pick<Figure, "labels" | "read">,
-): Figure {
+  how: (() => number) | Pick<Metric, "labels" | "read">,
+): Metric {
   const read = typeof how === "function" ? { read: () => only(how()) } : how;
   return { name, help, kind: "gauge", ...read };
 }
 
-function counter(name: string, help: string, read: Figure["read"]): Figure {
+function counter(name: string, help: string, read: Metric["read"]): Metric {
   return { name, help, kind: "counter", read };
 }
 
@@ -249,7 +249,7 @@ const quantiles = [0.5, 0.99, 0.999, 1] as const;
 export function eventLoopDelay(
   onSample: (ms: number) => void,
   windowMs = 60_000,
-): Figure & { readonly stop: () => void } {
+): Metric & { readonly stop: () => void } {
   // Both get every sample, and they are emptied in turn: the older covers one to two windows.
   let [older, newer] = [createHistogram(), createHistogram()];
   let sampledAt = performance.now();

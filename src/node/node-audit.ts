@@ -30,7 +30,7 @@ export interface NodeAudit extends NodeTrail {
   /** Records changes of leadership, seal state and membership. Cheap; called on all progress. */
   poll(node: AuditedNode, keys: Pick<KeyringHolder, "status">): void;
   /** Records an operator command and its outcome. */
-  readonly tellOrder: (order: string, outcome: "done" | "refused") => void;
+  readonly recordOrder: (order: string, outcome: "done" | "refused") => void;
   /** The last record on disk. Undefined if auditing is off. */
   readonly head: () => ChainHead | undefined;
   /** Undefined if auditing is off. */
@@ -62,12 +62,12 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const { region, account, nodeId } = configuration;
   const home = { region, account, nodeId, clock, uuid: () => entropy.uuid() };
   const trail = configuration.audit.enabled ? await openTrail(deps, home) : undefined;
-  const tell: NodeTrail["tell"] = (...event) => {
+  const report: NodeTrail["record"] = (...event) => {
     trail?.record(serviceEvent(home, ...event));
   };
-  const events = new NodeEvents(tell);
-  tell("StartNode");
-  tellOfCertificates(deps, tell);
+  const events = new NodeEvents(report);
+  report("StartNode");
+  reportCertificates(deps, report);
   const gate = new AuditGate({ region, account, clock, entropy, trail: trail ?? nowhere });
   return {
     gate,
@@ -76,33 +76,33 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
       const { role, term } = node.status();
       events.poll({ role, term, isOpen: keys.status().kind === "open", view: node.view });
     },
-    tell,
-    tellFirst: async (name, each) => {
+    record: report,
+    recordFirst: async (name, each) => {
       if (trail === undefined) return;
-      await Promise.all(each.map((told) => trail.recordFirst(serviceEvent(home, name, told))));
+      await Promise.all(each.map((fields) => trail.recordFirst(serviceEvent(home, name, fields))));
     },
     recorded: gate.recorded.bind(gate),
-    tellOrder: (order, outcome) => {
-      tell("OperateNode", { order, outcome });
+    recordOrder: (order, outcome) => {
+      report("OperateNode", { order, outcome });
     },
     head: () => trail?.head,
     health: () => trail?.health,
     recall: async (committed) => trail?.recall(committed),
     sign: async (signer, appliedIndex) => trail?.sign(signer, appliedIndex),
     close: async () => {
-      tell("StopNode");
+      report("StopNode");
       await trail?.close();
     },
   };
 }
 
-function tellOfCertificates({ certificates }: NodeAuditDeps, tell: NodeTrail["tell"]): void {
+function reportCertificates({ certificates }: NodeAuditDeps, report: NodeTrail["record"]): void {
   const fingerprints = (pem: string) => certificatesIn(pem).map((each) => each.fingerprint256);
   for (const use of ["server", "peer"] as const) {
     certificates[use].onReplaced?.(() => {
       const [certificate] = fingerprints(certificates[use].cert);
       const authorities = use === "peer" ? fingerprints(certificates.peer.ca) : [];
-      tell("ReplaceCertificate", { use, certificate, authorities });
+      report("ReplaceCertificate", { use, certificate, authorities });
     });
   }
 }
@@ -168,8 +168,8 @@ function sinksOf({ configuration, log, clock, entropy }: NodeAuditDeps): readonl
     ca: textOf("audit.https.caFile", https.caFile),
     token: textOf("audit.https.tokenFile", https.tokenFile)?.trim(),
   });
-  const draw = (): number => entropy.below(1_000) / 1_000;
-  const collector = new CollectorSink({ post, later, draw });
+  const random = (): number => entropy.below(1_000) / 1_000;
+  const collector = new CollectorSink({ post, later, draw: random });
   return [...sinks, warnOfDrops(collector, "https", warnings)];
 }
 
@@ -194,13 +194,13 @@ interface NodeStanding {
 }
 
 export class NodeEvents {
-  readonly #tell: NodeTrail["tell"];
+  readonly #report: NodeTrail["record"];
   #before: Omit<NodeStanding, "view"> | undefined;
   #members: Membership | undefined;
   #hadKeys: boolean | undefined;
 
-  constructor(tell: NodeTrail["tell"]) {
-    this.#tell = tell;
+  constructor(report: NodeTrail["record"]) {
+    this.#report = report;
   }
 
   /** Cheap when nothing has changed. */
@@ -210,18 +210,18 @@ export class NodeEvents {
     const { role, term, isOpen } = now;
     const isLeader = role === "leader";
     const isNewLeader = isLeader && (before?.role !== role || before.term !== term);
-    if (isNewLeader) this.#tell("BecomeLeader", { term });
+    if (isNewLeader) this.#report("BecomeLeader", { term });
     // A leader creates the keyring, once in a region's lifetime.
-    if (this.#hasNewKeys(view) && isLeader) this.#tell("CreateKeyring");
-    if (isOpen && before?.isOpen !== true) this.#tell("UnsealNode");
+    if (this.#hasNewKeys(view) && isLeader) this.#report("CreateKeyring");
+    if (isOpen && before?.isOpen !== true) this.#report("UnsealNode");
     this.#pollMembers(view.configuration());
   }
 
   #hasNewKeys(view: NodeStanding["view"]): boolean {
     if (this.#hadKeys === true) return false;
-    const isFirstLook = this.#hadKeys === undefined;
+    const isFirstCheck = this.#hadKeys === undefined;
     this.#hadKeys = view.keyring() !== undefined;
-    return this.#hadKeys && !isFirstLook;
+    return this.#hadKeys && !isFirstCheck;
   }
 
   /** Every node records membership changes, so the node that admits a member cannot hide it. */
@@ -233,12 +233,13 @@ export class NodeEvents {
     const known = members(before);
     const present = members(now);
     for (const nodeId of present) {
-      if (!known.has(nodeId)) this.#tell("AddNode", { nodeId, standing: standingIn(now, nodeId) });
-      else if (before.learners.has(nodeId) && !now.learners.has(nodeId)) {
-        this.#tell("PromoteNode", { nodeId });
+      if (!known.has(nodeId)) {
+        this.#report("AddNode", { nodeId, standing: standingIn(now, nodeId) });
+      } else if (before.learners.has(nodeId) && !now.learners.has(nodeId)) {
+        this.#report("PromoteNode", { nodeId });
       }
     }
-    for (const nodeId of known) if (!present.has(nodeId)) this.#tell("RemoveNode", { nodeId });
+    for (const nodeId of known) if (!present.has(nodeId)) this.#report("RemoveNode", { nodeId });
   }
 }
 
@@ -253,29 +254,29 @@ export function warnOfDrops(
   name: string,
   { log, clock }: { readonly log: Pick<Log, "warn">; readonly clock: Pick<Clock, "monotonicMs"> },
 ): AuditSink {
-  let told = 0;
-  let toldAtMs = -Infinity;
-  const look = (): void => {
+  let fields = 0;
+  let reportedAtMs = -Infinity;
+  const check = (): void => {
     const now = clock.monotonicMs();
-    if (sink.dropped === told || now - toldAtMs < restMs) return;
-    told = sink.dropped;
-    toldAtMs = now;
+    if (sink.dropped === fields || now - reportedAtMs < restMs) return;
+    fields = sink.dropped;
+    reportedAtMs = now;
     log.warn("An audit sink dropped records; they are still in the audit files", {
-      reason: `${name}: ${told} since the start`,
+      reason: `${name}: ${fields} since the start`,
     });
   };
   return {
     offer: (lines, count) => {
       sink.offer(lines, count);
-      look();
+      check();
     },
     get dropped() {
       return sink.dropped;
     },
     close: async () => {
       await sink.close();
-      toldAtMs = -Infinity;
-      look();
+      reportedAtMs = -Infinity;
+      check();
     },
   };
 }

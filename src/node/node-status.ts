@@ -7,7 +7,7 @@ import type { PeerReport } from "../consensus/peers/peer-codec.ts";
 import type { RaftNode } from "../consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
 import type { RotationCounts } from "../rotation/operations/rotation-counts.ts";
-import { shownMember } from "../services/cluster/change-members.ts";
+import { memberView } from "../services/cluster/change-members.ts";
 import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
 import { holdOf } from "../services/cluster/resume-cluster.ts";
 import { digestBytes } from "../storage/codecs/state-digest.ts";
@@ -97,7 +97,7 @@ function membersOf(deps: StandingDeps, members: readonly Member[]): ClusterMembe
     const featureLevel = node.view.member(member.nodeId)?.featureLevel;
     const report = member.nodeId === self ? own : reports.get(member.nodeId);
     return {
-      ...shownMember(member),
+      ...memberView(member),
       ...(clockSkewMs !== undefined && { clockSkewMs }),
       reachable: report !== undefined,
       ...(report && reportedFields(report)),

@@ -67,12 +67,12 @@ export async function openKeyringService(
   const socket = await listenForOperator({
     path: operatorSocket ?? nodeSocketOf(dataDir),
     answer: async (order) => {
-      const answer = await operator.answer(order);
+      const response = await operator.answer(order);
       if (order.kind !== "status") {
         log.notice("Received an operator command", { operation: order.kind });
-        onOrder(order.kind, answer.kind === "refused" ? "refused" : "done");
+        onOrder(order.kind, response.kind === "refused" ? "refused" : "done");
       }
-      return answer;
+      return response;
     },
     onInternalError: (error) => {
       log.error("An operator command failed with an internal error", { error });

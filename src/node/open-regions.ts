@@ -37,7 +37,7 @@ export interface RegionsDeps extends Pick<JobDeps, "jobs"> {
   readonly metrics: Pick<NodeMetrics, "countLimit">;
   readonly onFatal: (error: unknown) => void;
   /** Set by `holdfast server auto`. Returns undefined for a call that is not its own. */
-  readonly answerDiscovery?:
+  readonly serveDiscovery?:
     | ((services: ServiceDeps, received: LinkCallReceived) => Promise<Uint8Array> | undefined)
     | undefined;
 }
@@ -89,19 +89,19 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
     list: listRegions({ service, links }),
     protection,
     wire,
-    figures: () => linkFigures(services, links, protection),
+    figures: () => linkMetrics(services, links, protection),
     open: async (dispatcher) => {
       const address = listen.region === undefined ? undefined : parseAddress(listen.region);
       if (listen.region === undefined || address === undefined) return;
-      const onHeard = links.onHeard.bind(links);
+      const onContact = links.onContact.bind(links);
       const listener = await listenForRegions({
         ...address,
         certificates,
         answer: (received) =>
           isEnrollmentCall(received)
             ? serveEnrollment(services, received)
-            : (deps.answerDiscovery?.(services, received) ??
-              serveLinkCall({ ...service, onHeard }, received)),
+            : (deps.serveDiscovery?.(services, received) ??
+              serveLinkCall({ ...service, onContact }, received)),
         onInternalError: (error) => {
           log.error("A request from another region failed with an internal error", { error });
         },
@@ -113,9 +113,9 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
         services,
         node: nodeId,
         address: advertise?.region ?? listen.region,
-        tell: (told) => {
+        send: (announcement) => {
           const deadlineMs = services.clock.monotonicMs() + announceMs;
-          return dispatcher.call("AnnounceListener", service.caller({ deadlineMs }), told);
+          return dispatcher.call("AnnounceListener", service.caller({ deadlineMs }), announcement);
         },
         later,
         onFatal,
@@ -136,19 +136,19 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
   };
 }
 
-async function linkFigures(
+async function linkMetrics(
   services: ServiceDeps,
   links: RegionLinks,
   protection: RegionProtection,
 ): Promise<readonly LinkMetrics[]> {
   if (services.group.leadership().kind !== "leader") return [];
   const { view } = services.group;
-  const figures = (await knownRegions(view)).map(async ({ region }) => {
+  const metrics = (await knownRegions(view)).map(async ({ region }) => {
     const { heardAt } = links.stateOf(region);
     const findings = protection.lastAssessment(region)?.findings.filter(isBlocking);
     return { region, heardAt, findings, ...(await lagOf(region, view)) };
   });
-  return Promise.all(figures);
+  return Promise.all(metrics);
 }
 
 /** Every outgoing call passes here, so none can escape the hold. */
@@ -166,7 +166,7 @@ function regionService({
   certificates,
   services,
   health,
-}: RegionsDeps): Omit<RegionServiceDeps, "onHeard"> {
+}: RegionsDeps): Omit<RegionServiceDeps, "onContact"> {
   return {
     services,
     health,

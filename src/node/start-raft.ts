@@ -11,7 +11,7 @@ import { NodeRemovedError } from "../consensus/membership/region-membership.ts";
 import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
 import type { Log } from "../observability/log.ts";
 import { votersOnly, type Configuration as Members } from "../raft/configuration.ts";
-import { holdsData } from "../storage/floor-file.ts";
+import { holdsData } from "../storage/watermark-file.ts";
 import type { Configuration } from "./config/config.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { compactionLimits } from "../consensus/runtime/compaction.ts";

@@ -31,21 +31,21 @@ export function createLog(level: LogLevel, bindings: LogFields): Log {
   const logger = pino({ level, base: bindings }, pino.destination({ dest: 1, sync: true }));
   return {
     fatal: (sentence, fields) => {
-      logger.fatal(shown(fields), sentence);
+      logger.fatal(printable(fields), sentence);
     },
     error: (sentence, fields) => {
-      logger.error(shown(fields), sentence);
+      logger.error(printable(fields), sentence);
     },
     warn: (sentence, fields) => {
-      logger.warn(shown(fields), sentence);
+      logger.warn(printable(fields), sentence);
     },
     notice: (sentence, fields) => {
-      logger.info(shown(fields), sentence);
+      logger.info(printable(fields), sentence);
     },
   };
 }
 
-function shown(fields: LogFields | undefined): object {
+function printable(fields: LogFields | undefined): object {
   if (fields === undefined) return {};
   const { error, ...plain } = fields;
   return error === undefined ? plain : { ...plain, error: describeError(error) };
@@ -56,7 +56,7 @@ const causesShown = 4;
 function describeError(error: unknown, depth = 0): unknown {
   if (!(error instanceof Error)) return { message: "a value that is not an Error was thrown" };
   const { name, message, stack, cause } = error;
-  const told = depth === 0 ? { name, message, stack } : { name, message };
-  if (cause === undefined || depth === causesShown) return told;
-  return { ...told, cause: describeError(cause, depth + 1) };
+  const fields = depth === 0 ? { name, message, stack } : { name, message };
+  if (cause === undefined || depth === causesShown) return fields;
+  return { ...fields, cause: describeError(cause, depth + 1) };
 }

@@ -6,7 +6,7 @@ import { limitNames, type LimitName } from "./limit-names.ts";
 /** The labels and the value of one series of a metric. */
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-export interface Figure {
+export interface Metric {
   readonly name: string;
   readonly help: string;
   /** `counter`: never decreases during the lifetime of the process. */
@@ -136,7 +136,7 @@ export class NodeMetrics {
     this.#lags.observe(ms / 1_000);
   };
 
-  add({ name, help, kind, labels = [], read }: Figure): void {
+  add({ name, help, kind, labels = [], read }: Metric): void {
     const shared = { name, help, labelNames: [...labels], registers: [this.#registry] };
     if (kind === "gauge") {
       new Gauge({

@@ -46,9 +46,9 @@ export function advanceCommit(state: RaftState): StepResult {
   }
   const committed = learnCommit(state, reached);
   const proving = proveWaitingReads(committed.state);
-  const told = replicateToAll(proving.state);
+  const sent = replicateToAll(proving.state);
   return {
-    state: told.state,
-    effects: [...committed.effects, ...proving.effects, ...told.effects],
+    state: sent.state,
+    effects: [...committed.effects, ...proving.effects, ...sent.effects],
   };
 }

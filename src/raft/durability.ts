@@ -40,7 +40,7 @@ export function issuedWithoutEntries(durability: Durability): Durability {
 }
 
 /** Records that every write up to and including `sequence` is durable. */
-export function landed(durability: Durability, sequence: number): Durability {
+export function madeDurable(durability: Durability, sequence: number): Durability {
   const done = durability.pending.filter((write) => write.sequence <= sequence);
   if (done.length === 0) return durability;
   return nextDurability(durability, {

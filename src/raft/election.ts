@@ -18,7 +18,7 @@ import type {
 } from "./input.ts";
 import { isAtLeastAsComplete, lastPosition, positionAt } from "./log-terms.ts";
 import {
-  draw,
+  nextRandom,
   type Prng,
   type Electing,
   type ElectionTimer,
@@ -49,7 +49,7 @@ export function becomeFollower(
   const { role } = state;
   const { timer, prng } =
     leader !== undefined || role.kind === "leader"
-      ? drawTimer(state)
+      ? randomTimer(state)
       : { timer: role, prng: state.prng };
   const { elapsedTicks, timeoutTicks } = timer;
   const follower: Follower = { kind: "follower", leader, elapsedTicks, timeoutTicks };
@@ -60,7 +60,7 @@ export function becomeFollower(
 function patientFromNow(state: RaftState): RaftState {
   const { role } = state;
   assert(role.kind === "follower", "only a follower waits");
-  const { timer, prng } = drawTimer(state);
+  const { timer, prng } = randomTimer(state);
   const timeoutTicks = role.elapsedTicks + timer.timeoutTicks;
   return nextState(state, {
     role: { ...nextFollower(role, role.elapsedTicks), timeoutTicks },
@@ -78,7 +78,7 @@ export function hearsLeader(state: RaftState): boolean {
 
 /** Starts PreVote, so that a node that cannot win does not raise the term and depose a leader. */
 export function startPreVote(state: RaftState): StepResult {
-  const { timer, prng } = drawTimer(state);
+  const { timer, prng } = randomTimer(state);
   const votes = new Map([[state.self, "granted"]] as const);
   return settle(
     nextState(state, { role: { kind: "pre_candidate", votes, ...timer }, prng }),
@@ -92,7 +92,7 @@ export function startPreVote(state: RaftState): StepResult {
 
 /** Starts an election in the next term, after a successful PreVote or for a leadership transfer. */
 export function startElection(state: RaftState, reason: VoteRequest["reason"]): StepResult {
-  const { timer, prng } = drawTimer(state);
+  const { timer, prng } = randomTimer(state);
   const votes = new Map([[state.self, "granted"]] as const);
   const role = { kind: "candidate", votes, ...timer } as const;
   const standing = nextState(state, { term: term(state.term + 1), role, prng });
@@ -160,7 +160,7 @@ export function onVoteRequest(state: RaftState, from: NodeId, request: VoteReque
   if (!isFree || !isComplete || isFollowing) {
     return acknowledge(state, from, { kind: "vote_response", term: state.term, vote: "refused" });
   }
-  const { timer, prng } = drawTimer(state);
+  const { timer, prng } = randomTimer(state);
   const { elapsedTicks, timeoutTicks } = timer;
   const role: Follower = { kind: "follower", leader: undefined, elapsedTicks, timeoutTicks };
   const voter = withVote(nextState(state, { role, prng }), from);
@@ -181,7 +181,7 @@ function settle(state: RaftState, question?: () => Message): StepResult {
   const count = countVotes(state.configuration, role.votes);
   switch (count) {
     case "pending":
-      return { state, effects: question === undefined ? [] : askVoters(state, question()) };
+      return { state, effects: question === undefined ? [] : requestVotes(state, question()) };
     case "lost":
       return { state: becomeFollower(state, state.term, undefined), effects: [] };
     case "won":
@@ -214,7 +214,7 @@ function becomeLeader(state: RaftState): StepResult {
   return appendAndReplicate(nextState(state, { role }), [{ kind: "empty", payload: nothing }]);
 }
 
-function askVoters(state: RaftState, question: Message): readonly Effect[] {
+function requestVotes(state: RaftState, question: Message): readonly Effect[] {
   const { voters, outgoingVoters } = state.configuration;
   return [...new Set([...voters, ...outgoingVoters])]
     .filter((voter) => voter !== state.self)
@@ -226,9 +226,9 @@ function acknowledge(state: RaftState, to: NodeId, message: Message): StepResult
 }
 
 /** A random timeout of one to two election timeouts, so that nodes rarely campaign together. */
-function drawTimer(state: RaftState): { readonly timer: ElectionTimer; readonly prng: Prng } {
+function randomTimer(state: RaftState): { readonly timer: ElectionTimer; readonly prng: Prng } {
   const { electionTicks } = state.settings;
-  const { value, prng } = draw(state.prng, electionTicks);
+  const { value, prng } = nextRandom(state.prng, electionTicks);
   return { timer: { elapsedTicks: 0, timeoutTicks: electionTicks + value }, prng };
 }
 
@@ -273,9 +273,7 @@ function awaitTurn(state: RaftState, role: Follower | PreCandidate, gone: NodeId
   return { state: nextState(state, { role: { ...role, timeoutTicks } }), effects: [] };
 }
 
-/**
- * Steps down and postpones campaigning by an election timeout. Keeps `hearsLeader` for a follower.
- */
+/** Steps down and delays campaigning by an election timeout. A follower keeps `hearsLeader`. */
 export function onDiskStalled(state: RaftState): StepResult {
   const isFollower = state.role.kind === "follower";
   const follower = isFollower ? state : becomeFollower(state, state.term, undefined);

@@ -19,20 +19,20 @@ export function onAppendRequest(
   if (isNewcomer(state)) return refuseEntries(state, from, request);
   assert(agreesOnCommitted(state, request), "a leader holds everything that is committed");
   if (prev.index < state.commitIndex) {
-    return matchedAnswer(state, from, state.commitIndex, readRound);
+    return matchedResponse(state, from, state.commitIndex, readRound);
   }
   if (!holds(state.log, prev.index) || termAt(state.log, prev.index) !== prev.term) {
     const hint = lastAtMost(state.log, prev.index, prev.term);
-    const answer = { kind: "mismatched", prevIndex: prev.index, hint } as const;
-    return respond(state, from, { answer, readRound });
+    const response = { kind: "mismatched", prevIndex: prev.index, hint } as const;
+    return respond(state, from, { answer: response, readRound });
   }
   const lastNew = logIndex(prev.index + entries.length);
   const write = appendToLog(state, entries.slice(countKnown(state.log, entries)));
   const learned = learnCommit(write.state, Math.min(request.commitIndex, lastNew));
-  const answer = matchedAnswer(learned.state, from, lastNew, readRound);
+  const reply = matchedResponse(learned.state, from, lastNew, readRound);
   return {
-    state: answer.state,
-    effects: [...write.effects, ...answer.effects, ...learned.effects],
+    state: reply.state,
+    effects: [...write.effects, ...reply.effects, ...learned.effects],
   };
 }
 
@@ -42,8 +42,8 @@ export function onAppendRequest(
  * first entry, so it sends a snapshot.
  */
 function refuseEntries(state: RaftState, to: NodeId, request: AppendRequest): StepResult {
-  const answer = { kind: "mismatched", prevIndex: request.prev.index, hint: beforeLog } as const;
-  return respond(state, to, { answer, readRound: request.readRound });
+  const response = { kind: "mismatched", prevIndex: request.prev.index, hint: beforeLog } as const;
+  return respond(state, to, { answer: response, readRound: request.readRound });
 }
 
 function isNewcomer({ configuration }: RaftState): boolean {
@@ -83,7 +83,7 @@ function countKnown(log: LogTerms, entries: readonly Entry[]): number {
   return firstNew === -1 ? entries.length : firstNew;
 }
 
-function matchedAnswer(
+function matchedResponse(
   state: RaftState,
   to: NodeId,
   index: LogIndex,

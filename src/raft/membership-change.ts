@@ -23,12 +23,12 @@ export function isJoint({ outgoingVoters }: Configuration): boolean {
 }
 
 /** A human-readable reason why the change is invalid, or `undefined` if it is valid. */
-export function objectionTo(
+export function problemWith(
   configuration: Configuration,
   change: MembershipChange,
 ): string | undefined {
   if (isJoint(configuration)) return "an earlier change of the membership is not complete";
-  return objectionToShape(change) ?? objectionToNames(configuration, change);
+  return shapeProblem(change) ?? namesProblem(configuration, change);
 }
 
 /**
@@ -37,7 +37,7 @@ export function objectionTo(
  */
 export function enterChange(configuration: Configuration, change: MembershipChange): Configuration {
   assert(
-    objectionTo(configuration, change) === undefined,
+    problemWith(configuration, change) === undefined,
     "only a change that makes sense is made",
   );
   const { addLearners, promote, remove } = change;
@@ -57,14 +57,14 @@ export function leaveJoint(configuration: Configuration): Configuration {
   return { ...configuration, outgoingVoters: new Set() };
 }
 
-function objectionToShape({ addLearners, promote, remove }: MembershipChange): string | undefined {
+function shapeProblem({ addLearners, promote, remove }: MembershipChange): string | undefined {
   const named = [...addLearners, ...promote, ...remove];
   if (named.length === 0) return "it changes nothing";
   const twice = named.find((node, at) => named.indexOf(node) !== at);
   return twice === undefined ? undefined : `node "${twice}" is named twice`;
 }
 
-function objectionToNames(
+function namesProblem(
   configuration: Configuration,
   { addLearners, promote, remove }: MembershipChange,
 ): string | undefined {

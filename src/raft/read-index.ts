@@ -16,16 +16,16 @@ import type { Effect, StepResult } from "./effect.ts";
 import { sendHeartbeats } from "./replicate.ts";
 import type { ReadIndexRequest, ReadIndexResponse } from "./input.ts";
 import { reachedByQuorum } from "./quorum.ts";
-import type { AskedRead, Leader, ProvingRead, RaftState } from "./state.ts";
+import type { PendingRead, Leader, ProvingRead, RaftState } from "./state.ts";
 import { nextLeader, nextReads, nextState } from "./next-state.ts";
 
-export function onRead(state: RaftState, read: AskedRead): StepResult {
+export function onRead(state: RaftState, read: PendingRead): StepResult {
   const { role } = state;
   switch (role.kind) {
     case "leader":
-      return askAsLeader(state, role, [read]);
+      return callAsLeader(state, role, [read]);
     case "follower":
-      return role.leader === undefined ? refuse(state, read) : askLeader(state, role.leader, read);
+      return role.leader === undefined ? refuse(state, read) : callLeader(state, role.leader, read);
     case "pre_candidate":
     case "candidate":
       return refuse(state, read);
@@ -41,7 +41,7 @@ export function onReadIndexRequest(
   if (state.role.kind !== "leader") return refuse(state, read);
   const index = committedByLeader(state);
   if (index === undefined || !isQuorumWith(state, [from])) return onRead(state, read);
-  return { state, effects: [answerTo(state, { index, ...read })] };
+  return { state, effects: [responseTo(state, { index, ...read })] };
 }
 
 function isQuorumWith({ configuration, self }: RaftState, others: readonly NodeId[]): boolean {
@@ -73,7 +73,7 @@ export function proveWaitingReads(state: RaftState): StepResult {
   if (role.kind !== "leader" || role.reads.waiting.length === 0) return { state, effects: [] };
   const { waiting } = role.reads;
   const emptied = nextLeader(role, { reads: nextReads(role.reads, { waiting: [] }) });
-  return askAsLeader(nextState(state, { role: emptied }), emptied, waiting);
+  return callAsLeader(nextState(state, { role: emptied }), emptied, waiting);
 }
 
 /** Releases every read for which a quorum has acknowledged its round or a later one. */
@@ -92,19 +92,19 @@ export function releaseReads(state: RaftState): StepResult {
   const reads = nextReads(role.reads, { proving, quickest });
   return {
     state: nextState(state, { role: nextLeader(role, { reads }) }),
-    effects: released.map((read) => answerTo(state, read)),
+    effects: released.map((read) => responseTo(state, read)),
   };
 }
 
-function askAsLeader(state: RaftState, role: Leader, asked: readonly AskedRead[]): StepResult {
+function callAsLeader(state: RaftState, role: Leader, pending: readonly PendingRead[]): StepResult {
   if (state.commitIndex < role.firstOwnIndex) {
-    const reads = nextReads(role.reads, { waiting: [...role.reads.waiting, ...asked] });
+    const reads = nextReads(role.reads, { waiting: [...role.reads.waiting, ...pending] });
     return { state: nextState(state, { role: nextLeader(role, { reads }) }), effects: [] };
   }
   const round = role.reads.round + 1;
   const proving = [
     ...role.reads.proving,
-    ...asked.map(({ readId, origin }) => ({ readId, origin, round, index: state.commitIndex })),
+    ...pending.map(({ readId, origin }) => ({ readId, origin, round, index: state.commitIndex })),
   ];
   const reads = nextReads(role.reads, { round, proving });
   const only = isQuorumWith(state, reads.quickest) ? reads.quickest : undefined;
@@ -114,12 +114,12 @@ function askAsLeader(state: RaftState, role: Leader, asked: readonly AskedRead[]
   return { state: released.state, effects: [...begun.effects, ...released.effects] };
 }
 
-function askLeader(state: RaftState, leader: NodeId, { readId }: AskedRead): StepResult {
+function callLeader(state: RaftState, leader: NodeId, { readId }: PendingRead): StepResult {
   const message = { kind: "read_index_request", term: state.term, readId } as const;
   return { state, effects: [{ kind: "send", to: leader, message }] };
 }
 
-function answerTo(state: RaftState, read: Omit<ProvingRead, "round">): Effect {
+function responseTo(state: RaftState, read: Omit<ProvingRead, "round">): Effect {
   if (read.origin === state.self) {
     return { kind: "read_ready", readId: read.readId, index: read.index };
   }
@@ -135,14 +135,19 @@ function answerTo(state: RaftState, read: Omit<ProvingRead, "round">): Effect {
   };
 }
 
-function refuse(state: RaftState, read: AskedRead): StepResult {
+function refuse(state: RaftState, read: PendingRead): StepResult {
   return { state, effects: [refusalOf(state, read)] };
 }
 
 /** The effect that notifies the read's origin node that it must retry. */
-export function refusalOf(state: RaftState, { readId, origin }: AskedRead): Effect {
+export function refusalOf(state: RaftState, { readId, origin }: PendingRead): Effect {
   if (origin === state.self) return { kind: "read_failed", readId };
-  const answer = { kind: "refused" } as const;
-  const message = { kind: "read_index_response", term: state.term, readId, answer } as const;
+  const response = { kind: "refused" } as const;
+  const message = {
+    kind: "read_index_response",
+    term: state.term,
+    readId,
+    answer: response,
+  } as const;
   return { kind: "send", to: origin, message };
 }

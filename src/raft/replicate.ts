@@ -1,5 +1,5 @@
 // The leader's side of log replication: appends new entries and sends each follower those it lacks
-// (thesis 3.5, 10.2.1). Nothing here waits for a response; answers.ts handles responses.
+// (thesis 3.5, 10.2.1). Nothing here waits for a response; responses.ts handles responses.
 import { assert } from "../base/assert.ts";
 import { logIndex, type LogIndex, type NodeId, type Term } from "../base/ids.ts";
 import { issued } from "./durability.ts";
@@ -117,7 +117,7 @@ export function onEntriesSent(
  * the leader sends an empty append to every follower with unacknowledged entries. The follower
  * responds `matched` once all earlier entries are durable, or `mismatched` if any is missing.
  */
-export function askWhatArrived(state: RaftState): readonly Effect[] {
+export function queryArrived(state: RaftState): readonly Effect[] {
   const { role, commitIndex } = state;
   if (role.kind !== "leader") return [];
   return [...role.progress]
@@ -172,8 +172,8 @@ export function withProgress(
 export function sendHeartbeats(state: RaftState, only?: readonly NodeId[]): StepResult {
   const { role } = state;
   if (role.kind !== "leader") return { state, effects: [] };
-  const asked = [...role.progress].filter(([to]) => only?.includes(to) ?? true);
-  const effects = asked.map(
+  const targets = [...role.progress].filter(([to]) => only?.includes(to) ?? true);
+  const effects = targets.map(
     ([to, progress]) =>
       ({
         kind: "send",

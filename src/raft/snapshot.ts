@@ -34,10 +34,10 @@ export function onSnapshotEnded(
     const waiting = nextProgress(probeFrom(known, known.nextIndex), { isProbeOut: true });
     return { state: withProgress(state, role, to, waiting), effects: [] };
   }
-  const told = replicateTo(withProgress(state, role, to, matched(known, outcome.index)), to);
+  const sent = replicateTo(withProgress(state, role, to, matched(known, outcome.index)), to);
   // The snapshot may have brought the successor of a leadership transfer up to date.
-  const urged = urgeSuccessor(told.state, to);
-  return { state: urged.state, effects: [...told.effects, ...urged.effects] };
+  const urged = urgeSuccessor(sent.state, to);
+  return { state: urged.state, effects: [...sent.effects, ...urged.effects] };
 }
 
 /**

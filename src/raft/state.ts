@@ -96,18 +96,18 @@ export interface Reads {
   /** Reads waiting for a quorum to acknowledge their round. Ascending in `round`. */
   readonly proving: readonly ProvingRead[];
   /** Reads received before the leader committed an entry of its own term. */
-  readonly waiting: readonly AskedRead[];
+  readonly waiting: readonly PendingRead[];
   /** The followers that confirmed the last round. Cleared at each periodic heartbeat. */
   readonly quickest: readonly NodeId[];
 }
 
-export interface AskedRead {
+export interface PendingRead {
   readonly readId: number;
   /** The node that received the read from a client. */
   readonly origin: NodeId;
 }
 
-export interface ProvingRead extends AskedRead {
+export interface ProvingRead extends PendingRead {
   readonly round: number;
   /** The commit index when the round began. The read must see every entry up to it. */
   readonly index: LogIndex;
@@ -131,7 +131,7 @@ export interface Recovered {
 export function startAsFollower(recovered: Recovered): RaftState {
   const { self, configuration, settings, hardState, log, unappliedMemberships, seed } = recovered;
   const proven = provenCommitted(recovered.unappliedMemberships);
-  const { value, prng } = draw(seed, settings.electionTicks);
+  const { value, prng } = nextRandom(seed, settings.electionTicks);
   return {
     self,
     configuration,
@@ -161,7 +161,10 @@ export function knownLeader(state: RaftState): NodeId | undefined {
 export type Prng = number;
 
 /** A pseudorandom integer in `[0, below)` and the next seed (mulberry32). */
-export function draw(seed: Prng, below: number): { readonly value: number; readonly prng: Prng } {
+export function nextRandom(
+  seed: Prng,
+  below: number,
+): { readonly value: number; readonly prng: Prng } {
   const prng = (seed + 0x6d2b79f5) | 0;
   let mixed = Math.imul(prng ^ (prng >>> 15), 1 | prng);
   mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;

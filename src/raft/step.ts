@@ -3,7 +3,7 @@
 // Read state.ts, input.ts and effect.ts first: they define the types used here.
 import { assert, unreachable } from "../base/assert.ts";
 import type { NodeId } from "../base/ids.ts";
-import { onAppendResponse, onHeartbeatResponse } from "./answers.ts";
+import { onAppendResponse, onHeartbeatResponse } from "./responses.ts";
 import { advanceCommit } from "./commit.ts";
 import {
   onDiskStalled,
@@ -16,12 +16,12 @@ import {
   startPreVote,
   onPeerGone,
 } from "./election.ts";
-import { issuedWithoutEntries, landed } from "./durability.ts";
+import { issuedWithoutEntries, madeDurable } from "./durability.ts";
 import type { Effect, Persist, StepResult } from "./effect.ts";
 import { onAppendRequest, onHeartbeat } from "./follow.ts";
 import {
   sendHeartbeats,
-  askWhatArrived,
+  queryArrived,
   onEntriesSent,
   onPropose,
   withProgress,
@@ -86,7 +86,7 @@ function onReport(state: RaftState, report: Report): StepResult {
   switch (report.kind) {
     case "persisted":
       return advanceCommit(
-        nextState(state, { durability: landed(state.durability, report.sequence) }),
+        nextState(state, { durability: madeDurable(state.durability, report.sequence) }),
       );
     case "membership_applied":
       return onMembershipApplied(state, report);
@@ -130,7 +130,7 @@ function onLeaderTick(state: RaftState, role: Leader, elapsedTicks: number): Ste
   if (ticksSinceQuorumCheck < state.settings.electionTicks) {
     return beat(state, nextLeader(role, { ticksSinceQuorumCheck }));
   }
-  if (!isAnsweredByQuorum(state, role)) {
+  if (!isConfirmedByQuorum(state, role)) {
     return { state: becomeFollower(state, state.term, undefined), effects: [] };
   }
   const progress = new Map(
@@ -158,10 +158,10 @@ function beat(state: RaftState, role: Leader): StepResult {
   const reads = nextReads(role.reads, { quickest: [] });
   const beating = nextLeader(role, { ticksToHeartbeat: state.settings.heartbeatTicks, reads });
   const begun = sendHeartbeats(nextState(state, { role: beating }));
-  return { state: begun.state, effects: [...begun.effects, ...askWhatArrived(begun.state)] };
+  return { state: begun.state, effects: [...begun.effects, ...queryArrived(begun.state)] };
 }
 
-function isAnsweredByQuorum(state: RaftState, role: Leader): boolean {
+function isConfirmedByQuorum(state: RaftState, role: Leader): boolean {
   const isActive = (node: NodeId): boolean =>
     node === state.self || (role.progress.get(node)?.isActive ?? false);
   const { voters, outgoingVoters } = state.configuration;
@@ -187,8 +187,8 @@ function onPeerUnreachable(state: RaftState, peer: NodeId): StepResult {
   const reads = nextReads(role.reads, { quickest });
   const next = withProgress(state, nextLeader(role, { reads }), peer, again);
   // If pending reads relied on this peer, ask all followers now instead of at the next heartbeat.
-  const wasAsked = role.reads.quickest.includes(peer) && reads.proving.length > 0;
-  return wasAsked ? sendHeartbeats(next) : { state: next, effects: [] };
+  const wasRequested = role.reads.quickest.includes(peer) && reads.proving.length > 0;
+  return wasRequested ? sendHeartbeats(next) : { state: next, effects: [] };
 }
 
 /**
@@ -214,12 +214,12 @@ type TermedMessage = Exclude<Message, { kind: "pre_vote_request" | "pre_vote_res
 function onOlderTerm(state: RaftState, from: NodeId, message: TermedMessage): StepResult {
   switch (message.kind) {
     case "vote_request":
-      return tell(state, from, { kind: "vote_response", term: state.term, vote: "refused" });
+      return send(state, from, { kind: "vote_response", term: state.term, vote: "refused" });
     case "append_request":
     case "heartbeat":
       // Respond, so that the sender learns our term. Otherwise a node that rejoins with a higher
       // term is locked out: it ignores the leader, whose followers ignore it (etcd-io/etcd#8501).
-      return tell(state, from, { kind: "heartbeat_response", term: state.term, readRound: 0 });
+      return send(state, from, { kind: "heartbeat_response", term: state.term, readRound: 0 });
     case "vote_response":
     case "append_response":
     case "heartbeat_response":
@@ -264,7 +264,7 @@ function followLeader(state: RaftState, leader: NodeId): RaftState {
   return becomeFollower(state, state.term, leader);
 }
 
-function tell(state: RaftState, to: NodeId, message: Message): StepResult {
+function send(state: RaftState, to: NodeId, message: Message): StepResult {
   return { state, effects: [{ kind: "send", to, message }] };
 }
 

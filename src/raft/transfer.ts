@@ -21,14 +21,14 @@ export function onTransfer(state: RaftState, to: NodeId): StepResult {
   return urgeSuccessor(nextState(state, { role: { ...role, transfer } }), to);
 }
 
-/** If `heard` is the successor, sends it missing entries, or `timeout_now` once it has all. */
-export function urgeSuccessor(state: RaftState, heard: NodeId): StepResult {
+/** If `received` is the successor, sends it missing entries, or `timeout_now` once it has all. */
+export function urgeSuccessor(state: RaftState, received: NodeId): StepResult {
   const { role } = state;
-  if (role.kind !== "leader" || role.transfer?.to !== heard) return { state, effects: [] };
-  const hasEverything = role.progress.get(heard)?.matchIndex === state.log.lastIndex;
-  if (!hasEverything) return replicateTo(state, heard);
+  if (role.kind !== "leader" || role.transfer?.to !== received) return { state, effects: [] };
+  const hasEverything = role.progress.get(received)?.matchIndex === state.log.lastIndex;
+  if (!hasEverything) return replicateTo(state, received);
   const message = { kind: "timeout_now", term: state.term } as const;
-  return { state, effects: [{ kind: "send", to: heard, message }] };
+  return { state, effects: [{ kind: "send", to: received, message }] };
 }
 
 /** Abandons the transfer if the successor has not taken over within an election timeout. */

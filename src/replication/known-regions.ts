@@ -49,10 +49,10 @@ export function requireKnown({ deps }: Pick<OperationCall, "deps">, region: stri
  */
 export function requireEverLinked({ deps }: Pick<OperationCall, "deps">, region: string): void {
   const { region: regions, "region-cursor": cursors } = recordTables;
-  const isHeardOf = [regions, cursors].some(
+  const isKnown = [regions, cursors].some(
     ({ name }) => deps.group.view.record({ table: name, id: region }) !== undefined,
   );
-  if (!isHeardOf) throw refuseCall("region_unknown", { region });
+  if (!isKnown) throw refuseCall("region_unknown", { region });
 }
 
 export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPublicKeys {
@@ -62,7 +62,7 @@ export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPub
 // A card holds a region's name, cluster ID, public keys, CA and addresses.
 
 export async function ownCard(
-  { services, clusterId, authority }: Omit<RegionServiceDeps, "onHeard">,
+  { services, clusterId, authority }: Omit<RegionServiceDeps, "onContact">,
   { publicKeys }: LinkKeys,
 ): Promise<Fields<"RegionCard">> {
   return {
@@ -128,7 +128,7 @@ export interface RegionServiceDeps {
   readonly authority: string;
   readonly caller: (options: WaitOptions) => Caller;
   /** Called on each contact from another region. */
-  readonly onHeard: (region: string) => void;
+  readonly onContact: (region: string) => void;
   /** Aborts when the calling region disconnects; read-only work may then stop. */
   readonly signal?: EndSignal | undefined;
 }

@@ -44,7 +44,7 @@ export function isRebuilt(view: Pick<StateView, "record">, region: string): bool
 }
 
 /** The details of `region_rebuilt`, if that applies. */
-export function rebuiltFacts(
+export function rebuiltDetails(
   { deps }: Pick<OperationCall, "deps">,
   region: string,
 ): Readonly<Record<"region" | "here" | "source", string>> | undefined {
@@ -55,7 +55,7 @@ export function rebuiltFacts(
 
 /** Throws `region_rebuilt`. */
 export function requireNotRebuilt(call: Pick<OperationCall, "deps">, region: string): void {
-  const facts = rebuiltFacts(call, region);
+  const facts = rebuiltDetails(call, region);
   if (facts !== undefined) throw refuseCall("region_rebuilt", facts);
 }
 

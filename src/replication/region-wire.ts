@@ -34,9 +34,9 @@ export class RegionUnreachable extends Error {
 }
 
 /** Turns `RegionUnreachable` into `region_unreachable`, for a caller's request. */
-export async function reached<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
+export async function reached<Reply>(send: () => Promise<Reply>): Promise<Reply> {
   try {
-    return await ask();
+    return await send();
   } catch (error) {
     if (!(error instanceof RegionUnreachable)) throw error;
     throw refuseCall("region_unreachable", { reason: error.message });
@@ -104,10 +104,10 @@ export function decodeLinkRequest<Call extends LinkCall>(
 
 export function encodeLinkResponse<Call extends LinkCall>(
   call: Call,
-  answer: LinkResponse<Call>,
+  response: LinkResponse<Call>,
 ): Uint8Array {
   const [, codec]: readonly [Codec<object>, Codec<object>] = calls[call];
-  return encodeAs(codec, answer);
+  return encodeAs(codec, response);
 }
 
 export function decodeLinkResponse<Call extends LinkCall>(

@@ -102,5 +102,5 @@ async function mergeCopy(
     if (standsIn) writeStandIn(records, region, [region]);
     return records.writes.length > 0;
   });
-  if (isChanged) call.deps.trail.tell("ReceiveProtection", { region });
+  if (isChanged) call.deps.trail.record("ReceiveProtection", { region });
 }

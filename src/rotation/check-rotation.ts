@@ -17,7 +17,7 @@ import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
 
 export type FunctionAt = (place: FunctionPlace) => RotationFunction;
 
-const patienceMs = 40_000;
+const timeoutMs = 40_000;
 /** Limit on concurrent checks: each may hold driver processes that are connected to a target. */
 const maxChecks = 4;
 
@@ -36,16 +36,16 @@ export function checkHandlers(functionAt: FunctionAt): Handlers {
     const { name, arn, rotation } = secret;
     // As in RotateSecret, a caller who names a function becomes the rotation's principal. Otherwise
     // the principal who configured the rotation stays.
-    const answering = request.rotationLambdaArn === undefined ? rotation : undefined;
+    const responding = request.rotationLambdaArn === undefined ? rotation : undefined;
     const deps = { ...call.deps, authorize: () => undefined };
     const ownCall = () => callWith(call, { deps });
     const secrets = new HostedSecrets({
       target: { name, arn },
       attempt: undefined,
       ownCall,
-      callInName: () => (answering === undefined ? call : inNameOf(call, answering)),
+      callInName: () => (responding === undefined ? call : inNameOf(call, responding)),
     });
-    const signal = AbortSignal.timeout(patienceMs);
+    const signal = AbortSignal.timeout(timeoutMs);
     if (underWay >= maxChecks) throw refuseCall("overloaded", { full: "rotation_checks" });
     underWay += 1;
     try {

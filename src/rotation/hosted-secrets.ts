@@ -197,7 +197,7 @@ async function currentSecret(call: OperationCall, { arn }: SecretTarget): Promis
 }
 
 /** For example, after a failover, if a principal of another region configured the rotation. */
-const nobodyAnswers =
+const isUnreachable =
   "The rotation reads another secret, but no principal of this region configured it. Abandon " +
   'the rotation, then run "holdfast secret rotate NAME --function FUNCTION".';
 
@@ -207,7 +207,7 @@ export function inNameOf(
   { principal: written }: SecretRotation,
 ): OperationCall {
   const principal = principalIn(written);
-  if (principal === undefined) throw misconfigured(nobodyAnswers);
+  if (principal === undefined) throw misconfigured(isUnreachable);
   const { requestId, deadlineMs, signal } = caller;
   return {
     deps,

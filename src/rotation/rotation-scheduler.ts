@@ -16,7 +16,7 @@ export interface RotationSchedulerDeps extends RotationHost {
 }
 
 /** Maximum time between scans, because clocks can be adjusted and leaders change. */
-const lookMs = 60_000;
+const pollMs = 60_000;
 /** Delay after a failed scan, or after an attempt whose outcome could not be committed. */
 const restMs = 5_000;
 /** Minimum time between two counts of the rotations. */
@@ -105,11 +105,11 @@ export class RotationScheduler {
       const range = { index: "rotation", prefix: "", direction: "ascending", after } as const;
       const entries = await services.group.view.indexed({ ...range, limit: pageLimit });
       for (const { term, name } of entries) {
-        if (Number(term) > now) return this.#endAt(Math.min(Number(term) - now, lookMs));
-        if (this.#turns.isFull) return lookMs;
+        if (Number(term) > now) return this.#endAt(Math.min(Number(term) - now, pollMs));
+        if (this.#turns.isFull) return pollMs;
         if (!this.#turns.has(name)) this.#beginInTurn(name, signal);
       }
-      if (entries.length < pageLimit) return this.#endAt(lookMs);
+      if (entries.length < pageLimit) return this.#endAt(pollMs);
       after = entries.at(-1);
     }
     this.#goOnAfter = after;
@@ -117,10 +117,10 @@ export class RotationScheduler {
   }
 
   /** Ends a scan that passed the last due entry. If it began midway, a full scan follows soon. */
-  #endAt(nextLookMs: number): number {
+  #endAt(nextCheckMs: number): number {
     const isWhole = this.#goOnAfter === undefined;
     this.#goOnAfter = undefined;
-    return isWhole ? nextLookMs : Math.min(nextLookMs, goOnMs);
+    return isWhole ? nextCheckMs : Math.min(nextCheckMs, goOnMs);
   }
 
   #beginInTurn(name: string, signal: AbortSignal): void {
@@ -132,9 +132,9 @@ export class RotationScheduler {
   }
 
   #begin({ name, arn }: SecretTarget, place: TargetPlace | undefined, signal: AbortSignal): void {
-    const ended = (nextLookMs: number): void => {
+    const ended = (nextCheckMs: number): void => {
       this.#turns.end(name);
-      this.#job.runIn(nextLookMs);
+      this.#job.runIn(nextCheckMs);
     };
     const run = runRotation(this.#deps, { name, arn }, signal).then(
       () => {

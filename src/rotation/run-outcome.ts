@@ -3,7 +3,13 @@
 import { RefusedError } from "../contract/errors/errors.ts";
 import { epochMs, type EpochMs } from "../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../secrets/rotation.ts";
-import { attempted, failed, postponed, succeeded, told } from "../secrets/rotation-progress.ts";
+import {
+  attempted,
+  failed,
+  postponed,
+  succeeded,
+  withReport,
+} from "../secrets/rotation-progress.ts";
 import type { VersionId } from "../secrets/secret.ts";
 import type { PlannedRotation } from "./operations/change-rotation.ts";
 import { fittingReason } from "./operations/rotation-history.ts";
@@ -130,7 +136,7 @@ export function beforeTargetChange(
       `The rotation stopped, and the target still has the old value.${before}`,
     );
   }
-  return run.toldAt === undefined ? { rotation: told(rotation, run, now) } : undefined;
+  return run.toldAt === undefined ? { rotation: withReport(rotation, run, now) } : undefined;
 }
 
 export function afterSuccess(
@@ -146,10 +152,10 @@ export function afterSuccess(
  * The last regular attempt is due exactly at the deadline, however long the backoff. An attempt
  * after that only records the failure, or probes which value the target has.
  */
-function retryAt({ attempt, until, toldAt }: RotationRun, now: EpochMs, draw: number): EpochMs {
+function retryAt({ attempt, until, toldAt }: RotationRun, now: EpochMs, random: number): EpochMs {
   const longest = toldAt === undefined ? waits.mostMs : waits.toldMostMs;
-  const most = Math.min(waits.firstMs * waits.growth ** (attempt - 1), longest);
-  const at = now + Math.ceil(most * (0.5 + draw / 2));
+  const limit = Math.min(waits.firstMs * waits.growth ** (attempt - 1), longest);
+  const at = now + Math.ceil(limit * (0.5 + random / 2));
   if (now < until) return epochMs(Math.min(at, until));
   return epochMs(toldAt === undefined ? now + waits.firstMs : at);
 }

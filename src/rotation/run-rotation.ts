@@ -58,7 +58,7 @@ export interface RotationEvent {
   readonly errorMessage?: string;
 }
 
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 /**
  * Runs the secret's due attempt, if any. Resolves when the attempt ends, even if it failed: the
@@ -74,7 +74,7 @@ export async function runRotation(
   const { attempt, rotation } = taken;
   const secrets = hostedSecrets(host, target, taken);
   const arrival = { view: () => host.services.group.view, later: host.later };
-  tell(host, target, { attempt, outcome: "RotationStarted" });
+  emit(host, target, { attempt, outcome: "RotationStarted" });
   try {
     const steps = stepsOf(functionOf(host, rotation), {
       secretArn: target.arn,
@@ -94,21 +94,21 @@ export async function runRotation(
       await stepDone(host, target, { attempt, step });
     }
     await requireFinished(host, target, { attempt, secrets });
-    tell(host, target, { attempt, outcome: "RotationSucceeded" });
+    emit(host, target, { attempt, outcome: "RotationSucceeded" });
   } catch (error) {
     // An attempt that was aborted or superseded must not record a failure.
-    if (error instanceof OvertakenError) tellIfSucceeded(host, target, attempt);
+    if (error instanceof OvertakenError) reportIfSucceeded(host, target, attempt);
     else if (!signal.aborted) await noteFailure(host, target, { attempt, error });
   }
 }
 
-function tell(
+function emit(
   { onEvent }: RotationHost,
   { arn }: SecretTarget,
   {
     outcome,
     attempt: run,
-    ...told
+    ...reported
   }: Pick<RotationEvent, "errorMessage"> & {
     readonly outcome: RotationOutcome;
     readonly attempt: RotationRun;
@@ -116,15 +116,15 @@ function tell(
 ): void {
   const { versionId, attempt, purpose } = run;
   const name = purpose === "test" ? (`Test${outcome}` as const) : outcome;
-  onEvent({ ...told, name, SecretId: arn, versionId, attempt });
+  onEvent({ ...reported, name, SecretId: arn, versionId, attempt });
 }
 
 /** Reports success if this attempt did complete: the response to its last change may be lost. */
-function tellIfSucceeded(host: RotationHost, target: SecretTarget, attempt: RotationRun): void {
+function reportIfSucceeded(host: RotationHost, target: SecretTarget, attempt: RotationRun): void {
   const run = host.services.group.view.secret(target.name)?.rotation?.run;
   const isSame = run?.startedAt === attempt.startedAt && run.attempt === attempt.attempt;
   if (isSame && run.state === "succeeded") {
-    tell(host, target, { attempt, outcome: "RotationSucceeded" });
+    emit(host, target, { attempt, outcome: "RotationSucceeded" });
   }
 }
 
@@ -136,12 +136,12 @@ interface TakenOn {
 
 async function takeOn(host: RotationHost, target: SecretTarget): Promise<TakenOn | undefined> {
   const { entropy } = host.services;
-  const [rotationToken, draw] = [entropy.uuid(), entropy.below(1_000) / 1_000];
+  const [rotationToken, random] = [entropy.uuid(), entropy.below(1_000) / 1_000];
   let rotation: SecretRotation | undefined;
   let wasLate = false;
   await changeRotation(ownCall(host), target, (secret, now) => {
     const due = dueRotation(secret, now, entropy);
-    const planned = due?.run && nextAttempt(due, due.run, { now, rotationToken, draw });
+    const planned = due?.run && nextAttempt(due, due.run, { now, rotationToken, draw: random });
     rotation = planned?.rotation;
     wasLate = due?.run !== undefined && isLate(due.run);
     return planned;
@@ -149,7 +149,7 @@ async function takeOn(host: RotationHost, target: SecretTarget): Promise<TakenOn
   const attempt = rotation?.run;
   if (rotation === undefined || attempt === undefined) return undefined;
   if (attempt.state === "running") return { attempt, rotation, isLate: wasLate };
-  tell(host, target, { attempt, outcome: "RotationFailed", errorMessage: attempt.problem ?? "" });
+  emit(host, target, { attempt, outcome: "RotationFailed", errorMessage: attempt.problem ?? "" });
   return undefined;
 }
 
@@ -238,16 +238,16 @@ async function noteFailure(
   if (!isForeseen) host.onInternalError(error);
   const failure = stepFailure(error);
   const { entropy } = host.services;
-  const [newVersionId, draw] = [entropy.uuid(), entropy.below(1_000) / 1_000];
+  const [newVersionId, random] = [entropy.uuid(), entropy.below(1_000) / 1_000];
   try {
     await changeRotation(ownCall(host), target, (secret, now) => {
       const { rotation, run } = requireUnderWay(secret, attempt);
-      return afterFailure(rotation, run, { ...failure, now, newVersionId, draw });
+      return afterFailure(rotation, run, { ...failure, now, newVersionId, draw: random });
     });
-    tell(host, target, { attempt, outcome: "RotationFailed", errorMessage: failure.problem });
+    emit(host, target, { attempt, outcome: "RotationFailed", errorMessage: failure.problem });
   } catch (late) {
     if (!(late instanceof OvertakenError)) throw late;
-    tellIfSucceeded(host, target, attempt);
+    reportIfSucceeded(host, target, attempt);
   }
 }
 
@@ -273,5 +273,5 @@ export function ownCall(host: RotationHost): OperationCall {
 /** Throws `node_locked`. */
 function callOf(host: RotationHost, services: ServiceDeps): OperationCall {
   requireKeyring(services.keys);
-  return jobCall({ services, caller: host.caller }, patienceMs);
+  return jobCall({ services, caller: host.caller }, timeoutMs);
 }

@@ -17,7 +17,7 @@ export interface ArrivalDeps {
   readonly later: (ms: number, callback: () => void) => () => void;
 }
 
-const lookMs = 100;
+const pollMs = 100;
 /** After this many polls, a strict rotation fails its attempt and any other proceeds. */
 const maxChecks = { strict: 300, usual: 30 } as const;
 
@@ -31,15 +31,15 @@ export async function waitForCopies(
   { versionId }: RotationRun,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let look = 0; ; look += 1) {
+  for (let check = 0; ; check += 1) {
     const secret = view().secret(name);
     const missing = regionsWithout(secret, versionId);
     if (missing.length === 0 || signal.aborted) return;
     const isCertain = isStrict(secret);
-    if (!isCertain && look === maxChecks.usual) return;
-    if (look === maxChecks.strict) throw new RotationError("transport", sentenceOn(missing));
+    if (!isCertain && check === maxChecks.usual) return;
+    if (check === maxChecks.strict) throw new RotationError("transport", messageOn(missing));
     await new Promise<void>((resolve) => {
-      later(lookMs, resolve);
+      later(pollMs, resolve);
     });
   }
 }
@@ -65,7 +65,7 @@ function isStrict(secret: SecretRecord | undefined): boolean {
   );
 }
 
-function sentenceOn(missing: readonly RegionCopy[]): string {
+function messageOn(missing: readonly RegionCopy[]): string {
   const regions = missing.map(({ region, failure }) =>
     failure === undefined ? region : `${region} (${failure})`,
   );

@@ -64,7 +64,7 @@ export function begun(
     attempt: 0,
     step: firstStep(purpose),
     refusedValues: 0,
-    toldAt: toldOf(rotation, versionId),
+    toldAt: reportOf(rotation, versionId),
     rotationToken: undefined,
     problem: undefined,
   };
@@ -72,7 +72,7 @@ export function begun(
 }
 
 /** A resumed version may already be at the target. */
-function toldOf({ run }: SecretRotation, versionId: VersionId): EpochMs | undefined {
+function reportOf({ run }: SecretRotation, versionId: VersionId): EpochMs | undefined {
   return run?.versionId === versionId ? run.toldAt : undefined;
 }
 
@@ -114,7 +114,11 @@ export function stepped(
 }
 
 /** The version is about to be sent, so from now on the target may have the value. */
-export function told(rotation: SecretRotation, run: RotationRun, now: EpochMs): SecretRotation {
+export function withReport(
+  rotation: SecretRotation,
+  run: RotationRun,
+  now: EpochMs,
+): SecretRotation {
   return { ...rotation, run: { ...run, toldAt: now } };
 }
 

@@ -1,10 +1,10 @@
 // Parses rotation schedules such as `rate(10 days)` and `cron(0 8 ? * SUN *)`. AWS's dialect is
 // narrower than cron's: on the hour, in UTC, at most every four hours (AWS: Secrets Manager User
 // Guide, "Schedule expressions").
-import type { RefusalFacts } from "../contract/errors/errors.ts";
+import type { ErrorDetailsByCode } from "../contract/errors/errors.ts";
 
 /** AWS's reason for rejecting rotation rules. */
-export type RotationRulesProblem = RefusalFacts["rotation_rules_invalid"]["problem"];
+export type RotationRulesProblem = ErrorDetailsByCode["rotation_rules_invalid"]["problem"];
 
 export type Schedule =
   | { readonly kind: "every_hours"; readonly hours: number }

@@ -70,17 +70,17 @@ export function secretEventsOf(
   change: SecretChange,
   at: EpochMs,
 ): readonly SecretEvent[] {
-  const shown = change.secret ?? before;
-  if (shown === undefined) return [];
-  const { name, arn, labels, tags = [] } = shown;
-  const isRetagged = before !== undefined && before.tags !== shown.tags;
+  const subject = change.secret ?? before;
+  if (subject === undefined) return [];
+  const { name, arn, labels, tags = [] } = subject;
+  const isRetagged = before !== undefined && before.tags !== subject.tags;
   // A handover's document contains only changes that the former primary has already announced.
-  const isOfReplica = isReplica(shown) || isReplica(existing(before) ?? shown);
+  const isOfReplica = isReplica(subject) || isReplica(existing(before) ?? subject);
   const events = [kindOf(before, change), rotationKindOf(before, change.secret)]
     .filter((kind) => kind !== undefined)
     .map((kind): SecretEvent => {
       const event = { kind, name, arn, at, labels, tags };
-      const movedLabels = kind === "value_changed" ? unusualMoves(before, shown) : undefined;
+      const movedLabels = kind === "value_changed" ? unusualMoves(before, subject) : undefined;
       const moved = movedLabels === undefined ? event : { ...event, movedLabels };
       return isOfReplica ? { ...moved, isOfReplica: true } : moved;
     });
@@ -124,9 +124,9 @@ function unusualMoves(
   const moved: StagingLabel[] = [];
   for (const [label, version] of labels) if (former.get(label) !== version) moved.push(label);
   for (const label of former.keys()) if (!labels.has(label)) moved.push(label);
-  const shown = moved.filter((label) => label !== pendingLabel && label !== previousLabel);
+  const subject = moved.filter((label) => label !== pendingLabel && label !== previousLabel);
   // Sorted, because the order of a map depends on whether it was read from disk.
-  return shown.length === 1 && shown[0] === currentLabel ? undefined : shown.sort();
+  return subject.length === 1 && subject[0] === currentLabel ? undefined : subject.sort();
 }
 
 /** A rotation that is retried in a later window emits another start event. */

@@ -14,7 +14,7 @@ import type { AuthorizationDeps, Authorize } from "./authorization/authorization
 import type { Caller } from "./authorization/caller.ts";
 import type { FunctionRules } from "./outbound-hosts.ts";
 import type { Principal } from "../access/principal.ts";
-import type { FactTag } from "../access/access-facts.ts";
+import type { ContextTag } from "../access/access-attributes.ts";
 
 export interface ServiceDeps {
   readonly group: RaftGroup;
@@ -27,7 +27,7 @@ export interface ServiceDeps {
     /** The secret with the dates that this node has not reported yet. */
     shown(secret: SecretRecord): SecretRecord;
   };
-  readonly callCounts: { count(by: Principal, tags: readonly FactTag[] | undefined): void };
+  readonly callCounts: { count(by: Principal, tags: readonly ContextTag[] | undefined): void };
   readonly trail: NodeTrail;
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -70,10 +70,10 @@ export function requireKeyring(keys: KeyringHolder): Keyring {
 
 export interface NodeTrail {
   /** Does not wait for the record to be durable. */
-  tell(name: ServiceEventName, told?: AuditFields, members?: ServiceEventMembers): void;
+  record(name: ServiceEventName, fields?: AuditFields, members?: ServiceEventMembers): void;
 
   /** Resolves when the records are durable; call it before acting. Throws `audit_unavailable`. */
-  tellFirst(name: ServiceEventName, each: readonly AuditFields[]): Promise<void>;
+  recordFirst(name: ServiceEventName, each: readonly AuditFields[]): Promise<void>;
 
   /** Runs an operation for an internal caller, audited as if it had come over a transport. */
   recorded<Name extends PublicOperationName>(

@@ -5,7 +5,7 @@
 // A function reads whatever state the requirements depend on, and changes nothing. It yields
 // permissions in the order in which a caller may learn of them. For a rule that no policy decides,
 // such as a permissions boundary, it throws one of the `denials`.
-import type { RequestFacts } from "../access/access-facts.ts";
+import type { RequestContext } from "../access/access-attributes.ts";
 import type { Principal } from "../access/principal.ts";
 import { awsActionsOf, awsActionsByOperation } from "../contract/aws-actions.ts";
 import {
@@ -62,7 +62,7 @@ export interface Scope extends CallerInState {
   readonly records: RecordReader;
   readonly operation: CallName | OperationName;
   /** The request, as the source of condition keys. */
-  readonly context: RequestFacts;
+  readonly context: RequestContext;
 }
 
 /** A simulated request may lack any field. A field that is absent requires nothing. */
@@ -87,7 +87,7 @@ export function required<Name extends Scope["operation"], Result = Iterable<Requ
   const reader: RecordReader = records ?? {
     get: (each, id) => readRecord(deps.group.view, each, id),
   };
-  const context = request as RequestFacts;
+  const context = request as RequestContext;
   const requirements = table[operation];
   return requirements({ deps, caller, records: reader, operation, context }, request);
 }

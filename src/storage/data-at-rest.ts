@@ -7,7 +7,7 @@ import type { LogPosition } from "../raft/log-terms.ts";
 import { CorruptionError } from "./codecs/corruption.ts";
 import { openDatabase, type Database } from "./leveldb/database.ts";
 import { checkFiles } from "./file-check.ts";
-import { FloorFile } from "./floor-file.ts";
+import { WatermarkFile } from "./watermark-file.ts";
 import { unframe } from "./codecs/frame.ts";
 import { counterOf, decodeAs, idOf, internal } from "./codecs/internal-codec.ts";
 import { identityKey, lineageRowKey, stateKey } from "./codecs/keys.ts";
@@ -82,11 +82,11 @@ function summaryOf({ identity, recovered }: DataAtRest): DataSummary {
  */
 export async function openAtRest(directory: string): Promise<DataAtRest> {
   const databasePath = join(directory, "db");
-  const floorBatch = FloorFile.read(join(directory, "floor"));
-  if (floorBatch === undefined || !existsSync(databasePath)) {
+  const watermarkBatch = WatermarkFile.read(join(directory, "floor"));
+  if (watermarkBatch === undefined || !existsSync(databasePath)) {
     throw new DataAtRestError(`There is no node data in ${directory}. Check the path`);
   }
-  const { createdAtMs, ...identity } = await readIdentity(databasePath, floorBatch);
+  const { createdAtMs, ...identity } = await readIdentity(databasePath, watermarkBatch);
   const founders = votersOnly([identity.nodeId]);
   const recovered = await recoverData({ directory, identity, founders, now: epochMs(0) });
   return { identity, createdAtMs, recovered };
@@ -94,10 +94,10 @@ export async function openAtRest(directory: string): Promise<DataAtRest> {
 
 async function readIdentity(
   databasePath: string,
-  floorBatch: number,
+  watermarkBatch: number,
 ): Promise<NodeIdentity & { readonly createdAtMs: number }> {
   try {
-    await checkFiles(databasePath, floorBatch);
+    await checkFiles(databasePath, watermarkBatch);
   } catch (error) {
     // A running node creates and deletes files, which can look like corruption. Rule that out.
     await openUnused(databasePath).then((database) => database.close());

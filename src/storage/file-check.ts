@@ -13,21 +13,21 @@ import { lastWritten, readLogs, type WrittenAhead } from "./leveldb/write-ahead-
 
 /**
  * Throws a `CorruptionError` that names the damaged file, or the truncated log if the files hold
- * fewer than `floorBatch` batches. Changes nothing on disk.
+ * fewer than `watermarkBatch` batches. Changes nothing on disk.
  */
-export async function checkFiles(databasePath: string, floorBatch: number): Promise<void> {
+export async function checkFiles(databasePath: string, watermarkBatch: number): Promise<void> {
   const manifest = await readManifest(databasePath);
   if (manifest === undefined) {
     // The first start was interrupted before any batch was written.
-    if (floorBatch === 0) return;
+    if (watermarkBatch === 0) return;
     throw damagedFile(databasePath, "the database's manifest is missing");
   }
   const ahead = await readLogs(databasePath, manifest.logNumber);
   const batch = lastBatch(ahead, await headInTables(databasePath, manifest));
-  if (batch >= floorBatch) return;
+  if (batch >= watermarkBatch) return;
   const { path, torn } = ahead;
   const where = torn === undefined ? (path ?? databasePath) : `${path}, byte ${torn.offset}`;
-  const lost = `the last ${floorBatch - batch} of ${floorBatch} written batches are missing`;
+  const lost = `the last ${watermarkBatch - batch} of ${watermarkBatch} written batches are missing`;
   throw damagedFile(where, torn === undefined ? lost : `${lost}: ${torn.found}`);
 }
 

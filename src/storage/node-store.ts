@@ -7,7 +7,7 @@ import type { LogTerms } from "../raft/log-terms.ts";
 import { encodeApplied, encodeHead, encodeGeneration } from "./codecs/meta-rows.ts";
 import { CorruptionError } from "./codecs/corruption.ts";
 import { type Database, PendingBatch } from "./leveldb/database.ts";
-import type { Floor } from "./floor-file.ts";
+import type { Watermark } from "./watermark-file.ts";
 import { frame } from "./codecs/frame.ts";
 import {
   addressBookKey,
@@ -49,7 +49,7 @@ export class NodeStore implements AsyncDisposable {
   readonly isWalked: boolean;
 
   readonly #database: Database;
-  readonly #floor: Floor;
+  readonly #watermark: Watermark;
   readonly #onCorruption: (error: unknown) => void;
   #log: LogStore;
   readonly #state: StateStore;
@@ -68,7 +68,7 @@ export class NodeStore implements AsyncDisposable {
   ) {
     const { database, floor, head, log, generation, applied, entrySizes } = recovered;
     this.#database = database;
-    this.#floor = floor;
+    this.#watermark = floor;
     this.#batch = head.batch;
     this.recoveredLog = log;
     this.recoveredHardState = head.hardState;
@@ -129,7 +129,7 @@ export class NodeStore implements AsyncDisposable {
   }): Promise<void> {
     const pending = new PendingBatch();
     this.log.writeTo(pending);
-    const landed = hasState ? this.state.writeTo(pending) : undefined;
+    const durable = hasState ? this.state.writeTo(pending) : undefined;
     this.#batch += 1;
     const { start, lastIndex, lastChain } = this.log;
     const batch = this.#batch;
@@ -141,7 +141,7 @@ export class NodeStore implements AsyncDisposable {
     }
     await this.#write(pending);
     this.#startOnDisk = start.index;
-    landed?.();
+    durable?.();
   }
 
   /** The index up to which the log is compacted on disk. In memory it may be compacted further. */
@@ -267,14 +267,14 @@ export class NodeStore implements AsyncDisposable {
 
   /** Syncs the durability watermark to disk. Called every few seconds, not for each batch. */
   syncFloor(): Promise<void> {
-    return this.#floor.sync();
+    return this.#watermark.sync();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     try {
-      this.#floor[Symbol.dispose]();
+      this.#watermark[Symbol.dispose]();
     } finally {
       await this.#database.close();
     }
@@ -283,7 +283,7 @@ export class NodeStore implements AsyncDisposable {
   async #write(pending: PendingBatch): Promise<void> {
     try {
       await this.#database.write(pending.changes());
-      this.#floor.write(this.#batch);
+      this.#watermark.write(this.#batch);
     } catch (cause) {
       // An open view first reads the rows that the batch replaces, which can find corruption.
       if (cause instanceof CorruptionError) throw cause;

@@ -45,7 +45,7 @@ import {
   readRow,
 } from "./state/checked-rows.ts";
 import { rootChain } from "./codecs/entry-codec.ts";
-import { requireTrusted, FloorFile, type Floor } from "./floor-file.ts";
+import { requireTrusted, WatermarkFile, type Watermark } from "./watermark-file.ts";
 import { checkFiles } from "./file-check.ts";
 import { frame } from "./codecs/frame.ts";
 import {
@@ -92,7 +92,7 @@ export interface OpenOptions {
 /** Everything a node starts from. */
 export interface RecoveredData {
   readonly database: Database;
-  readonly floor: Floor;
+  readonly floor: Watermark;
   readonly generation: number;
   readonly head: Head;
   readonly applied: Applied;
@@ -119,15 +119,19 @@ export class IdentityMismatchError extends Error {
 export async function recoverData(options: OpenOptions): Promise<RecoveredData> {
   mkdirSync(options.directory, { recursive: true, mode: 0o700 });
   requireTrusted(options.directory);
-  const floorPath = join(options.directory, "floor");
+  const watermarkPath = join(options.directory, "floor");
   const databasePath = join(options.directory, "db");
-  const floorBatch = readFloor(floorPath, databasePath);
+  const watermarkBatch = readWatermark(watermarkPath, databasePath);
 
-  await checkFiles(databasePath, floorBatch);
+  await checkFiles(databasePath, watermarkBatch);
   const database = await openDatabase(databasePath, options.memory);
   try {
-    const recovered = await recoverFrom(database, options, floorBatch);
-    return { ...recovered, database, floor: FloorFile.open(floorPath, recovered.head.batch) };
+    const recovered = await recoverFrom(database, options, watermarkBatch);
+    return {
+      ...recovered,
+      database,
+      floor: WatermarkFile.open(watermarkPath, recovered.head.batch),
+    };
   } catch (error) {
     await database.close();
     throw error;
@@ -135,32 +139,32 @@ export async function recoverData(options: OpenOptions): Promise<RecoveredData> 
 }
 
 /**
- * Reads and verifies an open database, which must hold at least `floorBatch` batches. Initializes
- * it if it is empty. Throws the same errors as `recoverData`.
+ * Reads and verifies an open database, which must hold at least `watermarkBatch` batches.
+ * Initializes it if it is empty. Throws the same errors as `recoverData`.
  */
 export async function recoverFrom(
   database: Database,
   options: OpenOptions,
-  floorBatch: number,
+  watermarkBatch: number,
 ): Promise<RecoveredContents> {
   try {
-    return await readAll(database, options, floorBatch);
+    return await readAll(database, options, watermarkBatch);
   } catch (error) {
     throw asCorruption(error, options.directory);
   }
 }
 
 /** The watermark is created first, so if either is missing after a write, data has been lost. */
-function readFloor(floorPath: string, databasePath: string): number {
-  const batch = FloorFile.read(floorPath);
+function readWatermark(watermarkPath: string, databasePath: string): number {
+  const batch = WatermarkFile.read(watermarkPath);
   const hasDatabase = existsSync(databasePath);
   if (batch === undefined && hasDatabase) {
-    throw damagedFile(floorPath, "the floor file is missing");
+    throw damagedFile(watermarkPath, "the floor file is missing");
   }
   if (batch !== undefined && batch > 0 && !hasDatabase) {
     throw damagedFile(databasePath, "the database is missing");
   }
-  if (batch === undefined) FloorFile.create(floorPath);
+  if (batch === undefined) WatermarkFile.create(watermarkPath);
   return batch ?? 0;
 }
 
@@ -169,21 +173,23 @@ export type RecoveredContents = Omit<RecoveredData, "database" | "floor">;
 async function readAll(
   database: Database,
   options: OpenOptions,
-  floorBatch: number,
+  watermarkBatch: number,
 ): Promise<RecoveredContents> {
   const identity = readRow(database, identityKey, "the identity");
   if (identity === undefined) {
-    if (floorBatch > 0) throw new CorruptionError("the identity", "the node's identity is missing");
+    if (watermarkBatch > 0) {
+      throw new CorruptionError("the identity", "the node's identity is missing");
+    }
     return create(database, options);
   }
   checkIdentity(identity, options.identity);
 
   const head = decodeHead(needRow(database, headKey, "the head"));
-  if (head.batch < floorBatch) {
-    const lost = floorBatch - head.batch;
+  if (head.batch < watermarkBatch) {
+    const lost = watermarkBatch - head.batch;
     throw new CorruptionError(
       "the head",
-      `the last ${lost} of ${floorBatch} written batches are missing`,
+      `the last ${lost} of ${watermarkBatch} written batches are missing`,
     );
   }
   const generation = readGeneration(database);

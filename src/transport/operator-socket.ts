@@ -27,7 +27,7 @@ export interface OperatorSocket {
   close(): Promise<void>;
 }
 
-const usualPatienceMs = 10_000;
+const defaultTimeoutMs = 10_000;
 const connectionsMax = 16;
 
 /** Throws `ConfigurationError` if the socket cannot be created safely at `path`. */
@@ -84,26 +84,26 @@ function preparePlace(path: string): void {
 
 function serve(socket: Socket, deps: OperatorSocketDeps): void {
   let line = "";
-  const patience = setTimeout(() => {
+  const timeouts = setTimeout(() => {
     socket.destroy();
-  }, deps.patienceMs ?? usualPatienceMs);
+  }, deps.patienceMs ?? defaultTimeoutMs);
   socket.setEncoding("utf8");
   // If the client disconnects before the response, its command still runs.
   socket.on("error", () => socket.destroy());
   socket.on("close", () => {
-    clearTimeout(patience);
+    clearTimeout(timeouts);
   });
   socket.on("data", (piece: string) => {
     line += piece;
     if (line.length > longestOrder) socket.destroy();
   });
   socket.on("end", () => {
-    clearTimeout(patience);
-    void answerLine(line, deps).then((answer) => socket.end(`${JSON.stringify(answer)}\n`));
+    clearTimeout(timeouts);
+    void responseLine(line, deps).then((response) => socket.end(`${JSON.stringify(response)}\n`));
   });
 }
 
-async function answerLine(line: string, deps: OperatorSocketDeps): Promise<OperatorResponse> {
+async function responseLine(line: string, deps: OperatorSocketDeps): Promise<OperatorResponse> {
   const order = parseOrder(line);
   if (order === undefined) {
     return {

@@ -97,7 +97,7 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
 
 function limitHandshakes(
   server: Server,
-  { handshakes: most, onLimit }: Pick<ConnectionLimits, "handshakes" | "onLimit">,
+  { handshakes: limit, onLimit }: Pick<ConnectionLimits, "handshakes" | "onLimit">,
 ): void {
   /** Handshakes in progress, oldest first, keyed by remote address and port. */
   const underWay = new Map<string, Socket>();
@@ -108,7 +108,7 @@ function limitHandshakes(
     socket.once("close", () => {
       if (underWay.get(end) === socket) underWay.delete(end);
     });
-    if (underWay.size <= most) return;
+    if (underWay.size <= limit) return;
     onLimit?.("handshakes");
     const [oldest] = underWay.values();
     oldest?.destroy();

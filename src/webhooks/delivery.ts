@@ -5,7 +5,7 @@ import type { Backoff } from "../base/backoff.ts";
 import type { NodeId } from "../base/ids.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
 import type { ExpiringCertificates, WebhookProgress } from "../generated/record-types.ts";
-import type { Figure } from "../observability/node-metrics.ts";
+import type { Metric } from "../observability/node-metrics.ts";
 import type { Caller } from "../services/authorization/caller.ts";
 import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
@@ -225,7 +225,7 @@ function hasProgressed({ sender: { progress: now }, progress: then }: Running): 
   return now.cursor > then.cursor + 1 || counts.some((count) => now[count] !== then[count]);
 }
 
-export function webhookMetrics(delivery: WebhookDelivery): readonly Figure[] {
+export function webhookMetrics(delivery: WebhookDelivery): readonly Metric[] {
   return [
     {
       name: "holdfast_webhook_events_total",

@@ -49,7 +49,7 @@ export class MovedSecrets {
   #scanned = 0;
   #names: readonly string[] = [];
   #remote: ReadonlyMap<string, PrimaryState> = new Map();
-  #askedMs = -Infinity;
+  #requestedMs = -Infinity;
   #failoverMs = -Infinity;
 
   constructor(deps: MovedDeps) {
@@ -70,7 +70,7 @@ export class MovedSecrets {
 
   /** Expires the cache, so that the next lookup queries the other regions again. */
   expire(): void {
-    this.#askedMs = -Infinity;
+    this.#requestedMs = -Infinity;
   }
 
   doubt(cause: IndexedEvent, changedAt?: number): void {
@@ -112,9 +112,9 @@ export class MovedSecrets {
   /** The state in the primary region, or else in the local record unless that is superseded. */
   async stateOf(name: string): Promise<PrimaryState | undefined> {
     const { group, clock } = this.#deps.services;
-    if (clock.monotonicMs() - this.#askedMs > validMs) {
+    if (clock.monotonicMs() - this.#requestedMs > validMs) {
       this.#remote = await this.#primaries.find(group.view, this.#names);
-      this.#askedMs = clock.monotonicMs();
+      this.#requestedMs = clock.monotonicMs();
     }
     const secret = group.view.secret(name);
     const isCurrent = secret !== undefined && secret.placement?.supersededBy === undefined;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import type { AccessFacts, RequestFacts } from "../../src/access/access-facts.ts";
+import type { AccessAttributes, RequestContext } from "../../src/access/access-attributes.ts";
 import { contextKeysOf } from "../../src/access/context-keys.ts";
 import { secretActions } from "../../src/access/secret-actions.ts";
 import {
@@ -14,7 +14,7 @@ const time = Date.parse("2026-08-22T10:20:30.400Z");
 const role = `arn:aws:iam::${account}:role/ops/reader`;
 const session = { arn: `arn:aws:sts::${account}:assumed-role/reader/job`, account };
 
-function factsOf(facts: Partial<AccessFacts> = {}): AccessFacts {
+function factsOf(facts: Partial<AccessAttributes> = {}): AccessAttributes {
   return {
     caller: alice,
     connection: { region: "us-east-1", time, isSecure: true },
@@ -26,7 +26,7 @@ function factsOf(facts: Partial<AccessFacts> = {}): AccessFacts {
 interface Row {
   readonly action: SecretOperationName;
   readonly key: string;
-  readonly facts?: Partial<AccessFacts>;
+  readonly facts?: Partial<AccessAttributes>;
   readonly values: readonly string[] | undefined;
 }
 
@@ -153,7 +153,7 @@ const rows: readonly Row[] = [
 function requestRow(
   action: SecretOperationName,
   key: string,
-  request: RequestFacts,
+  request: RequestContext,
   values: readonly string[],
 ): readonly Row[] {
   const lettered = `secretsmanager:${key.toLowerCase()}`;
@@ -179,7 +179,7 @@ function globalRows(): readonly Row[] {
     tokenIssuedAt: time,
     secondFactorAt: time - 5_000,
   };
-  const texts: readonly (readonly [string, Partial<AccessFacts>, string | undefined])[] = [
+  const texts: readonly (readonly [string, Partial<AccessAttributes>, string | undefined])[] = [
     ["aws:currenttime", {}, "2026-08-22T10:20:30Z"],
     ["aws:epochtime", {}, "1787394030"],
     ["aws:securetransport", {}, "true"],
@@ -277,7 +277,7 @@ describe("the condition keys of a request", () => {
   });
 
   it("can be read from the request of any operation as it is", () => {
-    const facts: (request: RequestOf<SecretOperationName>) => RequestFacts = (request) => request;
+    const facts: (request: RequestOf<SecretOperationName>) => RequestContext = (request) => request;
 
     assert.equal(facts({ secretId: "db", versionStage: "AWSCURRENT" }).versionStage, "AWSCURRENT");
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { readPolicyJson, shownText, type PolicyJson } from "../../src/access/policy-json.ts";
+import { readPolicyJson, displayText, type PolicyJson } from "../../src/access/policy-json.ts";
 
 /** As `JSON.parse` would have it, but for numbers, which stay texts. */
 function plain(json: PolicyJson): unknown {
@@ -102,8 +102,8 @@ describe("the JSON of a policy", () => {
   });
 
   it("is quoted short in a sentence", () => {
-    assert.equal(shownText("a"), '"a"');
-    assert.equal(shownText("x".repeat(5_000)).length, 65);
+    assert.equal(displayText("a"), '"a"');
+    assert.equal(displayText("x".repeat(5_000)).length, 65);
   });
 });
 

@@ -10,7 +10,7 @@ import { systemEntropy } from "../../src/base/entropy.ts";
 import { nodeSocketOf } from "../../src/contract/local/node-order.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { publicService } from "../../src/contract/public-services.ts";
-import { askNode } from "../../src/cli/local/operator-socket.ts";
+import { callNode } from "../../src/cli/local/operator-socket.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { mintAccessKey, mintToken } from "../../src/crypto/credential-text.ts";
 import type {
@@ -291,7 +291,7 @@ describe("callers of a real node", function () {
 
   it("are told nothing by a sealed node but how it is, whoever they are", async () => {
     const socket = nodeSocketOf(join(node.folder, "rows"));
-    await askNode({ socket, userId: undefined }, { kind: "lock" });
+    await callNode({ socket, userId: undefined }, { kind: "lock" });
     const status = (expected: Verdict) => (name: string) => name === "Status" && expected;
 
     const { credentials } = node;

@@ -1,11 +1,11 @@
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
-import { remembering } from "../../src/base/lru-cache.ts";
+import { memoized } from "../../src/base/lru-cache.ts";
 
 /** How often a text is made that is asked for twice, with so many others in between. */
 function timesMade(othersBetween: number): number {
   const made: string[] = [];
-  const ask = remembering((text) => made.push(text));
+  const ask = memoized((text) => made.push(text));
   ask("first");
   for (let other = 0; other < othersBetween; other += 1) ask(String(other));
   ask("first");

@@ -25,7 +25,7 @@ import { createKeyring } from "../../src/crypto/open-keyring.ts";
 import { newPassphraseSource, passphraseKey } from "../../src/crypto/passphrase-key.ts";
 import type { SecretKey } from "../../src/crypto/secret-key.ts";
 import { backupName } from "../../src/node/backups/backup-store.ts";
-import { readWholeBackup } from "../../src/node/offline/backup-facts.ts";
+import { readWholeBackup } from "../../src/node/offline/backup-details.ts";
 import { proveUnsealKey } from "../../src/node/offline/backup-keys.ts";
 import { extractSecret } from "../../src/node/offline/read-secrets.ts";
 import { restoreBackup } from "../../src/node/offline/restore-backup.ts";

@@ -5,7 +5,7 @@ import { describe, it } from "mocha";
 import {
   refuseCall,
   type RefusalCode,
-  type RefusalFacts,
+  type ErrorDetailsByCode,
 } from "../../src/contract/errors/errors.ts";
 import { realWorld, type World } from "../../src/client/client-calls.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
@@ -42,7 +42,7 @@ describe("HoldfastClient.watch", () => {
     assert.deepEqual(asked, [options]);
   });
 
-  const interruptions: [code: RefusalCode, facts: RefusalFacts[RefusalCode]][] = [
+  const interruptions: [code: RefusalCode, facts: ErrorDetailsByCode[RefusalCode]][] = [
     ["watch_ended", {}],
     ["watcher_too_slow", { limitBytes: 1 }],
     ["no_leader", {}],

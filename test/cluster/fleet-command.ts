@@ -1,9 +1,9 @@
 // Runs one of the fleet's commands on stub nodes, as a process that can be sent signals.
 import { join } from "node:path";
-import { runFleetCommand, type Invocation } from "../../cluster/local/main.ts";
+import { runClusterCommand, type Invocation } from "../../cluster/local/main.ts";
 
 const [, , home = "", kind, ...words] = process.argv;
-process.exitCode = await runFleetCommand({
+process.exitCode = await runClusterCommand({
   kind: kind as Invocation["kind"],
   words,
   surroundings: { folder: home, projectRoot: home, variables: {} },

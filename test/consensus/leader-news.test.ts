@@ -38,7 +38,7 @@ describe("LeaderNews", () => {
 
   function follow(node: NodeId | undefined): void {
     leader = node;
-    news.tell();
+    news.notify();
   }
 
   beforeEach(() => {

@@ -277,7 +277,7 @@ class SimulatedNodes implements ServiceUnderTest {
       replaced: () => undefined,
       turned: (node) => {
         const served = this.#served.get(node.id);
-        served?.group.tell();
+        served?.group.notify();
         served?.keys.poll().catch((error: unknown) => {
           if (this.#served.get(node.id) === served) this.#world.fail(error);
         });

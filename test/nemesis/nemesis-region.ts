@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
-import { foundFleet } from "../../cluster/local/found-fleet.ts";
+import { bootstrapCluster } from "../../cluster/local/bootstrap-cluster.ts";
 import { writeStart } from "../../cluster/local/node-config.ts";
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
 import { inviteNode } from "../../cluster/local/region-calls.ts";
@@ -117,7 +117,10 @@ export class NemesisRegion implements AsyncDisposable {
 
   async #found(): Promise<void> {
     giveAmpleLimits(this.home);
-    const { regions } = await foundFleet(this.home, { regions: [regionName], nodesPerRegion: 3 });
+    const { regions } = await bootstrapCluster(this.home, {
+      regions: [regionName],
+      nodesPerRegion: 3,
+    });
     const members = regions[0]?.nodes ?? [];
     const places = regionPlaces(this.home, regionName);
     const token = readEnvFile(places.envFile)["HOLDFAST_TOKEN"] ?? "";

@@ -6,7 +6,7 @@ import {
   durableUpTo,
   issued,
   issuedWithoutEntries,
-  landed,
+  madeDurable,
   type Durability,
 } from "../../src/raft/durability.ts";
 
@@ -18,7 +18,7 @@ describe("durability", () => {
     const under = write(durableUpTo(logIndex(3)), 4, 6);
 
     assert.equal(under.index, 3);
-    assert.equal(landed(under, 1).index, 6);
+    assert.equal(madeDurable(under, 1).index, 6);
   });
 
   it("goes back at once when what is durable is replaced", () => {
@@ -30,15 +30,15 @@ describe("durability", () => {
   it("gives no credit for a write whose entries were replaced, at the same index or another", () => {
     const three = write(write(write(durableUpTo(logIndex(1)), 2, 4), 2, 3), 3, 4);
 
-    assert.equal(landed(three, 1).index, 1);
-    assert.equal(landed(three, 2).index, 2);
-    assert.equal(landed(three, 3).index, 4);
+    assert.equal(madeDurable(three, 1).index, 1);
+    assert.equal(madeDurable(three, 2).index, 2);
+    assert.equal(madeDurable(three, 3).index, 4);
   });
 
   it("counts several writes that land at once", () => {
     const two = write(write(durableUpTo(logIndex(0)), 1, 2), 3, 5);
 
-    const both = landed(two, 2);
+    const both = madeDurable(two, 2);
 
     assert.equal(both.index, 5);
     assert.deepEqual(both.pending, []);
@@ -48,8 +48,8 @@ describe("durability", () => {
     const mixed = issuedWithoutEntries(write(durableUpTo(logIndex(0)), 1, 2));
 
     assert.equal(mixed.nextSequence, 3);
-    assert.equal(landed(mixed, 2).index, 2);
-    assert.equal(landed(durableUpTo(logIndex(4)), 7).index, 4);
+    assert.equal(madeDurable(mixed, 2).index, 2);
+    assert.equal(madeDurable(durableUpTo(logIndex(4)), 7).index, 4);
   });
 
   it("equals the common prefix of the log and a disk that lags behind it", () => {
@@ -71,7 +71,7 @@ describe("durability", () => {
           const writes = queue.splice(0, move.lands);
           for (const { first, entries } of writes) disk = [...disk.slice(0, first), ...entries];
           landedSequence += writes.length;
-          durability = landed(durability, landedSequence);
+          durability = madeDurable(durability, landedSequence);
         } else {
           const first = Math.max(1, log.length - move.back);
           const entries = Array.from({ length: move.count }, () => (name += 1));

@@ -7,7 +7,7 @@ import {
   enterChange,
   isJoint,
   leaveJoint,
-  objectionTo,
+  problemWith,
   type MembershipChange,
 } from "../../src/raft/membership-change.ts";
 import { quorumSize } from "../../src/raft/quorum.ts";
@@ -110,14 +110,14 @@ describe("objectionTo", () => {
   ];
   for (const [configuration, asked, objection] of rows) {
     it(`to ${JSON.stringify(asked)} of ${spelled(configuration)} is that ${String(objection)}`, () => {
-      assert.match(objectionTo(configuration, change(asked)) ?? "none", objection);
+      assert.match(problemWith(configuration, change(asked)) ?? "none", objection);
     });
   }
 
   it("is none if the last voter leaves while another comes", () => {
     const asked = change({ promote: "b", remove: "a" });
 
-    assert.equal(objectionTo(configured("a", "b"), asked), undefined);
+    assert.equal(problemWith(configured("a", "b"), asked), undefined);
   });
 });
 
@@ -146,7 +146,7 @@ describe("a change of membership, whatever it is", () => {
     return { before, asked: { addLearners: which("add"), promote: which("promote"), remove } };
   });
   const sensible = someWishes.filter(
-    ({ before, asked }) => before.voters.size > 0 && objectionTo(before, asked) === undefined,
+    ({ before, asked }) => before.voters.size > 0 && problemWith(before, asked) === undefined,
   );
 
   it("keeps voters and learners apart, and leaves somebody who votes", () => {

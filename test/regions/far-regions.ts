@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
-import { foundFleet } from "../../cluster/local/found-fleet.ts";
+import { bootstrapCluster } from "../../cluster/local/bootstrap-cluster.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
@@ -51,7 +51,7 @@ export class FarRegions implements AsyncDisposable {
     const regions = [home, other, third].slice(0, count);
     const folder = mkdtempSync(join(tmpdir(), "holdfast-far-"));
     giveAmpleLimits(folder);
-    const founded = await foundFleet(folder, { regions, nodesPerRegion });
+    const founded = await bootstrapCluster(folder, { regions, nodesPerRegion });
     await giveRegionListeners(folder, founded);
     const proxies: LinkProxy[] = [];
     for (const { name, nodes } of founded.regions) {

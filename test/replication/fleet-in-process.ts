@@ -177,7 +177,7 @@ export class RegionInProcess {
       onFatal,
       troubleWith,
     });
-    this.service = { ...service, onHeard: this.links.onHeard.bind(this.links) };
+    this.service = { ...service, onContact: this.links.onContact.bind(this.links) };
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
       fleet.ask(name, ticket.region, { call: "join", request });
     this.#dispatcher = new Dispatcher(this.parts, {

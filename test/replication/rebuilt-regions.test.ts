@@ -6,7 +6,7 @@ import {
   encodeLinkRequest,
   RegionUnreachable,
 } from "../../src/replication/region-wire.ts";
-import { applyBootstrap } from "../../src/services/access/first-start.ts";
+import { applyBootstrap } from "../../src/services/access/bootstrap.ts";
 import { changeRecords, type PlannedRecords } from "../../src/services/change-records.ts";
 import { recordTables } from "../../src/storage/codecs/record-table.ts";
 import { assertRefused } from "../services/service-node.ts";

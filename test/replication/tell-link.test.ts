@@ -68,7 +68,7 @@ describe("the trails of two regions", () => {
   });
 
   it("keep values at home that cannot be put on record", async () => {
-    america.parts.trail.tellFirst = () => Promise.reject(refuseCall("audit_unavailable", {}));
+    america.parts.trail.recordFirst = () => Promise.reject(refuseCall("audit_unavailable", {}));
     await createCopied("db");
 
     await assertRefused(fleet.settle(), "audit_unavailable");

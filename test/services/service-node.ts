@@ -4,7 +4,7 @@ import type { Principal } from "../../src/access/principal.ts";
 import {
   RefusedError,
   type RefusalCode,
-  type RefusalFacts,
+  type ErrorDetailsByCode,
 } from "../../src/contract/errors/errors.ts";
 import { clusterId } from "../../src/base/ids.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
@@ -154,12 +154,12 @@ export function refusalOf(code: RefusalCode): (error: unknown) => boolean {
 export async function assertRefused<Code extends RefusalCode>(
   call: Promise<unknown>,
   code: Code,
-  facts?: RefusalFacts[Code],
+  facts?: ErrorDetailsByCode[Code],
 ): Promise<void> {
   await assert.rejects(call, (error) => {
     if (!(error instanceof RefusedError)) return false;
     assert.equal(error.refusal.code, code, error.message);
-    const { decision } = error.refusal.facts as RefusalFacts["access_denied"];
+    const { decision } = error.refusal.facts as ErrorDetailsByCode["access_denied"];
     const met = decision === undefined ? facts : { decision, ...facts };
     if (facts !== undefined) assert.deepEqual(error.refusal.facts, met);
     return true;

@@ -1,6 +1,6 @@
 // Chance that repeats itself: the same seed makes the same choices.
 import { assert } from "../../src/base/assert.ts";
-import { draw, type Prng } from "../../src/raft/state.ts";
+import { nextRandom, type Prng } from "../../src/raft/state.ts";
 
 export class Chance {
   #seed: Prng;
@@ -18,7 +18,7 @@ export class Chance {
 
   /** A whole number in `[0, limit)`. */
   below(limit: number): number {
-    const { value, prng } = draw(this.#seed, limit);
+    const { value, prng } = nextRandom(this.#seed, limit);
     this.#seed = prng;
     return value;
   }

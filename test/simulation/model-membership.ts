@@ -4,7 +4,7 @@ import type { Entry } from "../../src/raft/input.ts";
 import {
   enterChange,
   leaveJoint,
-  objectionTo,
+  problemWith,
   type MembershipChange,
 } from "../../src/raft/membership-change.ts";
 
@@ -29,7 +29,7 @@ export function configurationAfter(
       return configuration;
     case "membership": {
       const change = JSON.parse(new TextDecoder().decode(payload)) as MembershipChange;
-      const isRefused = objectionTo(configuration, change) !== undefined;
+      const isRefused = problemWith(configuration, change) !== undefined;
       return isRefused ? configuration : enterChange(configuration, change);
     }
     case "leave_joint":

@@ -2,7 +2,7 @@
 // stays; what is under way when the process dies comes to anything. It fills up, it fails, it
 // stalls, and at times a row is not what was written.
 import type { Change, Database, DatabaseView, Row } from "../../src/storage/leveldb/database.ts";
-import type { Floor } from "../../src/storage/floor-file.ts";
+import type { Watermark } from "../../src/storage/watermark-file.ts";
 import {
   decodeHead,
   type Head,
@@ -69,7 +69,7 @@ export class SimDisk {
   isFull = false;
   isLost = false;
   /** What the floor file says. */
-  floorBatch = 0;
+  watermarkBatch = 0;
   landed = 0;
   /** How many rows are entries of a log. */
   #entries = 0;
@@ -121,10 +121,10 @@ export class SimDisk {
     };
   }
 
-  get floor(): Floor {
+  get floor(): Watermark {
     return {
       write: (batch) => {
-        this.floorBatch = batch;
+        this.watermarkBatch = batch;
       },
       sync: () => Promise.resolve(),
       [Symbol.dispose]: () => undefined,

@@ -56,7 +56,7 @@ export class SimGroup implements RaftGroup {
     return this.#listeners.add(listener);
   }
 
-  tell(): void {
-    this.#listeners.tell();
+  notify(): void {
+    this.#listeners.notify();
   }
 }

@@ -76,7 +76,7 @@ async function opened(disk: SimDisk, id: NodeId, cluster: typeof forced): Promis
     now,
   };
   return {
-    ...(await recoverFrom(database, options, disk.floorBatch)),
+    ...(await recoverFrom(database, options, disk.watermarkBatch)),
     database,
     floor: disk.floor,
   };

@@ -119,7 +119,7 @@ export class SimNode {
       now: epochMs(this.clock.now()),
     };
     const { life } = this.process;
-    recoverFrom(database, options, this.disk.floorBatch).then((contents) => {
+    recoverFrom(database, options, this.disk.watermarkBatch).then((contents) => {
       if (life !== this.process.life || !this.process.isUp) return;
       const { floor } = this.disk;
       floor.write(contents.head.batch);

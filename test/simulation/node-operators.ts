@@ -6,7 +6,7 @@ import type { NodeId } from "../../src/base/ids.ts";
 import type { Command } from "../../src/machine/command.ts";
 import {
   enterChange,
-  objectionTo,
+  problemWith,
   type MembershipChange,
 } from "../../src/raft/membership-change.ts";
 import { mayChangeMembership } from "../../src/raft/membership.ts";
@@ -68,7 +68,7 @@ export class Operators {
     const changes = this.#possible(configuration);
     const change = changes[this.#random.below(changes.length)];
     if (change === undefined || change.addLearners.length > 0) return change;
-    if (objectionTo(configuration, change) !== undefined) return undefined;
+    if (problemWith(configuration, change) !== undefined) return undefined;
     const after = enterChange(configuration, change).voters;
     return this.#region.hasHealthyMajority(after) ? change : undefined;
   }
@@ -112,7 +112,7 @@ export class Operators {
     }
     const { state } = leader;
     if (state === undefined || !mayChangeMembership(state)) return;
-    if (objectionTo(state.configuration, change) !== undefined) return;
+    if (problemWith(state.configuration, change) !== undefined) return;
     const { voters } = enterChange(state.configuration, change);
     if (!this.#region.mayEntrust(voters)) return;
     const addresses = { peer: "a:1", grpc: "a:2", https: "a:3" };

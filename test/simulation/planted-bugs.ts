@@ -43,8 +43,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "later batch counted for an earlier one",
     file: driver,
-    find: "this.#onLanded(sequence, term, applied);",
-    replace: "this.#onLanded(this.#outbox.issued, term, applied);",
+    find: "this.#onDurable(sequence, term, applied);",
+    replace: "this.#onDurable(this.#outbox.issued, term, applied);",
   },
   {
     name: "answer speaks of entries that were replaced before they landed",
@@ -204,7 +204,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "lost probe never sent again",
-    file: "src/raft/answers.ts",
+    file: "src/raft/responses.ts",
     find: "    isProbeOut: false,\n    ackedRound",
     replace: "    ackedRound",
   },
@@ -226,7 +226,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: "src/storage/state/state-store.ts",
     find: "batch.put(applied, frame(applied, encodeApplied(this.#applied)));",
     replace:
-      "if (this.#rows.unlandedCount === 0) batch.put(applied, frame(applied, encodeApplied(this.#applied)));",
+      "if (this.#rows.unflushedCount === 0) batch.put(applied, frame(applied, encodeApplied(this.#applied)));",
   },
   {
     name: "applied twice after a restart",
@@ -334,8 +334,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "lost tail not noticed",
     file: recovery,
-    find: "if (head.batch < floorBatch) {",
-    replace: "if (head.batch < 0 * floorBatch) {",
+    find: "if (head.batch < watermarkBatch) {",
+    replace: "if (head.batch < 0 * watermarkBatch) {",
   },
   {
     name: "two changes of the membership in flight",

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
-import { distrust } from "../../src/storage/floor-file.ts";
+import { distrust } from "../../src/storage/watermark-file.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { live, openStore } from "./example-data.ts";
 

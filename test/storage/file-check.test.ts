@@ -14,7 +14,7 @@ import {
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
-import { FloorFile } from "../../src/storage/floor-file.ts";
+import { WatermarkFile } from "../../src/storage/watermark-file.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { compact, live, openStore, readEverything } from "./example-data.ts";
 
@@ -104,8 +104,8 @@ describe("checkFiles", () => {
     assert.deepEqual(readFileSync(wal), good.subarray(0, good.length - 20));
 
     // A power cut can take the floor's last word and half of the batch alike.
-    const batches = FloorFile.read(join(folder.path, "floor")) ?? 0;
-    FloorFile.open(join(folder.path, "floor"), batches - 1)[Symbol.dispose]();
+    const batches = WatermarkFile.read(join(folder.path, "floor")) ?? 0;
+    WatermarkFile.open(join(folder.path, "floor"), batches - 1)[Symbol.dispose]();
     await using store = await openStore(folder.path);
     assert.ok(store.log.lastIndex < 30);
   });
@@ -120,12 +120,12 @@ describe("checkFiles", () => {
     // The log that LevelDB began is empty now; everything is in the tables.
     assert.equal(readFileSync(databaseFile(folder.path, walPattern)).length, 0);
     const floor = join(folder.path, "floor");
-    const batches = FloorFile.read(floor) ?? 0;
-    FloorFile.open(floor, batches + 1)[Symbol.dispose]();
+    const batches = WatermarkFile.read(floor) ?? 0;
+    WatermarkFile.open(floor, batches + 1)[Symbol.dispose]();
 
     await assert.rejects(openStore(folder.path), /the last 1 of \d+ written batches/);
 
-    FloorFile.open(floor, batches)[Symbol.dispose]();
+    WatermarkFile.open(floor, batches)[Symbol.dispose]();
     await using store = await openStore(folder.path);
     assert.equal(store.log.lastIndex, 60);
   });

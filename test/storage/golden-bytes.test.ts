@@ -55,7 +55,7 @@ import {
   rootChain,
   storeEntry,
 } from "../../src/storage/codecs/entry-codec.ts";
-import { FloorFile } from "../../src/storage/floor-file.ts";
+import { WatermarkFile } from "../../src/storage/watermark-file.ts";
 import { frame, unframe } from "../../src/storage/codecs/frame.ts";
 import { decodeAs, internal } from "../../src/storage/codecs/internal-codec.ts";
 import {
@@ -322,8 +322,8 @@ function bytesOf(name: string): Uint8Array {
 async function floorBytes(): Promise<Uint8Array> {
   await using folder = await temporaryFolder();
   const path = join(folder.path, "floor");
-  FloorFile.create(path);
-  FloorFile.open(path, 2 ** 34)[Symbol.dispose]();
+  WatermarkFile.create(path);
+  WatermarkFile.open(path, 2 ** 34)[Symbol.dispose]();
   return new Uint8Array(readFileSync(path));
 }
 
@@ -372,7 +372,7 @@ describe("golden bytes", () => {
     const path = join(folder.path, "floor");
     writeFileSync(path, bytesOf("floor"));
 
-    assert.equal(FloorFile.read(path), 2 ** 34);
+    assert.equal(WatermarkFile.read(path), 2 ** 34);
     assert.equal(hex(await floorBytes()), hex(bytesOf("floor")));
   });
 

@@ -13,7 +13,7 @@ import {
   type Database,
 } from "../../src/storage/leveldb/database.ts";
 import { rootChain, storeEntry } from "../../src/storage/codecs/entry-codec.ts";
-import { FloorFile } from "../../src/storage/floor-file.ts";
+import { WatermarkFile } from "../../src/storage/watermark-file.ts";
 import { frame, unframe } from "../../src/storage/codecs/frame.ts";
 import { decodeHead, encodeHead } from "../../src/storage/codecs/meta-rows.ts";
 import {
@@ -264,7 +264,7 @@ describe("opening a node's data", () => {
     await (await openStore(folder.path))[Symbol.asyncDispose]();
     const begun = join(folder.path, "begun");
     mkdirSync(begun);
-    FloorFile.create(join(begun, "floor"));
+    WatermarkFile.create(join(begun, "floor"));
     writeFileSync(join(begun, "floor.new"), "half");
     mkdirSync(join(begun, "db"));
 

@@ -88,7 +88,7 @@ export class SoloRaftGroup implements RaftGroup {
     const stamp = historyStamp(this.view, command, options?.principal, times);
     const applied = applyCommand(this.view, { at: this.#clock.now(), command, ...stamp });
     this.view.absorb(applied.changes);
-    this.#onApplied.tell();
+    this.#onApplied.notify();
     return { ...applied.outcome, index: logIndex(this.proposed.length) };
   }
 

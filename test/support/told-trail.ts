@@ -9,12 +9,12 @@ export class ToldTrail implements NodeTrail {
   /** Operations that a part of the program asked for, with who asked. */
   readonly operations: (readonly [PublicOperationName, Caller])[] = [];
 
-  tell(name: ServiceEventName, told?: AuditFields): void {
+  record(name: ServiceEventName, told?: AuditFields): void {
     this.told.push([name, told]);
   }
 
-  async tellFirst(name: ServiceEventName, each: readonly AuditFields[]): Promise<void> {
-    for (const told of each) this.tell(name, told);
+  async recordFirst(name: ServiceEventName, each: readonly AuditFields[]): Promise<void> {
+    for (const told of each) this.record(name, told);
   }
 
   recorded<Name extends PublicOperationName>(

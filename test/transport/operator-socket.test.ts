@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { longestOrder, nodeSocketOf, type NodeOrder } from "../../src/contract/local/node-order.ts";
-import { askNode, NodeRefused, NodeUnreachable } from "../../src/cli/local/operator-socket.ts";
+import { callNode, NodeRefused, NodeUnreachable } from "../../src/cli/local/operator-socket.ts";
 import { listenForOperator, type OperatorSocket } from "../../src/transport/operator-socket.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -71,7 +71,7 @@ describe("the operator's socket", () => {
     assert.equal(statSync(path).mode & 0o777, 0o600);
     assert.equal(statSync(dirname(path)).mode & 0o777, 0o700);
     const node = { socket: path, userId: process.geteuid?.() };
-    await assert.rejects(askNode(node, { kind: "status" }), new NodeRefused("Not now"));
+    await assert.rejects(callNode(node, { kind: "status" }), new NodeRefused("Not now"));
     assert.deepEqual(orders, [{ kind: "status" }]);
   });
 
@@ -82,7 +82,7 @@ describe("the operator's socket", () => {
     await assert.rejects(listen(), ConfigurationError);
 
     const node = { socket: path, userId: undefined };
-    await assert.rejects(askNode(node, { kind: "status" }), NodeUnreachable);
+    await assert.rejects(callNode(node, { kind: "status" }), NodeUnreachable);
   });
 
   it("refuses what is no order, and does not repeat it", async () => {

@@ -5,7 +5,7 @@ import { logIndex, nodeId } from "../../src/base/ids.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
-import { shownEvents } from "../../src/services/watch/live-watch.ts";
+import { eventViews } from "../../src/services/watch/live-watch.ts";
 import { WebhookDelivery } from "../../src/webhooks/delivery.ts";
 import { webhookHandlers } from "../../src/webhooks/handlers.ts";
 import { webhookNames } from "../../src/webhooks/registry.ts";
@@ -348,7 +348,7 @@ describe("the same webhook in two regions", function () {
     const page = await view.eventsAfter(logIndex(0), 99);
     assert.ok(page !== "too_old");
 
-    const shown = shownEvents({ clusterId: europe.service.clusterId, region: europe.name }, page);
+    const shown = eventViews({ clusterId: europe.service.clusterId, region: europe.name }, page);
 
     assert.equal(page.events.at(-1)?.event.kind, "taken_over");
     assert.deepEqual(

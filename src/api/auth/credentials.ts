@@ -131,7 +131,7 @@ export interface RegionCredentialDeps {
   readonly clock: Pick<Clock, "now">;
 }
 
-const rememberedKeys = 10_000;
+const maxCachedKeys = 10_000;
 const noSecret = new Uint8Array(32);
 
 export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
@@ -142,8 +142,8 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
     administratorKeyId: administrator.administratorKeyId,
 
     signer: (accessKeyId, scope, sessionToken): Signer => {
-      const shown = sessionToken && inSession({ accessKeyId, sessionToken }, deps);
-      if (shown) return signerIn(shown, scope);
+      const presented = sessionToken && inSession({ accessKeyId, sessionToken }, deps);
+      if (presented) return signerIn(presented, scope);
       const signer = administrator.signer(accessKeyId, scope);
       if (signer.principal !== undefined) {
         const isOver = isOneTimeCredentialSpent(signer.principal, known, clock.now());
@@ -172,7 +172,7 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
   };
 }
 
-interface ShownSession {
+interface PresentedSession {
   readonly principal: Principal;
   readonly secretAccessKey: string;
 }
@@ -187,38 +187,38 @@ function holderOfCredential(
   return holder?.disabled === false ? holder : undefined;
 }
 
-function signerIn({ principal, secretAccessKey }: ShownSession, scope: Scope): Signer {
+function signerIn({ principal, secretAccessKey }: PresentedSession, scope: Scope): Signer {
   using secret = Plaintext.take(utf8(secretAccessKey));
   return { principal, signingKey: signingKey(secret.reveal(), scope) };
 }
 
 /** Returns undefined for an invalid session. Throws `credentials_expired` and `node_locked`. */
 function inSession(
-  shown: Omit<SessionKeys, "secretAccessKey">,
+  presented: Omit<SessionKeys, "secretAccessKey">,
   { keys, known, clock, account }: RegionCredentialDeps,
-): ShownSession | undefined {
-  const opened = openSession(requireKeyring(keys), shown, known.sessionKey());
+): PresentedSession | undefined {
+  const opened = openSession(requireKeyring(keys), presented, known.sessionKey());
   if (opened === undefined) return undefined;
   const { session, secretAccessKey } = opened;
   const end = sessionEndReason(session, known, clock.now());
   if (end === "expired") throw refuseCall("credentials_expired", {});
   if (end !== undefined) return undefined;
-  return { principal: sessionPrincipal(account, session, shown.accessKeyId), secretAccessKey };
+  return { principal: sessionPrincipal(account, session, presented.accessKeyId), secretAccessKey };
 }
 
 function bearerInSession(keys: SessionKeys, deps: RegionCredentialDeps): Principal | undefined {
-  const shown = inSession(keys, deps);
-  if (shown === undefined) return undefined;
-  const isShown = isSameSecret(utf8(keys.secretAccessKey), utf8(shown.secretAccessKey));
-  return isShown ? shown.principal : undefined;
+  const presented = inSession(keys, deps);
+  if (presented === undefined) return undefined;
+  const isShown = isSameSecret(utf8(keys.secretAccessKey), utf8(presented.secretAccessKey));
+  return isShown ? presented.principal : undefined;
 }
 
 /** Returns the ID of a valid Holdfast token. Does the same work whether or not the ID exists. */
 function provenToken(token: string, known: KnownPrincipals): string | undefined {
   const { claim } = parsePresentedToken(token);
   const kept = claim && known.accessToken(claim.id);
-  const shown = claim?.secretSha256 ?? noSecret;
-  const isShown = isSameSecret(shown, kept?.secretSha256 ?? noSecret);
+  const presented = claim?.secretSha256 ?? noSecret;
+  const isShown = isSameSecret(presented, kept?.secretSha256 ?? noSecret);
   return isShown ? kept?.id : undefined;
 }
 
@@ -236,8 +236,8 @@ function principalOf(
  */
 class DayKeys implements Disposable {
   readonly #keyring: Keyring;
-  readonly #derived = rememberedDayKeys();
-  readonly #strangers = rememberedDayKeys();
+  readonly #derived = maxCachedDayKeys();
+  readonly #strangers = maxCachedDayKeys();
   readonly #decoy: Uint8Array;
 
   constructor(keyring: Keyring) {
@@ -248,7 +248,7 @@ class DayKeys implements Disposable {
   }
 
   of(key: AccessKeyRecord, scope: Scope): Uint8Array {
-    return remembered(this.#derived, placeOf(key.id, scope), () => {
+    return cached(this.#derived, placeOf(key.id, scope), () => {
       using secret = this.#keyring.openAccessKey(key, key.sealedSecret);
       return signingKey(secret.reveal(), scope);
     });
@@ -256,7 +256,7 @@ class DayKeys implements Disposable {
 
   /** For an unknown or unusable key: does the same work as `of`, with the decoy secret. */
   ofNobody(accessKeyId: string, scope: Scope): Uint8Array {
-    return remembered(this.#strangers, placeOf(accessKeyId, scope), () => {
+    return cached(this.#strangers, placeOf(accessKeyId, scope), () => {
       using secret = this.#keyring.openAccessKey(nobody, this.#decoy);
       return signingKey(secret.reveal(), scope);
     });
@@ -279,13 +279,13 @@ function dayKeysOf(keys: KeyringHolder): () => DayKeys {
 }
 
 /** Callers must use a key immediately: the next lookup may evict and wipe it. */
-function rememberedDayKeys(): LruCache<string, Uint8Array> {
-  return new LruCache(rememberedKeys, { onForgotten: (key) => key.fill(0) });
+function maxCachedDayKeys(): LruCache<string, Uint8Array> {
+  return new LruCache(maxCachedKeys, { onForgotten: (key) => key.fill(0) });
 }
 
 const nobody = { id: "HFKAAAAAAAAAAAAAAAAA", principal: "" };
 
-function remembered(
+function cached(
   memory: LruCache<string, Uint8Array>,
   place: string,
   derive: () => Uint8Array,

@@ -40,7 +40,7 @@ interface LoginThrottleDeps {
 }
 
 /** The maximum number of networks, and of access keys, that are tracked. */
-const rememberedKeys = 10_000;
+const maxCachedKeys = 10_000;
 /** One network may hold at most 1/`networkShare` of the waiting slots. */
 const networkShare = 8;
 
@@ -62,7 +62,7 @@ export class LoginThrottle {
     this.#settings = settings;
     this.#pause = pause;
     const { perMinute } = settings;
-    const buckets = { capacity: perMinute, perSecond: perMinute / 60, keys: rememberedKeys };
+    const buckets = { capacity: perMinute, perSecond: perMinute / 60, keys: maxCachedKeys };
     this.#networks = new TokenBuckets(buckets);
     this.#accessKeys = new TokenBuckets(buckets);
   }

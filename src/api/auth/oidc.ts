@@ -37,8 +37,8 @@ const leewaySeconds = 60;
 const longestSeconds = 86_400;
 /** A cached token is verified again after this long, in case the issuer has revoked its key. */
 const provedForMs = 300_000;
-const rememberedTokens = 10_000;
-const rememberedFaults = 1_000;
+const maxCachedTokens = 10_000;
+const maxFaults = 1_000;
 /** How much of an untrusted `iss` claim is quoted in the explanation of a rejection. */
 const issuerLength = 200;
 const tokenTypes = /^(?:application\/)?(?:(?:at\+)?jwt|jose)$/i;
@@ -73,9 +73,9 @@ function faultKindOf(error: errors.JOSEError): FaultKind {
 export class TokenProofs {
   readonly #deps: TokenProofDeps;
   /** Keyed by the token's digest, so that no token is retained. */
-  readonly #proofs = new LruCache<string, Proof>(rememberedTokens);
+  readonly #proofs = new LruCache<string, Proof>(maxCachedTokens);
   /** Why verification failed, by token digest. */
-  readonly #faults = new LruCache<string, Fault>(rememberedFaults);
+  readonly #faults = new LruCache<string, Fault>(maxFaults);
 
   constructor(deps: TokenProofDeps) {
     this.#deps = deps;
@@ -260,9 +260,9 @@ interface Kept {
   readonly keys: Promise<JWTVerifyGetKey | undefined>;
 }
 
-/** Keys are refetched after `keptMs`, or after `askedAgainMs` if a token names an unknown key. */
+/** Keys are refetched after `keptMs`, or after `refetchMs` if a token names an unknown key. */
 const keptMs = 300_000;
-const askedAgainMs = 60_000;
+const refetchMs = 60_000;
 const maxProviders = 1_000;
 
 export class ProviderKeys {
@@ -280,7 +280,7 @@ export class ProviderKeys {
   ): Promise<JWTVerifyGetKey | undefined> {
     const nowMs = this.#deps.clock.monotonicMs();
     const kept = this.#kept.get(provider.name);
-    const goodMs = wanted === "missing" ? askedAgainMs : keptMs;
+    const goodMs = wanted === "missing" ? refetchMs : keptMs;
     const isInline = provider.keys !== undefined;
     if (kept?.changedAt === provider.changedAt && (isInline || nowMs - kept.askedAtMs < goodMs)) {
       return kept.keys;

@@ -3,7 +3,7 @@
 import { hash } from "node:crypto";
 import { concat, utf8 } from "../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
-import { remembering } from "../../base/lru-cache.ts";
+import { memoized } from "../../base/lru-cache.ts";
 import { hmacSha256 } from "../../crypto/keyed-hash.ts";
 
 export interface SignedContent {
@@ -80,7 +80,7 @@ export function parseSignedTime(text: string): EpochMs | undefined {
   return text.length === "yyyymmddThhmmssZ".length ? timeOf(text) : undefined;
 }
 
-const timeOf = remembering((text) => {
+const timeOf = memoized((text) => {
   const match = /^(\d{4})(\d{2})(\d{2})T(\d{2})(\d{2})(\d{2})Z$/.exec(text);
   if (match === null) return undefined;
   const [, year, month, day, hour, minute, second] = match.map(Number) as SixNumbers;
@@ -128,13 +128,13 @@ interface Use {
 }
 
 export class UsedSignatures {
-  readonly #most: number;
+  readonly #limit: number;
   /** In order of arrival. */
   readonly #uses = new Map<string, Use>();
 
-  /** Once `most` signatures are stored, each new one evicts the oldest. */
-  constructor(most: number = maxStandard) {
-    this.#most = most;
+  /** Once `limit` signatures are stored, each new one evicts the oldest. */
+  constructor(limit: number = maxStandard) {
+    this.#limit = limit;
   }
 
   get size(): number {
@@ -151,9 +151,7 @@ export class UsedSignatures {
     return true;
   }
 
-  /**
-   * Call when a request changed nothing. If no request with the signature did, it may be reused.
-   */
+  /** Call when a request changed nothing. If none with its signature did, it may be reused. */
   forget(signature: string): void {
     const use = this.#uses.get(signature);
     if (use !== undefined && --use.count === 0) this.#uses.delete(signature);
@@ -161,7 +159,7 @@ export class UsedSignatures {
 
   #forgetOld(now: EpochMs): void {
     for (const [signature, { validUntil }] of this.#uses) {
-      if (validUntil >= now && this.#uses.size < this.#most) return;
+      if (validUntil >= now && this.#uses.size < this.#limit) return;
       this.#uses.delete(signature);
     }
   }

@@ -24,7 +24,7 @@ import {
   type Scope,
 } from "./signature.ts";
 import { unpadSessionToken } from "../../crypto/credential-text.ts";
-import { remembering } from "../../base/lru-cache.ts";
+import { memoized } from "../../base/lru-cache.ts";
 
 /** The parsed signature headers. The caller is not authenticated yet. */
 export interface SignatureClaim {
@@ -272,7 +272,7 @@ export function parseAuthorization(text: string): Authorization {
 
 type Credential = Pick<Authorization, "accessKeyId" | "date" | "region" | "service">;
 
-const parseCredential = remembering((text): Credential => {
+const parseCredential = memoized((text): Credential => {
   const match = credential.exec(text);
   if (match === null) {
     throw incomplete("The Credential of the Authorization header is not a credential scope.");
@@ -281,7 +281,7 @@ const parseCredential = remembering((text): Credential => {
   return { accessKeyId, date, region, service };
 });
 
-const parseSignedHeaders = remembering((text): readonly string[] => {
+const parseSignedHeaders = memoized((text): readonly string[] => {
   const names = text.split(";");
   const isCanonical =
     names.length <= signedHeaderLimit &&

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import type { Configuration, CustomFetch } from "openid-client";
 import type { Principal } from "../../access/principal.ts";
 import { epochMs } from "../../base/ids.ts";
-import { RefusedError, refuseCall, type RefusalFacts } from "../../contract/errors/errors.ts";
+import { RefusedError, refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 import type { Log } from "../../observability/log.ts";
 import { isFetchableUrl } from "../../services/access/provider-check.ts";
@@ -197,7 +197,10 @@ export class SingleSignOn {
   }
 }
 
-export function ssoFailure(cause: RefusalFacts["sso_failed"]["cause"], detail = ""): RefusedError {
+export function ssoFailure(
+  cause: ErrorDetailsByCode["sso_failed"]["cause"],
+  detail = "",
+): RefusedError {
   return refuseCall("sso_failed", { cause, detail });
 }
 

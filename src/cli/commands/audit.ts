@@ -6,7 +6,7 @@ import {
   type AuditFilter,
   type SearchedEvent,
 } from "../../contract/audit-search.ts";
-import type { AuditHeadFact } from "../../contract/local/offline-order.ts";
+import type { AuditHeadDetail } from "../../contract/local/offline-order.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError, UsageError } from "../core/errors.ts";
@@ -94,13 +94,13 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
 
   const { missingNodes } = page;
   for (const { message } of missingNodes) printWarning(`Incomplete result. ${message}`, self);
-  const shown = records.slice(0, limit).reverse();
+  const latest = records.slice(0, limit).reverse();
   const more = page.nextToken !== undefined;
-  const count = shown.length.toLocaleString("en-US");
+  const count = latest.length.toLocaleString("en-US");
   const head = `Found  ${count}${more ? " (the limit; older records may match)" : ""}\n`;
   return {
-    json: { found: shown.length, more, missingNodes, records: shown },
-    text: shown.length === 0 ? head : `${head}\n${shown.map(eventLine).join("\n")}`,
+    json: { found: latest.length, more, missingNodes, records: latest },
+    text: latest.length === 0 ? head : `${head}\n${latest.map(eventLine).join("\n")}`,
     isFailure: missingNodes.length > 0,
   };
 }
@@ -115,7 +115,7 @@ function isoTime(text: string): string {
 
 interface KnownHeads {
   readonly publicKey?: string | undefined;
-  readonly heads?: readonly AuditHeadFact[];
+  readonly heads?: readonly AuditHeadDetail[];
   readonly notAsked?: string;
 }
 
@@ -124,7 +124,7 @@ async function committedHeads(self: Command): Promise<KnownHeads> {
   try {
     using client = await connect(clientOptionsOf(self));
     const { heads, publicKey } = await client.listAuditHeads();
-    return { heads: heads.map(headFact), publicKey };
+    return { heads: heads.map(headDetail), publicKey };
   } catch (error) {
     if (!isCallError(error) && !isSettingsError(error)) throw error;
     // The reason is part of the JSON output, so it leaves out the advice that an error adds.
@@ -141,7 +141,7 @@ async function readHeads(file: string): Promise<KnownHeads> {
     return {
       publicKey: PublicKey,
       heads: Heads.map(({ NodeId, ChainId, Seq, Hash }) =>
-        headFact({ nodeId: NodeId, chainId: ChainId, seq: Seq, hash: Hash }),
+        headDetail({ nodeId: NodeId, chainId: ChainId, seq: Seq, hash: Hash }),
       ),
     };
   } catch (error) {
@@ -162,9 +162,9 @@ interface HeadJson {
   readonly Hash?: string;
 }
 
-function headFact(head: {
-  readonly [Member in keyof AuditHeadFact]?: AuditHeadFact[Member] | undefined;
-}): AuditHeadFact {
+function headDetail(head: {
+  readonly [Member in keyof AuditHeadDetail]?: AuditHeadDetail[Member] | undefined;
+}): AuditHeadDetail {
   const { nodeId = "", chainId = "", seq = 0, hash = "" } = head;
   return { nodeId, chainId, seq, hash };
 }

@@ -8,7 +8,7 @@ import { UsageError } from "../core/errors.ts";
 import { confirmPlan, planOptions, type PlanOptions } from "../core/input.ts";
 import { isoDate, print, reply, type Output } from "../core/output.ts";
 import { isStandardOutput, saveBackup } from "../local/backup-download.ts";
-import { askOffline, runOffline } from "../local/subprocess.ts";
+import { callOffline, runOffline } from "../local/subprocess.ts";
 import { planRestore, valueOf, type RestoreChoices } from "./backup-restore-plan.ts";
 import { words } from "./server-flags.ts";
 
@@ -97,7 +97,7 @@ export const commands = [
     .run(async (file: string, secretId: string, options: ExtractOptions, self: Command) => {
       const version = { versionId: options.versionId, stage: options.stage };
       const order = { file, secretId, version, ...unsealChoiceOf(options) };
-      return extracted(await askOffline(self, { kind: "extract_secret", ...order }), options);
+      return extracted(await callOffline(self, { kind: "extract_secret", ...order }), options);
     }),
 
   command(
@@ -139,7 +139,7 @@ async function restoreSecret(
   ...[options, self]: [RestoreOptions, Command]
 ): Promise<Output> {
   const order = { file, secretId, version: "labelled", ...unsealChoiceOf(options) } as const;
-  const secret = await askOffline(self, { kind: "extract_secret", ...order });
+  const secret = await callOffline(self, { kind: "extract_secret", ...order });
   const { arn, steps, notes } = await planRestore(client, secret, options);
   const { name, backup } = secret;
   const descriptions = steps.map(({ description }) => description);

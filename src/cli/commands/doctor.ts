@@ -21,7 +21,7 @@ import { clientOptionsOf } from "../core/connection.ts";
 import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/errors.ts";
 import { print } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
-import { askNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
+import { callNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
 import { checkRegion, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
 
 interface DoctorOptions {
@@ -84,7 +84,7 @@ function skipped(why: string): Finding {
 /** Needs no credential, which a node that joined does not have. */
 async function checkRunningNode(config: string): Promise<Finding[]> {
   try {
-    const { seal, restartProblem } = await askNode(requireNode({ config }), { kind: "status" });
+    const { seal, restartProblem } = await callNode(requireNode({ config }), { kind: "status" });
     const problems = [
       seal.isOpen
         ? undefined

@@ -132,7 +132,8 @@ async function withToken(
   given: Settings,
 ): Promise<Profile> {
   if (sso === undefined) {
-    const token = (tokenStdin ? undefined : given["HOLDFAST_TOKEN"]?.trim()) ?? (await askToken());
+    const token =
+      (tokenStdin ? undefined : given["HOLDFAST_TOKEN"]?.trim()) ?? (await promptForToken());
     return { ...profile, token };
   }
   const origin = consoleOriginOf(sso === true ? profile.console : sso, profile.endpoint);
@@ -194,7 +195,7 @@ function lastingPath(file: string): string {
   throw new UsageError(`Cannot store the path "${file}" in a profile: expected a regular file`);
 }
 
-async function askToken(): Promise<string> {
+async function promptForToken(): Promise<string> {
   using prompt = new HiddenPrompt();
   const token = await prompt.ask(process.stdin.isTTY ? "Token (hidden): " : "");
   if (token !== "") return token;

@@ -142,19 +142,19 @@ async function followProgress(
   const begun = performance.now();
   let shown = "";
   for (;;) {
-    const asked = performance.now();
-    const isLate = asked > begun + waitSeconds * 1_000;
+    const startedMs = performance.now();
+    const isLate = startedMs > begun + waitSeconds * 1_000;
     const status = await client.checkReadiness({ to }).catch((error: unknown) => {
       if (isLate || !(isCallError(error) && transient.has(error.code))) throw error;
     });
     if (status !== undefined) {
       // Identities take a moment to arrive in a region that was just told to follow.
-      const isStuck = isBlocked(status) && asked > begun + 3_000;
+      const isStuck = isBlocked(status) && startedMs > begun + 3_000;
       if (isLate || isStuck || isSettled(status)) return status;
       if (progressText(status) !== shown) printErr((shown = progressText(status)));
     }
     // The leader should spend its time replicating, not counting.
-    await pause(Math.min(Math.max(250, 3 * (performance.now() - asked)), 10_000));
+    await pause(Math.min(Math.max(250, 3 * (performance.now() - startedMs)), 10_000));
   }
 }
 

@@ -21,7 +21,7 @@ import {
   type Output,
 } from "../core/output.ts";
 import {
-  askNode,
+  callNode,
   findNode,
   nodeOptions,
   requireNode,
@@ -61,7 +61,7 @@ export const commands = [
     .addOptions(nextOptions)
     .run(async (options: NextOptions, self: Command) => {
       const node = requireNode(options);
-      const { seal } = await askNode(node, { kind: "status" });
+      const { seal } = await callNode(node, { kind: "status" });
       if (seal.kind === undefined) return changeSeal(node, [], options, self);
       throw new UsageError('The region is already initialized: "holdfast rekey" changes its seal');
     }),
@@ -71,10 +71,10 @@ export const commands = [
     .option("--file <file>", fileHelp)
     .run(async (options: NextOptions) => {
       const node = requireNode(options);
-      let { seal } = await askNode(node, { kind: "status" });
+      let { seal } = await callNode(node, { kind: "status" });
       for await (const proof of proofsFor(seal, options.file)) {
         if (seal.isOpen) break;
-        ({ seal } = await askNode(node, { kind: "unlock", proof }));
+        ({ seal } = await callNode(node, { kind: "unlock", proof }));
       }
       // Missing shares are no failure: other operators may supply them.
       return { ...sealOutput(seal), isFailure: !seal.isOpen && seal.shares === undefined };
@@ -83,7 +83,7 @@ export const commands = [
   command("seal", "erase the keys from a node's memory; it stops serving requests", example)
     .addOptions(nodeOptions)
     .run(async (options: NodeOptions) => {
-      const { seal } = await askNode(requireNode(options), { kind: "lock" });
+      const { seal } = await callNode(requireNode(options), { kind: "lock" });
       return sealOutput(seal);
     }),
 
@@ -92,7 +92,7 @@ export const commands = [
     .option("--file <file>", `the current key: ${fileHelp}`)
     .run(async (options: NextOptions, self: Command) => {
       const node = requireNode(options);
-      const { seal } = await askNode(node, { kind: "status" });
+      const { seal } = await callNode(node, { kind: "status" });
       if (seal.kind === undefined) {
         throw new UsageError('The region is not initialized: run "holdfast init" first');
       }
@@ -112,7 +112,7 @@ export function statusCommand(path: string): CliCommand {
     .addOptions(nodeOptions)
     .run(async (options: NodeOptions, self: Command) => {
       const node = findNode(options);
-      if (node !== undefined) return sealOutput((await askNode(node, { kind: "status" })).seal);
+      if (node !== undefined) return sealOutput((await callNode(node, { kind: "status" })).seal);
       return regionStatus(self);
     });
 }
@@ -127,12 +127,12 @@ async function regionStatus(self: Command): Promise<Output> {
   const output = reply("StatusResponse", status, {
     columns: ["Members", ...state, "PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"],
   });
-  const shown = findings.filter((finding) => finding.status !== "ok");
-  if (isStructured(self)) return { json: { ...output.json, Findings: findingsJson(shown) } };
+  const relevant = findings.filter((finding) => finding.status !== "ok");
+  if (isStructured(self)) return { json: { ...output.json, Findings: findingsJson(relevant) } };
   await print(output, self);
-  const skipped = new Set(shown.filter((each) => !isProblem(each)).map(({ check }) => check));
+  const skipped = new Set(relevant.filter((each) => !isProblem(each)).map(({ check }) => check));
   const note = `Not checked: ${[...skipped].join(", ")}. "holdfast doctor" says why.`;
-  const text = findingLines(shown.filter(isProblem)) + (skipped.size > 0 ? note : "");
+  const text = findingLines(relevant.filter(isProblem)) + (skipped.size > 0 ? note : "");
   // Scripts split the lines of the text format.
   await print({ text }, self, formatOf(self) === "text" ? "stderr" : "stdout");
   return { text: "" };
@@ -172,7 +172,7 @@ async function changeSeal(
   self: Command,
 ): Promise<Output> {
   const next = await nextSeal(options);
-  const { sealId, shares } = await askNode(node, { kind: "prepare_seal", proofs, next });
+  const { sealId, shares } = await callNode(node, { kind: "prepare_seal", proofs, next });
   const isJsonLine = shares.length > 0 && isStructured(self);
   if (isJsonLine) await printLine({ json: { SealId: sealId, Shares: shares } }, self);
   else await print({ text: shares.join("\n") }, self);
@@ -183,7 +183,7 @@ async function changeSeal(
     "yes",
     `${what} Store the new key safely: without it, every secret is lost.`,
   );
-  const { seal, restartProblem } = await askNode(node, { kind: "confirm_seal", sealId });
+  const { seal, restartProblem } = await callNode(node, { kind: "confirm_seal", sealId });
   if (restartProblem !== undefined) {
     printWarning(`${restartProblem.message} ${restartProblem.remedy ?? ""}`, self);
   }
@@ -219,7 +219,7 @@ export async function nextSeal(options: NextOptions): Promise<NextSeal> {
 }
 
 async function newPassphrase(file: string | undefined): Promise<string> {
-  const [line, second] = file === undefined ? [await askTwice()] : await linesOf(file);
+  const [line, second] = file === undefined ? [await promptTwice()] : await linesOf(file);
   if (second !== undefined) {
     throw new UsageError(
       `"${file ?? ""}" has several lines, and a passphrase is one: nothing was changed`,
@@ -229,7 +229,7 @@ async function newPassphrase(file: string | undefined): Promise<string> {
   throw new UsageError("Expected a passphrase of 12 characters or more: nothing was changed");
 }
 
-async function askTwice(): Promise<string> {
+async function promptTwice(): Promise<string> {
   using prompt = new SecretPrompt();
   const typed = await prompt.ask("New passphrase: ");
   if ((await prompt.ask("Repeat the passphrase: ")) === typed) return typed;

@@ -97,7 +97,7 @@ async function readValues(
 ): Promise<ReadonlyMap<string, string>> {
   const [inline, files] = [assignments.map(splitAssignment), fromFile.map(splitAssignment)];
   const keys = [...inline, ...files].map(([key]) => key).concat(unset);
-  const asked = inline.filter(([, value]) => value === undefined);
+  const prompted = inline.filter(([, value]) => value === undefined);
   const piped = files.filter(([, file]) => file === "-" || file === "/dev/stdin");
   const problems = {
     "Nothing to set: expected key=value, --from-file or --unset": keys.length === 0,
@@ -105,12 +105,12 @@ async function readValues(
     "A key is given twice: set or remove each key once": new Set(keys).size < keys.length,
     "Invalid --from-file: expected key=file": files.some(([, file]) => file === undefined),
     'Only one value can come from standard input: give the other keys a "=value" or --from-file':
-      piped.length + (process.stdin.isTTY ? 0 : asked.length) > 1,
+      piped.length + (process.stdin.isTTY ? 0 : prompted.length) > 1,
   };
   const [problem] = Object.entries(problems).find(([, isFound]) => isFound) ?? [];
   if (problem !== undefined) throw new UsageError(problem);
-  const answers = await askValues(asked.map(([key]) => key));
-  const values = new Map(inline.map(([key, value]) => [key, value ?? answers.shift() ?? ""]));
+  const responses = await promptForValues(prompted.map(([key]) => key));
+  const values = new Map(inline.map(([key, value]) => [key, value ?? responses.shift() ?? ""]));
   for (const [key, file = ""] of files) values.set(key, await readValue(file));
   return values;
 }
@@ -120,7 +120,7 @@ function splitAssignment(text: string): readonly [key: string, value: string | u
   return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }
 
-async function askValues(keys: readonly string[]): Promise<string[]> {
+async function promptForValues(keys: readonly string[]): Promise<string[]> {
   if (keys.length === 0) return [];
   const values: string[] = [];
   if (process.stdin.isTTY) {
@@ -158,7 +158,7 @@ async function editValue(
 ): Promise<Output> {
   const { editText } = await import("../local/editor.ts");
   let base = await readCurrent(client, secretId);
-  let draft = shownText(base.text);
+  let draft = displayText(base.text);
   for (;;) {
     const isObject = jsonFields(base.text) !== undefined;
     draft = await editText(draft, isObject ? "value.json" : "value.txt");
@@ -172,14 +172,14 @@ async function editValue(
       await requireAnotherEdit();
       if (error instanceof Conflict) {
         base = error.current;
-        draft = withMarkers(draft, shownText(base.text));
+        draft = withMarkers(draft, displayText(base.text));
       }
     }
   }
 }
 
 /** Indents compact JSON and adds a final newline for the editor. `storedText` undoes both. */
-function shownText(text: string): string {
+function displayText(text: string): string {
   if (isCompactObject(text)) return `${indentedJson(text)}\n`;
   return text === "" || text.endsWith("\n") ? text : `${text}\n`;
 }
@@ -190,7 +190,7 @@ function isCompactObject(text: string): boolean {
 
 /** Throws `UsageError`. */
 async function storedText(draft: string, original: string): Promise<string> {
-  if (draft === shownText(original)) return original;
+  if (draft === displayText(original)) return original;
   if (draft.trim() === "") throw new UsageError("Nothing was changed: the value is empty");
   if (markers.some((marker) => draft.includes(marker))) {
     throw new UsageError("Nothing was changed: the value still has conflict markers");
@@ -220,9 +220,9 @@ async function requireAnotherEdit(): Promise<void> {
   const { createInterface } = await import("node:readline");
   printErr("Edit it again? [Y/n] ");
   const lines = createInterface({ input: process.stdin, terminal: false });
-  const answer = await lines[Symbol.asyncIterator]().next();
+  const response = await lines[Symbol.asyncIterator]().next();
   lines.close();
-  if (answer.done !== true && /^\s*(y|$)/i.test(answer.value)) return;
+  if (response.done !== true && /^\s*(y|$)/i.test(response.value)) return;
   throw new CommandFailure("edit_discarded", "The edit was discarded", "Nothing more was sent.");
 }
 

@@ -21,7 +21,7 @@ import { command, wholeNumber } from "../core/command.ts";
 import { connect } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { isStructured, printLine } from "../core/output.ts";
-import { askNode, requireNode } from "../local/operator-socket.ts";
+import { callNode, requireNode } from "../local/operator-socket.ts";
 import { runServer } from "../local/subprocess.ts";
 import { nextSeal, proofsFor, type NextOptions } from "./seal.ts";
 import {
@@ -186,7 +186,7 @@ async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Pro
 /** Outputs the shares before the seal is committed, so a crash in between loses nothing. */
 async function createSeal(dataDir: string, next: NextSeal, self: Command): Promise<void> {
   const node = requireNode({ dataDir });
-  const { sealId, shares } = await askNode(node, { kind: "prepare_seal", proofs: [], next });
+  const { sealId, shares } = await callNode(node, { kind: "prepare_seal", proofs: [], next });
   if (next.kind === "shares") {
     // Anything but a terminal is probably a log, which must not hold them.
     const file = process.stdout.isTTY ? undefined : join(dataDir, "unseal-shares");
@@ -196,16 +196,16 @@ async function createSeal(dataDir: string, next: NextSeal, self: Command): Promi
       ? printLine({ json }, self)
       : printOut(sharesText(shares, next.threshold, file)));
   }
-  await askNode(node, { kind: "confirm_seal", sealId });
+  await callNode(node, { kind: "confirm_seal", sealId });
 }
 
 /** The operator may remove the file after the first start, and unseal manually from then on. */
 async function unsealFrom(file: string | undefined, dataDir: string): Promise<boolean> {
   if (file === undefined || !existsSync(file)) return false;
   const node = requireNode({ dataDir });
-  let { seal } = await askNode(node, { kind: "status" });
+  let { seal } = await callNode(node, { kind: "status" });
   for await (const proof of proofsFor(seal, file)) {
-    if (!seal.isOpen) ({ seal } = await askNode(node, { kind: "unlock", proof }));
+    if (!seal.isOpen) ({ seal } = await callNode(node, { kind: "unlock", proof }));
   }
   return seal.isOpen;
 }

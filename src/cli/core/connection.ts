@@ -28,7 +28,7 @@ export function clientOptionsOf(
 }
 
 /** Warns once. The commands that manage a cluster show its hold themselves. */
-function holdWarning(command: Command): (answer: AnswerNote) => void {
+function holdWarning(command: Command): (response: AnswerNote) => void {
   let hasWarnedOfListing = false;
   return ({ method, endpoint, onHold, isOtherRegion }) => {
     if (method === "ListSecrets" && isOtherRegion === true && !hasWarnedOfListing) {

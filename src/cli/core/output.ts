@@ -149,9 +149,9 @@ function grid(rows: readonly (readonly string[])[]): string {
     const chars = at === 0 ? {} : { "top-left": "├", "top-mid": "┼", "top-right": "┤" };
     const table = new Table({ colWidths, chars, style: plain });
     table.push(...rows.slice(at, at + rowsPerChunk).map((row) => [...row]));
-    const drawn = table.toString();
+    const table2 = table.toString();
     const isLast = at + rowsPerChunk >= rows.length;
-    chunks.push(isLast ? drawn : drawn.slice(0, drawn.lastIndexOf("\n")));
+    chunks.push(isLast ? table2 : table2.slice(0, table2.lastIndexOf("\n")));
   }
   return chunks.join("\n");
 }

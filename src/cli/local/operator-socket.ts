@@ -105,7 +105,7 @@ export class NodeUnreachable extends CommandError {
   override readonly name = "NodeUnreachable";
 }
 
-type AnswerTo<Order extends NodeOrder> = Extract<
+type ResponseTo<Order extends NodeOrder> = Extract<
   OperatorResponse,
   { kind: Order["kind"] extends "prepare_seal" ? "prepared" : "seal" }
 >;
@@ -114,14 +114,16 @@ type AnswerTo<Order extends NodeOrder> = Extract<
 const timeoutMs = 60_000;
 
 /** Throws `NodeRefused` and `NodeUnreachable`. */
-export async function askNode<Order extends NodeOrder>(
+export async function callNode<Order extends NodeOrder>(
   node: FoundNode,
   order: Order,
-): Promise<AnswerTo<Order>> {
+): Promise<ResponseTo<Order>> {
   requireOwnFolder(node);
-  const answer = JSON.parse(await exchange(node.socket, JSON.stringify(order))) as OperatorResponse;
-  if (answer.kind === "refused") throw new NodeRefused(answer.sentence);
-  return answer as AnswerTo<Order>;
+  const response = JSON.parse(
+    await exchange(node.socket, JSON.stringify(order)),
+  ) as OperatorResponse;
+  if (response.kind === "refused") throw new NodeRefused(response.sentence);
+  return response as ResponseTo<Order>;
 }
 
 /** Another user could have created the socket in order to receive the keys. */
@@ -137,7 +139,7 @@ function requireOwnFolder({ socket, userId }: FoundNode): void {
 
 function exchange(path: string, line: string): Promise<string> {
   return new Promise((fulfil, reject) => {
-    let answer = "";
+    let response = "";
     const socket = connect(path);
     socket.setEncoding("utf8");
     socket.setTimeout(timeoutMs, () => {
@@ -145,15 +147,15 @@ function exchange(path: string, line: string): Promise<string> {
     });
     socket.on("connect", () => socket.end(`${line}\n`));
     socket.on("data", (piece: string) => {
-      answer += piece;
-      if (answer.length > longestOrder) socket.destroy(new Error("too long an answer"));
+      response += piece;
+      if (response.length > longestOrder) socket.destroy(new Error("too long an answer"));
     });
     socket.on("error", () => {
       reject(notListening(path));
     });
     // The node closes the connection after its response, or when it exits.
     socket.on("close", () => {
-      if (answer.endsWith("\n")) fulfil(answer);
+      if (response.endsWith("\n")) fulfil(response);
       else {
         reject(new NodeUnreachable(`The node at ${path} closed the connection without a response`));
       }

@@ -26,7 +26,7 @@ export async function runOffline(command: Command, order: OfflineOrder): Promise
 }
 
 /** Like `runOffline`, but returns the tool's result, which it reads from a pipe. */
-export async function askOffline(
+export async function callOffline(
   command: Command,
   order: ExtractSecretOrder,
 ): Promise<BackedUpSecret> {

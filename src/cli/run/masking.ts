@@ -67,7 +67,7 @@ export class Masker {
   constructor(patterns: readonly Buffer[], position = start) {
     this.#position = position;
     this.#patterns = patterns.toSorted((one, other) => one.compare(other));
-    this.#maxLength = patterns.reduce((most, { length }) => Math.max(most, length), 0);
+    this.#maxLength = patterns.reduce((limit, { length }) => Math.max(limit, length), 0);
     this.#window = patterns.reduce((least, { length }) => Math.min(least, length), minBytes);
     const shift = Math.ceil(hashBits / this.#window);
     for (const [at, pattern] of this.#patterns.entries()) {

@@ -64,9 +64,7 @@ export function isInSameGroup(pid: number): boolean {
   return group === own;
 }
 
-/**
- * Node.js makes a pipe non-blocking when it first uses it, also for the processes that share it.
- */
+/** Node.js makes a pipe non-blocking on first use, also for the processes that share it. */
 export function keepOutputBlocking(): void {
   for (const fd of [1, 2].filter((each) => !isatty(each))) {
     const stream: object = fd === 1 ? process.stdout : process.stderr;

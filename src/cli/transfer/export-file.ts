@@ -110,9 +110,7 @@ function keysOf(
   return fields;
 }
 
-/**
- * False if the file exists and is to be kept. A dry run does all but the last step, without values.
- */
+/** False if an existing file is kept. A dry run does all but the last step, without values. */
 function write(file: string, content: Buffer, options: Options): boolean {
   const { existing, dryRun, settings } = options;
   try {

@@ -247,9 +247,11 @@ function planText(entries: readonly Entry[], maxCreations: number): string {
   const groups = actions.map((action) => [action, withAction(entries, action)] as const);
   const lines = groups.flatMap(([action, group]) => {
     if (action === "unchanged") return [];
-    const shown = action === "create" ? group.slice(0, maxCreations) : group;
-    const rest = { action, name: `and ${group.length - shown.length} more; --dry-run lists all` };
-    return [...shown, ...(shown.length < group.length ? [rest] : [])].map((one) => entryText(one));
+    const listed = action === "create" ? group.slice(0, maxCreations) : group;
+    const rest = { action, name: `and ${group.length - listed.length} more; --dry-run lists all` };
+    return [...listed, ...(listed.length < group.length ? [rest] : [])].map((one) =>
+      entryText(one),
+    );
   });
   const counts = groups
     .filter(([action, group]) => action !== "note" && group.length > 0)

@@ -14,7 +14,7 @@ import { addressesFrom, addressesTo, nodeFrom } from "../../storage/codecs/membe
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { refusalFrom } from "../peers/forward.ts";
 import { anyNodeCredentials, type PeerCertificates } from "../peers/peer-identity.ts";
-import { answerOf, peerClient, type JoinReply } from "../peers/peer-service.ts";
+import { responseOf, peerClient, type JoinReply } from "../peers/peer-service.ts";
 import { namedAuthorities } from "./join-admission.ts";
 
 export interface JoinOptions {
@@ -82,7 +82,7 @@ async function tryAt(options: JoinOptions, address: string): Promise<KnownPeers 
   }
   let reply: JoinReply;
   try {
-    reply = await ask({ ...options, certificates: { cert, key, ca } }, address);
+    reply = await send({ ...options, certificates: { cert, key, ca } }, address);
   } catch (error) {
     const { code, details } = error as Partial<ServiceError>;
     if (code === status.PERMISSION_DENIED) {
@@ -105,7 +105,7 @@ async function tryAt(options: JoinOptions, address: string): Promise<KnownPeers 
     .filter(({ id }) => id !== options.identity.nodeId);
 }
 
-async function ask(options: JoinOptions, address: string): Promise<JoinReply> {
+async function send(options: JoinOptions, address: string): Promise<JoinReply> {
   const { identity, certificates, token, addresses } = options;
   const { clusterId, region } = identity;
   const client = peerClient(address, anyNodeCredentials(certificates, identity));
@@ -115,8 +115,8 @@ async function ask(options: JoinOptions, address: string): Promise<JoinReply> {
   const request = { clusterId, region, token, remainingMs, addresses: addressesTo(addresses) };
   try {
     // Wait an extra second, for a response that is in flight when the member's deadline expires.
-    return await answerOf<JoinReply>(remainingMs + 1_000, (call, answer) => {
-      client.Join(request, new Metadata(), call, answer);
+    return await responseOf<JoinReply>(remainingMs + 1_000, (call, response) => {
+      client.Join(request, new Metadata(), call, response);
     });
   } finally {
     client.close();

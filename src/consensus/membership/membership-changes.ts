@@ -60,7 +60,7 @@ export interface MembershipDeps {
 }
 
 /** The polling interval of `#comesAbout`. */
-const lookMs = 5;
+const pollMs = 5;
 /** With fewer voters the loss of one stops the region. */
 const votersMin = 3;
 
@@ -197,11 +197,11 @@ export class MembershipChanges implements RegionMembership {
   async #needQuorum(voters: ReadonlySet<NodeId>, { deadlineMs }: WaitOptions): Promise<void> {
     // The state machine rejects removing the last voter, with its own error message.
     if (voters.size === 0) return;
-    const isAnswered = (): boolean => this.#countsOf(voters).active >= quorumSize(voters);
+    const hasResponse = (): boolean => this.#countsOf(voters).active >= quorumSize(voters);
     // Wait up to an election timeout: a new leader has not had contact with every voter yet.
     const { monotonicMs, electionTimeoutMs } = this.#deps;
     const untilMs = Math.min(deadlineMs, monotonicMs() + electionTimeoutMs);
-    if (await this.#comesAbout(isAnswered, { deadlineMs: untilMs })) return;
+    if (await this.#comesAbout(hasResponse, { deadlineMs: untilMs })) return;
     throw refuseCall("quorum_at_risk", this.#countsOf(voters));
   }
 
@@ -251,7 +251,7 @@ export class MembershipChanges implements RegionMembership {
   async #comesAbout(check: () => boolean, { deadlineMs }: WaitOptions): Promise<boolean> {
     while (!check()) {
       if (this.#isClosed || this.#deps.monotonicMs() >= deadlineMs) return false;
-      await this.#deps.pause(lookMs);
+      await this.#deps.pause(pollMs);
     }
     return true;
   }

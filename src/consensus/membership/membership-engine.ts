@@ -111,7 +111,7 @@ export class MembershipEngine {
       monotonicMs,
       activity,
       announcedBy: (node) =>
-        node === deps.identity.nodeId ? ownGreeting(deps) : this.links.greetingOf(node),
+        node === deps.identity.nodeId ? ownHandshake(deps) : this.links.greetingOf(node),
     });
   }
 
@@ -136,15 +136,15 @@ export class MembershipEngine {
   }
 
   /** Returns the reason if the node is rejected. */
-  onGreeting(node: NodeId, greeting: PeerHandshake | undefined): string | undefined {
-    if (greeting === undefined) return undefined;
+  onHandshake(node: NodeId, handshake: PeerHandshake | undefined): string | undefined {
+    if (handshake === undefined) return undefined;
     const level = dataFeatureLevel(this.#view);
     // A release that does not stop on newer data must not vote, lead or serve reads from it.
-    if (greeting.featureLevel < Math.min(level, since.selfChecking)) {
+    if (handshake.featureLevel < Math.min(level, since.selfChecking)) {
       this.links.suspend(node);
-      return `node "${node}" supports feature level ${greeting.featureLevel}, but the region's data is at level ${level}: upgrade that node`;
+      return `node "${node}" supports feature level ${handshake.featureLevel}, but the region's data is at level ${level}: upgrade that node`;
     }
-    this.links.onGreeting(node, greeting);
+    this.links.onHandshake(node, handshake);
     return undefined;
   }
 
@@ -197,7 +197,7 @@ export class MembershipEngine {
   }
 }
 
-function ownGreeting({ ownAddresses, featureLevel }: EngineDeps): PeerHandshake | undefined {
+function ownHandshake({ ownAddresses, featureLevel }: EngineDeps): PeerHandshake | undefined {
   return ownAddresses && { addresses: ownAddresses, featureLevel };
 }
 

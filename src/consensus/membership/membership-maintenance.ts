@@ -34,7 +34,7 @@ export interface MembershipMaintenanceDeps {
   readonly onInternalError: (error: unknown) => void;
 }
 
-const patienceMs = 5_000;
+const timeoutMs = 5_000;
 /** The delay after a proposal was rejected or lost. */
 const restMs = 500;
 
@@ -56,7 +56,7 @@ export class MembershipMaintenance {
     activity.look(state, nowMs);
     const promote = this.#promotion.ready(state, view, nowMs);
     if (this.#isBusy || nowMs < this.#restUntilMs || !hasSettled(state)) return;
-    const options = { deadlineMs: nowMs + patienceMs };
+    const options = { deadlineMs: nowMs + timeoutMs };
     const announcement = this.#announcement(state);
     if (announcement !== undefined) {
       this.#carryOut(this.#deps.propose(announcement, options));
@@ -75,11 +75,11 @@ export class MembershipMaintenance {
     // For the same reason, no level is announced until that of every member is known.
     const areAllKnown = nodes.every((nodeId) => announcedBy(nodeId) !== undefined);
     for (const nodeId of nodes) {
-      const greeting = announcedBy(nodeId);
-      if (greeting === undefined) continue;
-      const { addresses } = greeting;
+      const handshake = announcedBy(nodeId);
+      if (handshake === undefined) continue;
+      const { addresses } = handshake;
       // A member below the data's level stops when it sees that level, so it must not lower it.
-      const featureLevel = Math.max(greeting.featureLevel, dataFeatureLevel(view));
+      const featureLevel = Math.max(handshake.featureLevel, dataFeatureLevel(view));
       const level = areAllKnown ? { featureLevel } : {};
       const announcement = { kind: "announce_member", nodeId, addresses, ...level } as const;
       if (!isAnnounced(view.member(nodeId), announcement)) return announcement;
@@ -180,7 +180,7 @@ class Promotion {
 
 export class PeerActivity {
   readonly #windowMs: number;
-  readonly #heardMs = new Map<NodeId, number>();
+  readonly #lastContactMs = new Map<NodeId, number>();
 
   /** `windowMs`: a peer silent for longer is inactive. Two election timeouts is a good value. */
   constructor(windowMs: number) {
@@ -190,16 +190,16 @@ export class PeerActivity {
   /** Called with every tick. */
   look({ role }: RaftState, nowMs: number): void {
     if (role.kind !== "leader") {
-      this.#heardMs.clear();
+      this.#lastContactMs.clear();
       return;
     }
     for (const [peer, { isActive }] of role.progress) {
-      if (isActive) this.#heardMs.set(peer, nowMs);
+      if (isActive) this.#lastContactMs.set(peer, nowMs);
     }
   }
 
   isActive(peer: NodeId, nowMs: number): boolean {
-    const heardMs = this.#heardMs.get(peer);
-    return heardMs !== undefined && nowMs - heardMs <= this.#windowMs;
+    const lastContactMs = this.#lastContactMs.get(peer);
+    return lastContactMs !== undefined && nowMs - lastContactMs <= this.#windowMs;
   }
 }

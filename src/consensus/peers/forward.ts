@@ -43,8 +43,8 @@ export async function forwardToLeader(
     if (remainingMs <= 0 || deps.isStopping?.() === true) throw refuseCall("no_leader", {});
     if (request.signal?.aborted === true) throw refuseCall("timed_out", {});
     const tried = deps.leader();
-    const answer = await tryOnce(deps, request, remainingMs);
-    if (answer !== undefined) return answer;
+    const response = await tryOnce(deps, request, remainingMs);
+    if (response !== undefined) return response;
     await deps.pause(pauseMs, tried);
   }
 }
@@ -59,7 +59,7 @@ async function tryOnce(
   if (leader === undefined) return undefined;
   const link = deps.linkTo(leader);
   if (leader !== deps.self && link?.isUp !== true) return undefined;
-  const answer =
+  const response =
     link === undefined
       ? // The handler zeroes the body, so pass a copy in case of a retry.
         await deps.answerHere({
@@ -67,10 +67,10 @@ async function tryOnce(
           from: deps.self,
           body: Uint8Array.from(request.body),
         })
-      : answerFrom(await ask(deps, link, { request, remainingMs }));
+      : responseFrom(await send(deps, link, { request, remainingMs }));
   // That node is no longer the leader, and did not execute the request.
-  if (!answer.ok && answer.refusal.code === "no_leader") return undefined;
-  return answer;
+  if (!response.ok && response.refusal.code === "no_leader") return undefined;
+  return response;
 }
 
 /** One attempt at a given member. Throws `RefusedError` if it does not respond. */
@@ -83,10 +83,10 @@ export async function sendToMember(
   const link = deps.linkTo(member);
   const remainingMs = request.deadlineMs - deps.monotonicMs();
   if (link?.isUp !== true || remainingMs <= 0) throw refuseCall("timed_out", {});
-  return answerFrom(await ask(deps, link, { request, remainingMs }));
+  return responseFrom(await send(deps, link, { request, remainingMs }));
 }
 
-async function ask(
+async function send(
   deps: ForwardDeps,
   link: ForwardLink,
   { request, remainingMs }: { readonly request: ForwardedRequest; readonly remainingMs: number },
@@ -111,7 +111,7 @@ async function ask(
   }
 }
 
-function answerFrom(reply: HandOverReply): ForwardedResponse {
+function responseFrom(reply: HandOverReply): ForwardedResponse {
   const [secret, grantsAccessTo] = [
     reply.secretArn ?? undefined,
     reply.grantsAccessTo ?? undefined,
@@ -121,8 +121,8 @@ function answerFrom(reply: HandOverReply): ForwardedResponse {
   if (reply.refusal) return { ok: false, refusal: refusalFrom(reply.refusal), ...subject };
   // The leader responded, so it may have executed the request.
   if (!reply.body) throw refuseCall("outcome_unknown", { reason: "leader_unreachable" });
-  const told = reply.logIndex;
-  const index = typeof told === "number" ? { index: logIndex(told) } : {};
+  const committed = reply.logIndex;
+  const index = typeof committed === "number" ? { index: logIndex(committed) } : {};
   const allowedBy = typeof reply.allowedBy === "string" ? { allowedBy: reply.allowedBy } : {};
   return { ok: true, body: reply.body, ...index, ...allowedBy, ...subject };
 }
@@ -143,7 +143,7 @@ export class LeaderNews {
   }
 
   /** Called when the leader may have changed. Wakes all waiters if one is known. */
-  tell(): void {
+  notify(): void {
     if (this.#leader() !== undefined) for (const wake of this.#waiting) wake();
   }
 

@@ -60,7 +60,7 @@ const encoders: {
     return { appendRequest: { prev, entries: bytes, commitIndex, readRound } };
   },
   append_response: ({ readRound, answer }) => ({
-    appendResponse: { readRound, ...answerTo(answer) },
+    appendResponse: { readRound, ...responseTo(answer) },
   }),
   heartbeat: ({ commitIndex, readRound }) => ({ heartbeat: { commitIndex, readRound } }),
   heartbeat_response: ({ readRound }) => ({ heartbeatResponse: { readRound } }),
@@ -111,7 +111,7 @@ const decoders: Readonly<Record<Kind, (message: Decoded, inTerm: Term) => Messag
     kind: "append_response",
     term: inTerm,
     readRound: counterOf(appendResponse?.readRound, "a read round"),
-    answer: answerFrom(present(appendResponse, "an append response")),
+    answer: responseFrom(present(appendResponse, "an append response")),
   }),
   heartbeat: ({ heartbeat }, inTerm) => ({
     kind: "heartbeat",
@@ -158,12 +158,12 @@ function entriesFrom(
   });
 }
 
-function answerTo(answer: AppendResponse["answer"]): Fields<"AppendResponse"> {
-  if (answer.kind === "matched") return { matchedIndex: answer.index };
-  return { mismatch: { prevIndex: answer.prevIndex, hint: answer.hint } };
+function responseTo(response: AppendResponse["answer"]): Fields<"AppendResponse"> {
+  if (response.kind === "matched") return { matchedIndex: response.index };
+  return { mismatch: { prevIndex: response.prevIndex, hint: response.hint } };
 }
 
-function answerFrom(fields: Fields<"AppendResponse">): AppendResponse["answer"] {
+function responseFrom(fields: Fields<"AppendResponse">): AppendResponse["answer"] {
   if (fields.mismatch) {
     return {
       kind: "mismatched",

@@ -25,7 +25,7 @@ import {
 } from "./peer-service.ts";
 
 /** Bounds the wait for a response. The peer is notified of both a timeout and an abort. */
-export interface Patience {
+export interface Timeouts {
   /** Relative to now. */
   readonly deadlineMs: number;
   readonly signal: EndSignal | undefined;
@@ -120,7 +120,7 @@ export class PeerConnection {
   ask<Request, Reply>(
     method: MethodDefinition<Request, Reply>,
     request: Request,
-    { deadlineMs, signal }: Patience,
+    { deadlineMs, signal }: Timeouts,
   ): Promise<Reply> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new PeerCallError({ kind: "cancelled" });

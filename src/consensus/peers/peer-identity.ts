@@ -93,13 +93,13 @@ export function credentialsOf({
 function trustUnless(
   certificates: PeerCertificates,
   identity: NodeIdentity,
-  objectionTo: (found: NodeId | undefined) => string | undefined,
+  problemWith: (found: NodeId | undefined) => string | undefined,
 ): PeerTrust {
   return {
     secureContext: contextInUse(certificates),
     checkServerIdentity: (_host: string, certificate: PeerCertificate) => {
-      const objection = objectionTo(nodeOfCertificate(identity, certificate.subjectaltname));
-      return objection === undefined ? undefined : new Error(objection);
+      const problem = problemWith(nodeOfCertificate(identity, certificate.subjectaltname));
+      return problem === undefined ? undefined : new Error(problem);
     },
   };
 }

@@ -28,13 +28,13 @@ import {
   PeerConnection,
   type ExchangeEnd,
   type ExchangeStream,
-  type Patience,
+  type Timeouts,
 } from "./peer-connection.ts";
 import { credentialsOf, type OnHandshakeFailure, type PeerTrust } from "./peer-identity.ts";
 
 const queueBytesMax = 16 * 1024 * 1024;
 /** A peer that accepts the connection but sends no handshake in this time counts as down. */
-const greetingMs = 2_000;
+const handshakeMs = 2_000;
 /** The timeout doubles up to this while connecting keeps hanging: the network may just be slow. */
 const connectingMsMax = 16_000;
 /** A link that was open reconnects quickly, so that the next tick can detect a dead leader. */
@@ -73,7 +73,7 @@ export class PeerLink {
   #queuedBytes = 0;
   #retry: NodeJS.Timeout | undefined;
   #tooLate: NodeJS.Timeout | undefined;
-  #patienceMs = greetingMs;
+  #timeoutMs = handshakeMs;
 
   constructor(deps: PeerLinkDeps) {
     this.#deps = deps;
@@ -118,8 +118,8 @@ export class PeerLink {
   }
 
   /** Forwards one request to the leader. Rejects with a `PeerCallError`. */
-  forward(request: HandOverRequest, patience: Patience): Promise<HandOverReply> {
-    return this.#connection.ask(peerService.HandOver, request, patience);
+  forward(request: HandOverRequest, timeouts: Timeouts): Promise<HandOverReply> {
+    return this.#connection.ask(peerService.HandOver, request, timeouts);
   }
 
   /** Forwards a new node's join request. Rejects with a `PeerCallError`. */
@@ -163,21 +163,21 @@ export class PeerLink {
     this.#tooLate = setTimeout(() => {
       this.#dropHangingConnection();
       this.#break(stream);
-    }, this.#patienceMs);
+    }, this.#timeoutMs);
   }
 
-  #take(stream: ExchangeStream, { hello: greeting, removed }: PeerReply): void {
+  #take(stream: ExchangeStream, { hello: handshake, removed }: PeerReply): void {
     if (removed) {
       this.#deps.onRemoved?.(dismissalFrom(this.#deps.peer, removed));
       this.#break(stream);
       return;
     }
-    if (greeting?.protocol !== peerProtocol) {
+    if (handshake?.protocol !== peerProtocol) {
       this.#break(stream);
       return;
     }
     clearTimeout(this.#tooLate);
-    this.#patienceMs = greetingMs;
+    this.#timeoutMs = handshakeMs;
     this.#isGreeted = true;
     this.#isRefused = false;
   }
@@ -189,7 +189,7 @@ export class PeerLink {
   #dropHangingConnection(): void {
     if (!this.#connection.isConnecting) return;
     this.#connection.drop();
-    this.#patienceMs = Math.min(2 * this.#patienceMs, connectingMsMax);
+    this.#timeoutMs = Math.min(2 * this.#timeoutMs, connectingMsMax);
   }
 
   #break(stream: ExchangeStream, end: ExchangeEnd = "broken"): void {

@@ -78,17 +78,17 @@ export class PeerLinks {
   }
 
   /** Records an accepted handshake, and updates the links if it brings new addresses. */
-  onGreeting(node: NodeId, greeting: PeerHandshake): void {
+  onHandshake(node: NodeId, handshake: PeerHandshake): void {
     const before = this.#greeted.get(node);
     if (!this.#isMember(node) && before === undefined && this.#countStrangers() >= strangersMax) {
       return;
     }
-    this.#greeted.set(node, greeting);
+    this.#greeted.set(node, handshake);
     const wasSuspended = this.#suspended.delete(node);
     if (
       wasSuspended ||
       before === undefined ||
-      !hasSameAddresses(before.addresses, greeting.addresses)
+      !hasSameAddresses(before.addresses, handshake.addresses)
     ) {
       this.refresh();
     }

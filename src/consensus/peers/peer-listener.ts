@@ -53,7 +53,7 @@ export interface PeerListenerDeps extends PeerPortDeps {
   /** The voters to report to a removed node. If undefined, it is only rejected, and will retry. */
   readonly votersOnDisk: () => ReadonlySet<NodeId> | undefined;
   /** Called with a valid handshake of an accepted node. Returning a reason rejects the node. */
-  readonly onGreeting: (node: NodeId, greeting: PeerHandshake | undefined) => string | undefined;
+  readonly onHandshake: (node: NodeId, handshake: PeerHandshake | undefined) => string | undefined;
   readonly incarnation: string;
   readonly monotonicMs: () => number;
   readonly onMessage: (from: NodeId, message: Message) => void;
@@ -92,33 +92,33 @@ function handlersFor(
       call.once("cancelled", () => {
         signal.abort();
       });
-      const answered =
+      const response =
         caller === undefined
           ? notANode
           : (callerProblem(deps.standingOf, caller, ["member"]) ??
-            (() => answerForwarded(deps, call.request, { from: caller, signal })));
-      answer(deps, callback, answered);
+            (() => serveForwarded(deps, call.request, { from: caller, signal })));
+      respond(deps, callback, response);
     },
     Join: (call, callback) => {
       const attempt = joinAttempt(deps, caller, call.request);
-      const answered = typeof attempt === "string" ? attempt : () => answerJoin(deps, attempt);
-      answer(deps, callback, answered);
+      const reply = typeof attempt === "string" ? attempt : () => serveJoin(deps, attempt);
+      respond(deps, callback, reply);
     },
   };
 }
 
 /** Serves a unary call, or rejects it with `PERMISSION_DENIED` if `answered` is a reason. */
-function answer<Reply>(
+function respond<Reply>(
   deps: PeerListenerDeps,
   callback: sendUnaryData<Reply>,
-  answered: string | (() => Promise<Reply>),
+  response: string | (() => Promise<Reply>),
 ): void {
-  if (typeof answered === "string") {
-    deps.onRefused(answered);
-    callback({ code: status.PERMISSION_DENIED, details: answered });
+  if (typeof response === "string") {
+    deps.onRefused(response);
+    callback({ code: status.PERMISSION_DENIED, details: response });
     return;
   }
-  answered().then(
+  response().then(
     (reply) => {
       callback(null, reply);
     },
@@ -159,7 +159,7 @@ function exchange(
       refuse(notANode);
     } else if (speaker !== undefined) {
       takeMessage(deps, caller, frame, turnAway);
-    } else if (takeGreeting(deps, caller, frame, turnAway)) {
+    } else if (acceptHandshake(deps, caller, frame, turnAway)) {
       speaker = speakers.begin(caller, frame.hello?.incarnation ?? "");
       if (speaker === undefined) {
         refuse(`node "${caller}" is already connected from another process: stop the duplicate`);
@@ -190,24 +190,24 @@ interface TurnAway {
 }
 
 /** Returns whether the handshake is accepted; rejects the call if it is not. */
-function takeGreeting(
+function acceptHandshake(
   deps: PeerListenerDeps,
   caller: NodeId,
   { hello }: PeerFrame,
   { refuse, tellRemoved }: TurnAway,
 ): boolean {
-  const objection =
+  const problem =
     callerProblem(deps.standingOf, caller, ["member", "known", "removed"]) ??
     handshakeProblem(deps.identity, caller, hello);
-  if (objection !== undefined) {
-    refuse(objection);
+  if (problem !== undefined) {
+    refuse(problem);
     return false;
   }
   if (deps.standingOf(caller) === "removed") {
     tellRemoved(caller);
     return false;
   }
-  const rejection = deps.onGreeting(caller, hello ? handshakeFrom(hello) : undefined);
+  const rejection = deps.onHandshake(caller, hello ? handshakeFrom(hello) : undefined);
   if (rejection !== undefined) refuse(rejection);
   return rejection === undefined;
 }
@@ -272,7 +272,7 @@ function reachableAddresses({ addresses }: JoinRequest): MemberAddresses | undef
   return isReachable(found) ? found : undefined;
 }
 
-async function answerJoin(deps: PeerListenerDeps, attempt: JoinAttempt): Promise<JoinReply> {
+async function serveJoin(deps: PeerListenerDeps, attempt: JoinAttempt): Promise<JoinReply> {
   try {
     return await deps.onJoin(attempt);
   } catch (error) {
@@ -281,7 +281,7 @@ async function answerJoin(deps: PeerListenerDeps, attempt: JoinAttempt): Promise
   }
 }
 
-async function answerForwarded(
+async function serveForwarded(
   deps: PeerListenerDeps,
   request: HandOverRequest,
   sender: Pick<ReceivedRequest, "from" | "signal">,
@@ -290,7 +290,7 @@ async function answerForwarded(
     throw new Error("Rejected a forwarded request: it is for another cluster");
   }
   try {
-    const answer = await deps.onForwarded({
+    const response = await deps.onForwarded({
       operation: request.operation ?? "",
       body: request.body ?? new Uint8Array(),
       principal: request.principal ?? new Uint8Array(),
@@ -298,7 +298,7 @@ async function answerForwarded(
       deadlineMs: deps.monotonicMs() + (request.remainingMs ?? 0),
       ...sender,
     });
-    return replyOf(answer);
+    return replyOf(response);
   } catch (error) {
     if (error instanceof RefusedError) return { refusal: refusalTo(error.refusal) };
     throw error;
@@ -309,12 +309,12 @@ function refusalTo({ code, facts }: Refusal): { code: string; factsJson: string 
   return { code, factsJson: JSON.stringify(facts) };
 }
 
-function replyOf(answer: ForwardedResponse): HandOverReply {
+function replyOf(response: ForwardedResponse): HandOverReply {
   const subject = {
-    secretArn: answer.subject?.secret,
-    grantsAccessTo: answer.subject?.grantsAccessTo,
+    secretArn: response.subject?.secret,
+    grantsAccessTo: response.subject?.grantsAccessTo,
   };
-  return answer.ok
-    ? { body: answer.body, logIndex: answer.index, allowedBy: answer.allowedBy, ...subject }
-    : { refusal: refusalTo(answer.refusal), ...subject };
+  return response.ok
+    ? { body: response.body, logIndex: response.index, allowedBy: response.allowedBy, ...subject }
+    : { refusal: refusalTo(response.refusal), ...subject };
 }

@@ -6,7 +6,7 @@ import { createServer, type Server, type TLSSocket } from "node:tls";
 import { status, type MethodDefinition } from "@grpc/grpc-js";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { answerWithoutCall, GrpcCall, type GrpcCallOptions } from "../../http2/grpc-call.ts";
+import { respondWithoutCall, GrpcCall, type GrpcCallOptions } from "../../http2/grpc-call.ts";
 import { ServedConnections, type ConnectionOptions } from "../../http2/http2-connection.ts";
 import { serveCall } from "../../http2/served-calls.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
@@ -112,7 +112,7 @@ function acceptingCalls(
   return (stream, head) => {
     const name = methodNames.find((known) => peerService[known].path === head.path);
     if (name === undefined) {
-      answerWithoutCall(stream, unimplemented);
+      respondWithoutCall(stream, unimplemented);
       return;
     }
     const method = peerService[name] as MethodDefinition<unknown, unknown>;

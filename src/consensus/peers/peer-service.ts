@@ -173,15 +173,15 @@ export function peerClient(address: string, credentials: ChannelCredentials): Pe
 }
 
 /** The response to one unary call. Rejects with its `ServiceError`. */
-export function answerOf<Reply>(
+export function responseOf<Reply>(
   deadlineMs: number,
-  call: (options: CallOptions, answer: requestCallback<Reply>) => void,
+  call: (options: CallOptions, response: requestCallback<Reply>) => void,
 ): Promise<Reply> {
   return new Promise((resolve, reject) => {
-    const answer = (error: ServiceError | null, reply?: Reply): void => {
+    const result = (error: ServiceError | null, reply?: Reply): void => {
       if (error === null && reply !== undefined) resolve(reply);
       else reject(error ?? new Error("Cannot read the leader's response: it is empty"));
     };
-    call({ deadline: Date.now() + deadlineMs }, answer);
+    call({ deadline: Date.now() + deadlineMs }, result);
   });
 }

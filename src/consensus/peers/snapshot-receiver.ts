@@ -87,17 +87,17 @@ export function receiveSnapshot(
   caller: NodeId | undefined,
   call: Call,
 ): void {
-  const objection = callerProblem(deps.standingOf, caller, ["member", "known"]);
+  const problem = callerProblem(deps.standingOf, caller, ["member", "known"]);
   // The caller may end the stream at any time.
   call.on("error", () => undefined);
-  if (objection !== undefined) {
-    refuse(deps, call, objection);
+  if (problem !== undefined) {
+    refuse(deps, call, problem);
     return;
   }
   const receiver = deps.snapshotReceiver();
   const take = async (): Promise<void> => {
     for await (const frame of call as AsyncIterable<SnapshotFrame>) {
-      const strange = frame.offer ? objectionToOffer(deps, caller, frame) : undefined;
+      const strange = frame.offer ? offerProblem(deps, caller, frame) : undefined;
       if (strange !== undefined) {
         refuse(deps, call, strange);
         return;
@@ -126,7 +126,7 @@ function endAfter(deps: PeerListenerDeps, call: Call, error: unknown): void {
   deps.onInternalError(error);
 }
 
-function objectionToOffer(
+function offerProblem(
   deps: PeerListenerDeps,
   caller: NodeId | undefined,
   frame: SnapshotFrame,

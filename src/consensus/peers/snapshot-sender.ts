@@ -92,20 +92,20 @@ export class SnapshotSender {
     if (!isOn()) return { kind: "failed" };
     await using source = this.#deps.openSource();
     this.#held = source.meta.position.index;
-    let answeredMs = this.#deps.monotonicMs();
+    let respondedMs = this.#deps.monotonicMs();
     let furthest = -1;
     const onAnswer = ({ nextChunk }: SnapshotReply): void => {
       // Accepting the offer repeatedly without storing a chunk is not progress.
       if ((nextChunk ?? 0) <= furthest) return;
       furthest = nextChunk ?? 0;
-      answeredMs = this.#deps.monotonicMs();
+      respondedMs = this.#deps.monotonicMs();
     };
     try {
       while (isOn()) {
         const outcome = await this.#tryOnce({ to, term, source, isOn, onAnswer });
         if (outcome !== "broken") return outcome;
-        const patienceMs = unansweredMs[this.#waitingCount > 0 ? "whileOthersWait" : "alone"];
-        if (this.#deps.monotonicMs() - answeredMs > patienceMs) break;
+        const timeoutMs = unansweredMs[this.#waitingCount > 0 ? "whileOthersWait" : "alone"];
+        if (this.#deps.monotonicMs() - respondedMs > timeoutMs) break;
         await this.#deps.pause(retryMs);
       }
       return { kind: "failed" };
@@ -124,8 +124,8 @@ export class SnapshotSender {
     try {
       const stream = this.#deps.offer(to, term, source);
       this.#stream = stream;
-      const answers = new Answers(stream, this.#deps.later, onAnswer);
-      const index = await transfer(answers, stream, { source, isOn });
+      const responses = new Responses(stream, this.#deps.later, onAnswer);
+      const index = await transfer(responses, stream, { source, isOn });
       this.#broughtUp = to;
       return { kind: "installed", index };
     } catch (error) {
@@ -155,12 +155,12 @@ class SnapshotRefusedError extends Error {
 
 /** Runs one stream from the offer to the end. Throws if it breaks, stalls or is rejected. */
 async function transfer(
-  answers: Answers,
+  responses: Responses,
   stream: SnapshotStream,
   { source, isOn }: Pick<Transfer, "source" | "isOn">,
 ): Promise<LogIndex> {
   try {
-    const welcome = await answers.next();
+    const welcome = await responses.next();
     if (typeof welcome.installedIndex === "number") return logIndex(welcome.installedIndex);
     const first = welcome.nextChunk ?? 0;
     let acknowledged = first;
@@ -170,11 +170,11 @@ async function transfer(
       // Skip chunks that the follower already stored: the same view yields the same chunks.
       if (number < first) continue;
       if (!isOn()) throw new Error("the snapshot is no longer needed");
-      while (number - acknowledged >= windowChunks) acknowledged = await answers.nextChunk();
+      while (number - acknowledged >= windowChunks) acknowledged = await responses.nextChunk();
       if (!stream.write({ chunk: { number, rows } })) await drained(stream);
     }
     stream.write({ end: {} });
-    return await answers.installed();
+    return await responses.installed();
   } finally {
     stream.cancel();
   }
@@ -185,7 +185,7 @@ async function drained(stream: SnapshotStream): Promise<void> {
 }
 
 /** Queues the follower's replies, so that they can be awaited one at a time. */
-class Answers {
+class Responses {
   readonly #replies: SnapshotReply[] = [];
   #failure: Error | undefined;
   #wake: () => void = () => undefined;

@@ -67,16 +67,16 @@ export class AppliedListeners {
 
   /** Returns an unsubscribe function. A listener added twice is called twice. */
   add(listener: () => void): () => void {
-    const tell = (): void => {
+    const notify = (): void => {
       listener();
     };
-    this.#listeners.add(tell);
+    this.#listeners.add(notify);
     return () => {
-      this.#listeners.delete(tell);
+      this.#listeners.delete(notify);
     };
   }
 
-  tell(): void {
-    for (const tell of this.#listeners) tell();
+  notify(): void {
+    for (const notify of this.#listeners) notify();
   }
 }

@@ -16,7 +16,7 @@ export function isCheckpoint(index: LogIndex): boolean {
 const ownMax = 128;
 const peerMax = 8;
 /** Each report repeats this many checkpoints, so that a broken stream loses none. */
-const toldMax = 4;
+const maxReported = 4;
 
 export interface Divergence {
   readonly index: LogIndex;
@@ -47,14 +47,14 @@ export class Checkpoints {
 
   /** The checkpoints to report to peers. */
   latest(): readonly Checkpoint[] {
-    return [...this.#own].slice(-toldMax).map(([index, digest]) => ({ index, digest }));
+    return [...this.#own].slice(-maxReported).map(([index, digest]) => ({ index, digest }));
   }
 
   /** Records the digests that a peer reported. */
-  take(from: NodeId, told: readonly Checkpoint[]): void {
+  take(from: NodeId, reported: readonly Checkpoint[]): void {
     const known = this.#peers.get(from) ?? new Map<LogIndex, StateDigest>();
     this.#peers.set(from, known);
-    for (const checkpoint of told) keep(known, checkpoint, peerMax);
+    for (const checkpoint of reported) keep(known, checkpoint, peerMax);
   }
 
   /** Discards the digests of a node that is no longer a peer. */
@@ -75,16 +75,16 @@ export class Checkpoints {
     const { index } = own;
     const camps = this.#campsAt(own, voters);
     const others = [...camps].flatMap(([digest, camp]) => (digest === own.digest ? [] : camp));
-    const most = [...camps].find(([, camp]) => camp.length >= quorumSize(voters));
-    if (others.length === 0 || most?.[0] === own.digest) {
+    const limit = [...camps].find(([, camp]) => camp.length >= quorumSize(voters));
+    if (others.length === 0 || limit?.[0] === own.digest) {
       this.#undecidedSince.delete(index);
       return undefined;
     }
-    if (most !== undefined) return { index, kind: "outvoted", others: most[1] };
+    if (limit !== undefined) return { index, kind: "outvoted", others: limit[1] };
     const since = this.#undecidedSince.get(index) ?? nowMs;
     this.#undecidedSince.set(index, since);
-    const isHeardOut = others.length + (camps.get(own.digest)?.length ?? 0) === voters.size;
-    if (!isHeardOut && nowMs - since < this.#graceMs) return undefined;
+    const isFullyReceived = others.length + (camps.get(own.digest)?.length ?? 0) === voters.size;
+    if (!isFullyReceived && nowMs - since < this.#graceMs) return undefined;
     return { index, kind: "undecided", others };
   }
 
@@ -95,10 +95,10 @@ export class Checkpoints {
   ): ReadonlyMap<StateDigest, readonly NodeId[]> {
     const camps = new Map<StateDigest, NodeId[]>();
     for (const voter of voters) {
-      const told = voter === this.#self ? digest : this.#peers.get(voter)?.get(index);
-      if (told === undefined) continue;
-      const camp = camps.get(told) ?? [];
-      camps.set(told, camp);
+      const reported = voter === this.#self ? digest : this.#peers.get(voter)?.get(index);
+      if (reported === undefined) continue;
+      const camp = camps.get(reported) ?? [];
+      camps.set(reported, camp);
       camp.push(voter);
     }
     return camps;

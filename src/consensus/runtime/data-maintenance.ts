@@ -82,7 +82,7 @@ const restMsMin = 10;
 /** The interval between checks while the disk is low on space. */
 const lowSpaceRestMs = 250;
 /** Building pauses while this many rows are unflushed. */
-const unlandedMax = 10_000;
+const maxUnflushed = 10_000;
 
 export class IndexBuilding {
   readonly #deps: IndexBuildingDeps;
@@ -118,7 +118,7 @@ export class IndexBuilding {
         continue;
       }
       const begunMs = monotonicMs();
-      if (state.unlandedCount < unlandedMax) {
+      if (state.unflushedCount < maxUnflushed) {
         await buildIndexStep(state, () => monotonicMs() - begunMs >= sliceMs);
         signal.throwIfAborted();
         write();

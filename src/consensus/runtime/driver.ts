@@ -36,7 +36,7 @@ export interface DriverDeps {
   readonly onAppliedUpTo: (index: LogIndex) => void;
   /** A snapshot replaced the state; entries up to `index` were not applied individually. */
   readonly onReplaced: (index: LogIndex) => void;
-  readonly onRead: (answer: Extract<Effect, { kind: "read_ready" | "read_failed" }>) => void;
+  readonly onRead: (response: Extract<Effect, { kind: "read_ready" | "read_failed" }>) => void;
   readonly onLeadership: (state: RaftState) => void;
   /** The implementation must report the outcome with a `snapshot_ended` input. */
   readonly sendSnapshot: (to: NodeId, term: Term) => void;
@@ -315,7 +315,7 @@ export class RaftDriver {
 
   #hasRows(): boolean {
     if (this.#isFlushing) return this.applied > this.#flushingApplied;
-    return this.applied > this.#flushedApplied || this.#deps.store.state.unlandedCount > 0;
+    return this.applied > this.#flushedApplied || this.#deps.store.state.unflushedCount > 0;
   }
 
   #flushRowsSoon(): void {
@@ -345,7 +345,7 @@ export class RaftDriver {
       () => {
         this.#deps.onSynced?.(this.#deps.monotonicMs() - beganMs);
         this.#afterFlush(() => {
-          this.#onLanded(sequence, term, applied);
+          this.#onDurable(sequence, term, applied);
         });
       },
       (error: unknown) => {
@@ -416,9 +416,7 @@ export class RaftDriver {
     this.give({ kind: "compacted", upTo });
   }
 
-  /**
-   * Ends a batch, successful or not, and releases callers of `stop` that wait to close the store.
-   */
+  /** Ends a batch, successful or not, and releases the callers that wait in `stop`. */
   #afterFlush(carryOn: () => void): void {
     this.#isFlushing = false;
     this.#disk.end(this.#deps.monotonicMs());
@@ -430,7 +428,7 @@ export class RaftDriver {
     }
   }
 
-  #onLanded(sequence: number, inTerm: Term, applied: LogIndex): void {
+  #onDurable(sequence: number, inTerm: Term, applied: LogIndex): void {
     this.#flushedApplied = applied;
     if (this.#isStopped) return;
     this.#outbox.land(sequence, inTerm);

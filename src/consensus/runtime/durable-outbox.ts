@@ -23,7 +23,7 @@ export class DurableOutbox {
   /** Sequence numbers of `persist` effects: latest, latest with a term or vote, latest durable. */
   #issued = 0;
   #hardStateIssued = 0;
-  #landed = 0;
+  #durable = 0;
   #held: HeldMessage[] = [];
 
   constructor(send: (outgoing: OutgoingMessage) => void) {
@@ -35,7 +35,7 @@ export class DurableOutbox {
   }
 
   get hasAllLanded(): boolean {
-    return this.#issued === this.#landed;
+    return this.#issued === this.#durable;
   }
 
   issue({ sequence, hardState }: Persist): void {
@@ -55,8 +55,8 @@ export class DurableOutbox {
 
   /** Releases the messages that waited for writes up to `sequence`, flushed in term `inTerm`. */
   land(sequence: number, inTerm: Term): void {
-    assert(sequence >= this.#landed, "batches land in order");
-    this.#landed = sequence;
+    assert(sequence >= this.#durable, "batches land in order");
+    this.#durable = sequence;
     const ready = this.#held.filter(({ after }) => after <= sequence);
     this.#held = this.#held.filter(({ after }) => after > sequence);
     for (const { outgoing } of ready) {
@@ -65,7 +65,7 @@ export class DurableOutbox {
   }
 
   #sendAfter(after: number, outgoing: OutgoingMessage): void {
-    if (after <= this.#landed) this.#send(outgoing);
+    if (after <= this.#durable) this.#send(outgoing);
     else this.#held.push({ after, outgoing });
   }
 }

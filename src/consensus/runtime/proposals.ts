@@ -222,15 +222,15 @@ export class Proposer {
   ): Promise<AppliedOutcome<ReplyTo<C>>> {
     return new Promise((resolve, reject) => {
       this.#needLead();
-      const objection = this.#deps.objectionTo(command);
-      if (objection !== undefined) throw objection;
+      const problem = this.#deps.objectionTo(command);
+      if (problem !== undefined) throw problem;
       const payload = encodeEnvelope({ at: this.#deps.clock.now(), command, ...stamp });
       this.#deps.proposals.add({
         payload,
         inTerm,
         deadlineMs,
         // The state machine returns the reply type that matches the command's kind.
-        resolve: resolve,
+        resolve,
         reject,
       });
       this.#schedule();

@@ -101,7 +101,7 @@ export interface RaftTiming {
 }
 
 const proposalLimits = { count: 1024, sizeBytes: 16 * 1024 * 1024 };
-const floorSyncMs = 5_000;
+const watermarkSyncMs = 5_000;
 
 export class RaftNode implements RaftGroup, AsyncDisposable {
   readonly #deps: RaftNodeDeps;
@@ -124,7 +124,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   readonly #give: RaftDriver["give"] = (input) => {
     this.#driver.give(input);
   };
-  readonly onApplied: RaftGroup["onApplied"] = (told) => this.#appliedListeners.add(told);
+  readonly onApplied: RaftGroup["onApplied"] = (reported) => this.#appliedListeners.add(reported);
   readonly stateTime = (): EpochMs => this.#clock.now();
   readonly leadership = (): Leadership => leadershipOf(this.#driver.state);
   /** Identical on every node that has applied the same entries. */
@@ -175,12 +175,12 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       later,
       onApplied: this.#onEntryApplied.bind(this),
       onAppliedUpTo: this.#onAppliedUpTo.bind(this),
-      onRead: (answer) => {
-        if (answer.kind === "read_failed") this.#reads.failed(answer.readId);
-        else this.#reads.ready(answer.readId, answer.index, this.#driver.applied);
+      onRead: (response) => {
+        if (response.kind === "read_failed") this.#reads.failed(response.readId);
+        else this.#reads.ready(response.readId, response.index, this.#driver.applied);
       },
       onLeadership: () => {
-        this.#leaderNews.tell();
+        this.#leaderNews.notify();
         this.#reads.onLeadership();
         deps.onProgress();
       },
@@ -332,7 +332,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       identity: storage.identity,
       standingOf: (node) => engine.standingOf(node),
       votersOnDisk: () => engine.votersOnDisk(this.#driver.appliedDurably),
-      onGreeting: engine.onGreeting.bind(engine),
+      onHandshake: engine.onHandshake.bind(engine),
       onJoin: (attempt) => engine.admit(attempt),
       incarnation: this.#incarnation,
       address: listenAddress,
@@ -357,10 +357,10 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     this.#watch.start();
     this.#upkeep.start();
     this.#startTicking();
-    const syncFloor = (): void => {
+    const syncWatermark = (): void => {
       this.#store.syncFloor().catch(onFatal);
     };
-    this.#timers.push(setInterval(syncFloor, floorSyncMs));
+    this.#timers.push(setInterval(syncWatermark, watermarkSyncMs));
   }
 
   #nodeSnapshots(): NodeSnapshots {
@@ -425,7 +425,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   #onAppliedUpTo(index: LogIndex): void {
     this.#engine.onApplied();
     this.#reads.applied(index);
-    this.#appliedListeners.tell();
+    this.#appliedListeners.notify();
   }
 
   #membershipEngine(onFatal: (error: unknown) => void): MembershipEngine {

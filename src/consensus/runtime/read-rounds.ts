@@ -98,7 +98,7 @@ export class ReadRounds {
   #round: Round | undefined;
   #nextId: number;
   #isScheduled = false;
-  #patienceMs: number;
+  #timeoutMs: number;
   #isClosed = false;
   /** The index last passed to `applied`. */
   #applied = 0;
@@ -109,7 +109,7 @@ export class ReadRounds {
     this.#deps = deps;
     this.#turnstile = new Turnstile(deps.atEndOfTurn);
     this.#nextId = deps.firstReadId;
-    this.#patienceMs = deps.lostAfterMs;
+    this.#timeoutMs = deps.lostAfterMs;
   }
 
   /**
@@ -146,7 +146,7 @@ export class ReadRounds {
     const round = this.#round;
     if (round?.readId !== readId) return;
     this.#round = undefined;
-    this.#patienceMs = this.#deps.lostAfterMs;
+    this.#timeoutMs = this.#deps.lostAfterMs;
     this.#applying.push({ index, readers: round.readers });
     this.applied(applied);
     this.#schedule();
@@ -178,9 +178,9 @@ export class ReadRounds {
   onTick(hasLeader: () => boolean): void {
     const nowMs = this.#deps.monotonicMs();
     const round = this.#round;
-    if (round !== undefined && nowMs - round.startedMs > this.#patienceMs) {
+    if (round !== undefined && nowMs - round.startedMs > this.#timeoutMs) {
       // Back off: if latency to the leader is high, a fixed timeout could expire on every round.
-      this.#patienceMs = Math.min(2 * this.#patienceMs, maxTimeout * this.#deps.lostAfterMs);
+      this.#timeoutMs = Math.min(2 * this.#timeoutMs, maxTimeout * this.#deps.lostAfterMs);
       this.failed(round.readId);
     }
     this.#next = this.#expire(this.#next, nowMs, hasLeader);
@@ -260,11 +260,11 @@ interface NodeReadsDeps {
 
 export function readRoundsOfALife(
   { clock, entropy, timing }: NodeReadsDeps,
-  ask: (readId: number) => void,
+  send: (readId: number) => void,
 ): ReadRounds {
   return new ReadRounds({
     monotonicMs: () => clock.monotonicMs(),
-    ask,
+    ask: send,
     atEndOfTurn: setImmediate,
     lostAfterMs: readLostTicks * timing.tickMs,
     firstReadId: entropy.below(readLives) * readsOfALife,

@@ -17,9 +17,7 @@ export interface RegionClockDeps {
 /** Clocks that differ by no more than this agree. */
 const toleratedSkewMs = 10_000;
 
-/**
- * Skew is reported after this many consecutive checks: a paused process sees stale reports once.
- */
+/** Skew is reported after this many checks in a row: a paused process sees stale reports once. */
 const checksBeforeWarning = 3;
 
 export class RegionClock implements Clock {
@@ -125,7 +123,7 @@ export class StateClock implements Clock {
   readonly #deps: StateClockDeps;
   /** Set while the wall clock is behind: a state time, and the monotonic time when it held. */
   #ahead: { readonly at: number; readonly sinceMs: number } | undefined;
-  #isTold = false;
+  #isReported = false;
 
   constructor(deps: StateClockDeps) {
     this.#deps = deps;
@@ -140,13 +138,13 @@ export class StateClock implements Clock {
     const reached = at + (nowMs - sinceMs) * pace;
     if (wall >= reached && wall >= last) {
       this.#ahead = undefined;
-      this.#isTold = false;
+      this.#isReported = false;
       return wall;
     }
     // Another leader may have stamped a command since.
     this.#ahead = last > reached ? { at: last, sinceMs: nowMs } : { at, sinceMs };
     const state = epochMs(Math.floor(Math.max(last, reached)));
-    this.#tell(state - wall);
+    this.#report(state - wall);
     return state;
   }
 
@@ -154,9 +152,9 @@ export class StateClock implements Clock {
     return this.#deps.clock.monotonicMs();
   }
 
-  #tell(behindMs: number): void {
-    if (this.#isTold || behindMs < toleratedSkewMs) return;
-    this.#isTold = true;
+  #report(behindMs: number): void {
+    if (this.#isReported || behindMs < toleratedSkewMs) return;
+    this.#isReported = true;
     this.#deps.onBehind?.(behindMs);
   }
 }

@@ -33,9 +33,7 @@ export class RegionSpace {
     this.#own = own;
   }
 
-  /**
-   * Records a peer's disk state. A peer that has not reported (dead or new) does not count as low.
-   */
+  /** Records a peer's disk state. One that has not reported (dead or new) is not low. */
   take(peer: NodeId, space: Space): void {
     if (space === "low") this.#lowPeers.add(peer);
     else this.#lowPeers.delete(peer);

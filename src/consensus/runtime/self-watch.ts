@@ -9,7 +9,7 @@ import type { Command } from "../../machine/command.ts";
 import { type Configuration, members } from "../../raft/configuration.ts";
 import { CorruptionError, LostEntriesError } from "../../storage/codecs/corruption.ts";
 import type { DiskSpace, Space } from "../../storage/disk-space.ts";
-import { distrust } from "../../storage/floor-file.ts";
+import { distrust } from "../../storage/watermark-file.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import type { NodeStore } from "../../storage/node-store.ts";
 import { Pace, type PaceDeps, scrubFiles } from "../../storage/scrub.ts";
@@ -70,9 +70,7 @@ export interface SelfWatchDeps {
  */
 export const walkedAtStart = 50_000;
 
-/**
- * Faster than a scrub, because a row that silently vanished goes undetected until the walk ends.
- */
+/** Faster than a scrub, because a row that vanished goes undetected until the walk ends. */
 const walkPace = { bytesPerSecond: 64 * 1024 * 1024, share: 0.25 };
 
 /** The approximate size of a report. */
@@ -150,7 +148,7 @@ export class SelfWatch {
 
   start(): void {
     const round = (): void => {
-      this.#look().catch((error: unknown) => {
+      this.#check().catch((error: unknown) => {
         if (!this.#ending.signal.aborted) this.#deps.onFatal(error);
       });
     };
@@ -204,7 +202,7 @@ export class SelfWatch {
     return this.#deps.store.state.configuration();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const everyone = members(this.#configuration());
     this.reportTo(everyone);
     this.regionClock.check(everyone);

@@ -14,7 +14,7 @@ import { Copyable } from "../ui/change-button.tsx";
 import { pairsIn, unlessEmpty, useForm, type InputProps } from "../ui/form.tsx";
 import { NameInput, PrincipalInput, SecretInput } from "../ui/name-inputs.tsx";
 import { Page } from "../ui/page.tsx";
-import { Facts, Panel } from "../ui/panels.tsx";
+import { Properties, Panel } from "../ui/panels.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
@@ -138,7 +138,7 @@ export function DecisionPage(): ReactNode {
           {({ decidedDate, reasons }) => (
             <Panel title="Decision">
               <SpaceBetween size="l">
-                <Facts
+                <Properties
                   of={{ ID: decisionId, Time: <Time at={decidedDate} format="exact" /> }}
                   columns={2}
                 />

@@ -11,7 +11,7 @@ import { ChangeButton, Copyable } from "../ui/change-button.tsx";
 import { href, withQuery } from "../ui/links.ts";
 import { GroupInput, PolicyInput } from "../ui/name-inputs.tsx";
 import { Page } from "../ui/page.tsx";
-import { Facts, ListPanel, PageLink, Panel } from "../ui/panels.tsx";
+import { Properties, ListPanel, PageLink, Panel } from "../ui/panels.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
@@ -180,7 +180,7 @@ function Details({ name: principal, of }: PrincipalProps): ReactNode {
   return (
     <SpaceBetween size="l">
       <Panel title="Summary">
-        <Facts
+        <Properties
           of={{
             ARN: <Copyable label="ARN" text={of.arn} />,
             Status: statusOf(of),

@@ -11,7 +11,7 @@ import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton, Copyable } from "../ui/change-button.tsx";
 import { Page } from "../ui/page.tsx";
-import { Facts, ListPanel, Panel } from "../ui/panels.tsx";
+import { Properties, ListPanel, Panel } from "../ui/panels.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 
@@ -156,7 +156,7 @@ function Details(props: KeyProps): ReactNode {
           "The default key, for secrets that name no other. It can only be rotated."
         }
       >
-        <Facts
+        <Properties
           of={{
             ARN: <Copyable label="ARN" text={of.arn} />,
             State: stateOf(of),

@@ -78,9 +78,9 @@ function Verdict({ checks }: { readonly checks: readonly Check[] }): ReactNode {
   );
 }
 
-type Figure = readonly [value: string, note: ReactNode] | undefined;
+type Metric = readonly [value: string, note: ReactNode] | undefined;
 
-function nodesFigure({ status }: Health): Figure {
+function nodesMetric({ status }: Health): Metric {
   if (status === undefined) return undefined;
   const serving = status.members.filter(
     ({ reachable, sealed }) => reachable === true && sealed !== true,
@@ -93,11 +93,11 @@ function countOf({ rotations, nextToken }: ListRotationsResponse): string {
   return `${rotations.length}${nextToken === undefined ? "" : "+"}`;
 }
 
-function rotationsFigure({ failed, overdue }: Health): Figure {
+function rotationsMetric({ failed, overdue }: Health): Metric {
   return failed && overdue && [countOf(failed), `${countOf(overdue)} overdue`];
 }
 
-function lagFigure({ regions }: Health): Figure {
+function lagMetric({ regions }: Health): Metric {
   if (regions === undefined) return undefined;
   const [worst] = regions.regions.toSorted(
     (one, other) => (other.behindSeconds ?? 0) - (one.behindSeconds ?? 0),
@@ -111,7 +111,7 @@ function lagFigure({ regions }: Health): Figure {
   return [behindSeconds === 0 ? "< 1 second" : formatDuration(behindSeconds * 1000), note];
 }
 
-function backupFigure({ status }: Health): Figure {
+function backupMetric({ status }: Health): Metric {
   if (status === undefined) return undefined;
   const { ageSeconds, intervalSeconds } = status.backup ?? {};
   return [
@@ -122,19 +122,19 @@ function backupFigure({ status }: Health): Figure {
   ];
 }
 
-const figures = {
-  "Nodes up and unsealed": nodesFigure,
-  "Failed rotations": rotationsFigure,
-  "Replication lag": lagFigure,
-  "Last verified backup": backupFigure,
+const metrics = {
+  "Nodes up and unsealed": nodesMetric,
+  "Failed rotations": rotationsMetric,
+  "Replication lag": lagMetric,
+  "Last verified backup": backupMetric,
 };
 
 function Figures(health: Health): ReactNode {
   return (
     <Container>
       <ColumnLayout columns={4} variant="text-grid" minColumnWidth={170}>
-        {Object.entries(figures).map(([label, figureOf]) => {
-          const [value, note] = figureOf(health) ?? ["–", "Not known"];
+        {Object.entries(metrics).map(([label, metricOf]) => {
+          const [value, note] = metricOf(health) ?? ["–", "Not known"];
           return (
             <div key={label}>
               <Box variant="awsui-key-label">{label}</Box>

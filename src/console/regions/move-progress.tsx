@@ -13,7 +13,7 @@ import {
 import type { FailOverResponse } from "../../generated/public-contract.ts";
 import { queryClient } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
-import { Facts, PageLink, Panel } from "../ui/panels.tsx";
+import { Properties, PageLink, Panel } from "../ui/panels.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import type { Moved } from "./moves.ts";
@@ -176,7 +176,7 @@ export function Missing({
       title="Unreplicated writes"
       description={`Writes that ${from} had not replicated by the last contact are missing here. Only ${from} can list all of them.`}
     >
-      <Facts
+      <Properties
         columns={2}
         of={{
           [`Last contact with ${from}`]:

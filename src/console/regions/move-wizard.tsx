@@ -14,7 +14,7 @@ import { useForm } from "../ui/form.tsx";
 import { GuardedWizard } from "../ui/guarded-wizard.tsx";
 import { SecretInput } from "../ui/name-inputs.tsx";
 import { Page } from "../ui/page.tsx";
-import { Facts, Panel } from "../ui/panels.tsx";
+import { Properties, Panel } from "../ui/panels.tsx";
 import { Loaded, Loading } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
@@ -235,7 +235,7 @@ function Plan({
   return (
     <Panel title="Plan">
       <SpaceBetween size="l">
-        <Facts
+        <Properties
           columns={3}
           of={{
             "New primary region": to.join(", "),

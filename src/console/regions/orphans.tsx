@@ -7,7 +7,7 @@ import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { secretPath } from "../ui/links.ts";
-import { Facts, ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
+import { Properties, ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
@@ -115,7 +115,7 @@ function Content({
   if (secretString !== undefined) return code(secretString);
   if (secretBinary !== undefined) {
     const hex = Array.from(secretBinary, (byte) => byte.toString(16).padStart(2, "0")).join("");
-    return <Facts columns={1} of={{ "Binary value, in hexadecimal": code(hex) }} />;
+    return <Properties columns={1} of={{ "Binary value, in hexadecimal": code(hex) }} />;
   }
   const of = {
     Description: description,
@@ -123,5 +123,5 @@ function Content({
     Tags: tags.join(", "),
     "Resource policy": resourcePolicy && code(resourcePolicy),
   };
-  return <Facts columns={1} of={of} />;
+  return <Properties columns={1} of={of} />;
 }

@@ -11,7 +11,7 @@ import { ChangeButton } from "../ui/change-button.tsx";
 import { useChange } from "../ui/change.ts";
 import { href, secretPath, useSecretName } from "../ui/links.ts";
 import { Actions, Page } from "../ui/page.tsx";
-import { Facts, PageLink, Panel } from "../ui/panels.tsx";
+import { Properties, PageLink, Panel } from "../ui/panels.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import {
@@ -129,7 +129,7 @@ function Details({
     <SpaceBetween size="l">
       {isStuck && <Trouble secretId={secretId} of={rotation} />}
       <Panel title="Settings">
-        <Facts
+        <Properties
           of={{
             Secret: <PageLink to={secretPath(secretId)}>{secretId}</PageLink>,
             Function: functionName(rotationLambdaArn),

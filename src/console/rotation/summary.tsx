@@ -15,9 +15,9 @@ import { secretPath } from "../ui/links.ts";
 import { PageLink } from "../ui/panels.tsx";
 import { plural, Time } from "../ui/time.tsx";
 
-export type Look = readonly [StatusIndicatorProps.Type, string];
+export type Check = readonly [StatusIndicatorProps.Type, string];
 
-export const runLooks: Readonly<Record<string, Look>> = {
+export const runChecks: Readonly<Record<string, Check>> = {
   running: ["in-progress", "Running"],
   succeeded: ["success", "Succeeded"],
   failed: ["error", "Failed"],
@@ -31,7 +31,7 @@ export function isRetrying({ state, problem }: RotationSummary): boolean {
 
 export function RotationState({ of }: { readonly of: RotationSummary }): ReactNode {
   if (isRetrying(of)) return <StatusIndicator type="warning">Retrying</StatusIndicator>;
-  const [type, text] = runLooks[of.state ?? ""] ?? ["pending", "Not run yet"];
+  const [type, text] = runChecks[of.state ?? ""] ?? ["pending", "Not run yet"];
   return <StatusIndicator type={type}>{text}</StatusIndicator>;
 }
 
@@ -76,7 +76,7 @@ export function purposeOf({ builtin = "", url, grpc }: RotationFunctionEntry): s
   return `Calls ${url ?? grpc ?? builtin}`;
 }
 
-const verdicts: Readonly<Record<string, Look>> = {
+const verdicts: Readonly<Record<string, Check>> = {
   works: ["success", "Works"],
   fails: ["error", "Fails"],
 };

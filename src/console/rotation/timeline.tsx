@@ -10,7 +10,7 @@ import type { ReactNode } from "react";
 import type { RotationMoment, RotationTimeline } from "../../generated/public-contract.ts";
 import { columnsOf, Panel, Secondary } from "../ui/panels.tsx";
 import { formatDuration, Time } from "../ui/time.tsx";
-import { runLooks } from "./summary.tsx";
+import { runChecks } from "./summary.tsx";
 
 export const stepNames: Readonly<Record<string, string>> = {
   create: "Create the new value",
@@ -49,7 +49,7 @@ const eventColumns = columnsOf<RotationMoment>({
 
 function Run({ timeline }: { readonly timeline: RotationTimeline }): ReactNode {
   const { purpose, versionId, startedDate, moments } = timeline;
-  const [type, text] = runLooks[moments.at(-1)?.outcome ?? ""] ?? ["in-progress", "Running"];
+  const [type, text] = runChecks[moments.at(-1)?.outcome ?? ""] ?? ["in-progress", "Running"];
   const title = purpose === "test" ? "Test of the settings" : "Rotation";
   return (
     <section aria-label={`${title} ${versionId ?? ""}`}>
@@ -91,7 +91,7 @@ function stepsOf({ purpose, moments }: RotationTimeline): StepsProps.Step[] {
   const { step: lastStep = "", outcome = "" } = attempt.at(-1) ?? {};
   const reached = steps.indexOf(lastStep) + Number(outcome === "done");
   return steps.map((step, at) => {
-    const [status, label, details] = lookOf(
+    const [status, label, details] = appearanceOf(
       attempt,
       step,
       outcome === "succeeded" ? -1 : Math.sign(at - reached),
@@ -106,7 +106,7 @@ function stepsOf({ purpose, moments }: RotationTimeline): StepsProps.Step[] {
 }
 
 /** `position`: below 0 for a step that is over, 0 for the one that the attempt reached. */
-function lookOf(
+function appearanceOf(
   attempt: readonly RotationMoment[],
   step: string,
   position: number,
@@ -115,7 +115,7 @@ function lookOf(
   if (position < 0) return ["success", "Done", durationOf(attempt, step)];
   const failure = attempt.find(({ outcome }) => outcome === "failed");
   if (failure !== undefined) return ["error", "Failed", failure.reason];
-  return runLooks[attempt.at(-1)?.outcome ?? ""] ?? ["loading", "Running"];
+  return runChecks[attempt.at(-1)?.outcome ?? ""] ?? ["loading", "Running"];
 }
 
 function durationOf(attempt: readonly RotationMoment[], step: string): string | undefined {

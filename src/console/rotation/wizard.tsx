@@ -18,7 +18,7 @@ import { useForm, type Form } from "../ui/form.tsx";
 import { GuardedWizard } from "../ui/guarded-wizard.tsx";
 import { secretPath, useSecretName } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
-import { Facts, PageLink, Panel } from "../ui/panels.tsx";
+import { Properties, PageLink, Panel } from "../ui/panels.tsx";
 import { ErrorAlert, Loaded, Loading } from "../ui/states.tsx";
 import { markSaved, useUnsaved } from "../ui/unsaved.tsx";
 import { NextDates, useSchedule, type Schedule } from "./schedule-step.tsx";
@@ -214,7 +214,7 @@ function Review({ name, schedule, check, error }: ReviewProps): ReactNode {
   return (
     <SpaceBetween size="l">
       <Panel title="Settings">
-        <Facts
+        <Properties
           columns={2}
           of={{
             Function: name,

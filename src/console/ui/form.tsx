@@ -52,8 +52,8 @@ export function useForm<Key extends string>(fields: Readonly<Record<Key, Field>>
       edits[key] ?? initial ?? choices?.[0]?.value ?? "",
     ]),
   ) as Values<Key>;
-  const shown = all.filter(([, { when }]) => when?.(values) ?? true);
-  const inputs = shown.map(([key, field]) => (
+  const applicable = all.filter(([, { when }]) => when?.(values) ?? true);
+  const inputs = applicable.map(([key, field]) => (
     <LabelledInput
       key={key}
       field={field}
@@ -65,7 +65,7 @@ export function useForm<Key extends string>(fields: Readonly<Record<Key, Field>>
   ));
   return {
     values,
-    isComplete: shown.every(([key, field]) => isAcceptable(field, values[key])),
+    isComplete: applicable.every(([key, field]) => isAcceptable(field, values[key])),
     isEdited: Object.keys(edits).length > 0,
     inputs: inputs.length > 0 && <SpaceBetween size="m">{inputs}</SpaceBetween>,
   };

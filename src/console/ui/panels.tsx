@@ -62,7 +62,7 @@ export function Panel({
 }
 
 /** By label. An absent fact is a dash. */
-export function Facts({
+export function Properties({
   of,
   columns = 4,
 }: {

@@ -25,7 +25,7 @@ export const errorTable = {
 export type RefusalCode = keyof typeof errorTable;
 
 /** The details of each code. */
-export type RefusalFacts = {
+export type ErrorDetailsByCode = {
   [Code in RefusalCode]: (typeof errorTable)[Code] extends ErrorRow<infer Details extends object>
     ? Details
     : never;
@@ -33,7 +33,10 @@ export type RefusalFacts = {
 
 /** An error as plain data: what pure code and the state machine return. */
 export type Refusal = {
-  [Code in RefusalCode]: { readonly code: Code; readonly facts: Readonly<RefusalFacts[Code]> };
+  [Code in RefusalCode]: {
+    readonly code: Code;
+    readonly facts: Readonly<ErrorDetailsByCode[Code]>;
+  };
 }[RefusalCode];
 
 /** The result of a command: a new state and a reply, or an error. Both are deterministic. */
@@ -47,7 +50,7 @@ export function accept<State, Reply>(state: State, reply: Reply): Outcome<State,
 
 export function refuse<Code extends RefusalCode>(
   code: Code,
-  facts: RefusalFacts[Code],
+  facts: ErrorDetailsByCode[Code],
 ): { readonly ok: false; readonly refusal: Refusal } {
   // The compiler cannot pair a code with its details across a union.
   return { ok: false, refusal: { code, facts } as Refusal };
@@ -66,7 +69,7 @@ export class RefusedError extends Error {
 
 export function refuseCall<Code extends RefusalCode>(
   code: Code,
-  facts: RefusalFacts[Code],
+  facts: ErrorDetailsByCode[Code],
 ): RefusedError {
   return new RefusedError(refuse(code, facts).refusal);
 }

@@ -160,7 +160,7 @@ export interface VerifyAuditOrder {
   /** Audit log directories, or single files in them. */
   readonly paths: readonly string[];
   /** The audit heads that the region has committed. Absent if the region was not queried. */
-  readonly heads?: readonly AuditHeadFact[] | undefined;
+  readonly heads?: readonly AuditHeadDetail[] | undefined;
   /** Why the region was not queried, as a clause that ends a message. */
   readonly notAsked?: string | undefined;
   /** The region's audit verification key, in hexadecimal. Without it, signatures prove nothing. */
@@ -168,7 +168,7 @@ export interface VerifyAuditOrder {
 }
 
 /** The last record of a node's audit log that the region has committed. */
-export interface AuditHeadFact {
+export interface AuditHeadDetail {
   readonly nodeId: string;
   readonly chainId: string;
   readonly seq: number;

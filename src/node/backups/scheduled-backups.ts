@@ -29,7 +29,7 @@ import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { BackupStatus } from "../../generated/public-contract.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import type { Figure } from "../../observability/node-metrics.ts";
+import type { Metric } from "../../observability/node-metrics.ts";
 import type { Configuration } from "../config/config.ts";
 import {
   BackgroundJob,
@@ -208,7 +208,7 @@ export class ScheduledBackups {
     const { sizeBytes, sha256, header } = backup;
     const verified = { location, createdAt: header.createdAt, sizeBytes };
     await this.#record({ pendingName: undefined, verified });
-    this.#deps.services.trail.tell("StoreBackup", { location, sizeBytes, sha256 });
+    this.#deps.services.trail.record("StoreBackup", { location, sizeBytes, sha256 });
     this.#deps.log.notice("A scheduled backup is stored and verified", { address: location });
   }
 
@@ -241,7 +241,7 @@ export class ScheduledBackups {
     const surplus = own.slice(Math.max(1, keep(own.length))).reverse();
     for (const name of surplus) {
       await store.remove(name);
-      services.trail.tell("RemoveBackup", { location: store.locationOf(name) });
+      services.trail.record("RemoveBackup", { location: store.locationOf(name) });
     }
     const isAbandoned = (name: string): boolean => sequenceOf(name) < this.#schedule().sequence;
     await store.removeUnfinished(isAbandoned).catch((error: unknown) => {
@@ -320,8 +320,8 @@ export function backupStatusOf(deps: BackupStatusDeps): BackupStatus | undefined
   };
 }
 
-export function backupMetrics(deps: BackupStatusDeps): readonly Figure[] {
-  const gauge = (name: string, help: string, read: () => number | undefined): Figure => ({
+export function backupMetrics(deps: BackupStatusDeps): readonly Metric[] {
+  const gauge = (name: string, help: string, read: () => number | undefined): Metric => ({
     name,
     help,
     kind: "gauge",

@@ -50,7 +50,7 @@ export function pemProblem(texts: CertificateTexts): string | undefined {
       texts.ca === undefined ? ["serverAuth"] : ["serverAuth", "clientAuth"],
     );
   } catch (error) {
-    return sentenceOf(error);
+    return messageOf(error);
   }
 }
 
@@ -110,7 +110,7 @@ function isIssuedBy(
 }
 
 /** OpenSSL puts the reason in the last part: `error:05800074:x509 ...::key values mismatch`. */
-function sentenceOf(error: unknown): string {
+function messageOf(error: unknown): string {
   const text = error instanceof Error ? error.message : "";
   return text.split(":").at(-1)?.trim() ?? "it cannot be read";
 }
@@ -133,7 +133,7 @@ export function expiresSoon({ from, until }: Validity, now: EpochMs): boolean {
 
 export class ExpiryWarnings {
   readonly #deps: ExpiryWarningDeps;
-  #toldAt: EpochMs | undefined;
+  #reportedAt: EpochMs | undefined;
 
   constructor(deps: ExpiryWarningDeps) {
     this.#deps = deps;
@@ -144,11 +144,11 @@ export class ExpiryWarnings {
     const { until } = validity;
     const leftMs = until - now;
     if (!expiresSoon(validity, now)) {
-      this.#toldAt = undefined;
+      this.#reportedAt = undefined;
       return;
     }
-    if (this.#toldAt !== undefined && now - this.#toldAt < dayMs) return;
-    this.#toldAt = now;
+    if (this.#reportedAt !== undefined && now - this.#reportedAt < dayMs) return;
+    this.#reportedAt = now;
     const { use, log } = this.#deps;
     const reason = `valid until ${new Date(until).toISOString()}`;
     if (leftMs > 0) log.warn(`The ${use} certificate expires soon: replace its files`, { reason });

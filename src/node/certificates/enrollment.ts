@@ -77,15 +77,15 @@ export async function serveEnrollment(
   const authority = readAuthority(group.view);
   if (authority === undefined) throw rejected("no_authority");
   if (call === "authority") return utf8(authority.certificate);
-  const answer = await group.forward({
+  const response = await group.forward({
     operation,
     body: body.bytes,
     principal: new Uint8Array(),
     requestId: entropy.uuid(),
     deadlineMs: clock.monotonicMs() + timeoutMs,
   });
-  if (!answer.ok) throw new RefusedError(answer.refusal);
-  return answer.body;
+  if (!response.ok) throw new RefusedError(response.refusal);
+  return response.body;
 }
 
 export function isEnrollment(request: Pick<ForwardedRequest, "operation">): boolean {
@@ -124,7 +124,7 @@ export async function enrollNode(
     request,
   );
   const unsealKey = request.needsUnsealKey ? unsealKeyOf(configuration, keyring) : undefined;
-  await trail.tellFirst("EnrollNode", [
+  await trail.recordFirst("EnrollNode", [
     { nodeId: token.nodeId, hostNames, withUnsealKey: unsealKey !== undefined },
   ]);
   const lastSeen = membership

@@ -49,7 +49,7 @@ export class LiveCertificates {
   #replaced = 0;
   #refused = 0;
   /** Why the last reload was rejected, so that a repeated reason is logged only once. */
-  #objection: string | undefined;
+  #problem: string | undefined;
 
   /** Throws `ConfigurationError` if the files are unusable at startup. */
   constructor(deps: LiveCertificateDeps) {
@@ -57,9 +57,9 @@ export class LiveCertificates {
     this.#deps = deps;
     this.#warnings = new ExpiryWarnings(deps);
     const found = readTexts(files);
-    const objection = typeof found === "string" ? found : pemProblem(found);
-    if (typeof found === "string" || objection !== undefined) {
-      throw new ConfigurationError(`tls.${use}: ${files.cert} cannot be used: ${objection ?? ""}.`);
+    const problem = typeof found === "string" ? found : pemProblem(found);
+    if (typeof found === "string" || problem !== undefined) {
+      throw new ConfigurationError(`tls.${use}: ${files.cert} cannot be used: ${problem ?? ""}.`);
     }
     this.#current = found;
     this.#validity = validityOf(ownCertificate(found));
@@ -90,19 +90,19 @@ export class LiveCertificates {
   look(): void {
     const { use, files, log, clock } = this.#deps;
     const found = readTexts(files);
-    const objection = typeof found === "string" ? found : this.#objectionTo(found);
-    if (objection !== undefined && objection !== this.#objection) {
+    const problem = typeof found === "string" ? found : this.#problemWith(found);
+    if (problem !== undefined && problem !== this.#problem) {
       this.#refused += 1;
       log.error(`The new ${use} certificate cannot be used; the previous one stays in use`, {
-        reason: objection,
+        reason: problem,
       });
     }
-    this.#objection = objection;
-    if (objection === undefined && typeof found !== "string") this.#take(found);
+    this.#problem = problem;
+    if (problem === undefined && typeof found !== "string") this.#take(found);
     this.#warnings.look(this.#validity, clock.now());
   }
 
-  #objectionTo(found: CertificateTexts): string | undefined {
+  #problemWith(found: CertificateTexts): string | undefined {
     if (isSame(found, this.#current)) return undefined;
     return replacementProblem(found, ownCertificate(this.#current), this.#deps.clock.now());
   }
@@ -153,33 +153,33 @@ export interface NodeCertificates {
   close(): void;
 }
 
-interface LookDeps {
+interface CheckDeps {
   readonly log: Log;
   readonly clock: Pick<Clock, "now">;
   readonly lookMs?: number;
 }
 
-const usualLookMs = 10_000;
+const defaultPollMs = 10_000;
 
 /** Throws `ConfigurationError` if a certificate is unusable. */
 export function nodeCertificates(
   { tls }: Pick<Configuration, "tls">,
-  { log, clock, lookMs = usualLookMs }: LookDeps,
+  { log, clock, lookMs = defaultPollMs }: CheckDeps,
 ): NodeCertificates {
   const server = new LiveCertificates({ use: "server", files: tls.server, log, clock });
   const peer = new LiveCertificates({ use: "peer", files: tls.peer, log, clock });
   const all = [server, peer];
-  const look = (): void => {
+  const check = (): void => {
     for (const each of all) each.look();
   };
-  const timer = setInterval(look, lookMs);
-  look();
+  const timer = setInterval(check, lookMs);
+  check();
   return {
     server: asInUse(server, tls.server.oldest),
     peer: asInUse(peer),
     states: () => all.map(({ state }) => state),
     expiring: () => ({ server: server.nearExpiry, peer: peer.nearExpiry }),
-    look,
+    look: check,
     close: () => {
       clearInterval(timer);
     },

@@ -8,7 +8,7 @@ import { malformedFindings } from "../../access/policy-findings.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
 import { readToken } from "../../crypto/credential-text.ts";
 import { checkNewAlias } from "../../keys/key-name.ts";
-import type { FirstStart } from "../../services/access/first-start.ts";
+import type { BootstrapData } from "../../services/access/bootstrap.ts";
 
 const entityName = z.string().regex(new RegExp(`^${entityNamePattern}$`), {
   error: "must be 1 to 128 letters, digits and any of +=,.@-_",
@@ -82,7 +82,7 @@ export const bootstrapFileSchema = content.superRefine((given, context) => {
       context.addIssue({ code: "custom", path: [list, at], message });
     }
   }
-}) satisfies z.ZodType<FirstStart>;
+}) satisfies z.ZodType<BootstrapData>;
 
 /** A policy document, given as a string or as an inline object. */
 function document(kind: PolicyKind) {

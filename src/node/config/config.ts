@@ -6,7 +6,7 @@ import * as z from "zod";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { clusterId, nodeId } from "../../base/ids.ts";
 import { readFailure } from "../../base/text-file.ts";
-import type { FirstStart } from "../../services/access/first-start.ts";
+import type { BootstrapData } from "../../services/access/bootstrap.ts";
 import * as sections from "./sections.ts";
 import { consoleFiles, consoleSection, withConsolePaths } from "./console-section.ts";
 import { bootstrapFileSchema } from "./bootstrap-file-schema.ts";
@@ -288,7 +288,7 @@ export function parseAddress(text: string): Address | undefined {
 }
 
 /** Reads the bootstrap file of a new region, which must be readable only by its owner. */
-export function loadBootstrapFile(path: string): FirstStart {
+export function loadBootstrapFile(path: string): BootstrapData {
   const text = readOwnersText(path);
   return parsedFile(path, yamlOf(path, text), bootstrapFileSchema, text);
 }

@@ -117,12 +117,12 @@ export const limitsSection = z.strictObject({
 
 /** Hashes the non-default rates and quotas, so a release that adds a limit has the same hash. */
 export function markOfLimits(given: z.infer<typeof limitsSection>): Uint8Array {
-  const figuresOf = ({
+  const metricsOf = ({
     requestsPerSecond: rates,
     quotas: counts,
   }: typeof given): [string, number][] => Object.entries({ ...rates, ...counts });
-  const usual = new Map(figuresOf(limitsSection.parse({})));
-  const unusual = figuresOf(given).filter(([name, figure]) => usual.get(name) !== figure);
+  const usual = new Map(metricsOf(limitsSection.parse({})));
+  const unusual = metricsOf(given).filter(([name, metric]) => usual.get(name) !== metric);
   const text = JSON.stringify(unusual.toSorted(([one], [other]) => (one < other ? -1 : 1)));
   return new Uint8Array(createHash("sha256").update(text).digest());
 }

@@ -209,8 +209,8 @@ function problemsOf(
   const unusable = (cause: string): Problem => errorOf(`${name} cannot be used: ${cause}.`, remedy);
   const texts = readTexts(files);
   if (typeof texts === "string") return [unusable(texts)];
-  const objection = pemProblem(texts);
-  if (objection !== undefined) return [unusable(objection)];
+  const problem = pemProblem(texts);
+  if (problem !== undefined) return [unusable(problem)];
   const own = ownCertificate(texts);
   const validity = validityProblem(own, now, { name, remedy });
   if (use === "server") return [validity, namesProblem(configuration, own)];

@@ -6,7 +6,7 @@ import { renderEnvFile, variablesIn } from "../../base/env-file.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import type { LaunchOrder } from "../../contract/local/launch-order.ts";
 import { mintAccessKey, mintToken } from "../../crypto/credential-text.ts";
-import { applyBootstrap } from "../../services/access/first-start.ts";
+import { applyBootstrap } from "../../services/access/bootstrap.ts";
 import { neverImplied } from "../../services/authorization/effective-policies.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { connectionVariables, credentialVariables, trustVariables } from "../config/admin-env.ts";

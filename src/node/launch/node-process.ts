@@ -95,7 +95,7 @@ async function run(
   process.on("SIGINT", stop);
   process.on("SIGHUP", () => {
     log.notice("Reloading certificates");
-    node.lookForCertificates();
+    node.reloadCertificates();
   });
   return node;
 }

@@ -20,7 +20,7 @@ import type { SigningRequest } from "../../crypto/certificate-authority.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { keyBytes } from "../../crypto/secret-key.ts";
-import { holdsData } from "../../storage/floor-file.ts";
+import { holdsData } from "../../storage/watermark-file.ts";
 import type { Enrolled } from "../certificates/enrollment.ts";
 import { certificateProfiles, writeCertificate } from "../certificates/managed-certificates.ts";
 import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";

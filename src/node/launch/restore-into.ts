@@ -15,7 +15,7 @@ import {
   type NodeDirectory,
 } from "../config/node-directory.ts";
 import { applicableSettings, missingSettings } from "../config/region-settings.ts";
-import type { CheckedBackup } from "../offline/backup-facts.ts";
+import type { CheckedBackup } from "../offline/backup-details.ts";
 import { OfflineRefusal } from "../offline/report.ts";
 import { autoConfiguration } from "./auto-start.ts";
 import { createPendingCredentials } from "./first-user.ts";

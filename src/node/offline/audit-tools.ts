@@ -84,7 +84,7 @@ function compare(one: string, other: string): number {
   return one < other ? -1 : 1;
 }
 
-const lookMs = 250;
+const pollMs = 250;
 /** The size of one read. A trail may grow by much more between polls. */
 const readBytes = 1_048_576;
 const newline = 0x0a;
@@ -126,7 +126,7 @@ export async function follow(
   before.forEach(show);
   while (!isEnded()) {
     for (const trail of trails) for await (const event of trail.added()) show(event);
-    await pause(lookMs);
+    await pause(pollMs);
   }
 }
 
@@ -214,14 +214,14 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
       ["heads", "With the region", compared],
       ["publicKey", "Signed by", publicKey ?? "not looked at: the region's key is not known"],
       ...elsewhere(verified, heads),
-      ...verified.flatMap(factsOf),
+      ...verified.flatMap(detailsOf),
     ],
     lists: { trails: verified.map(listed) },
     text: "The trail is complete and unmodified.",
   };
 }
 
-function factsOf([{ nodeId, files, extent }, { records, first, signedSeq }]: readonly [
+function detailsOf([{ nodeId, files, extent }, { records, first, signedSeq }]: readonly [
   FoundTrail,
   VerifiedTrail,
 ]): readonly Fact[] {

@@ -19,7 +19,7 @@ import { ShareCollection } from "../../services/unsealing/share-collection.ts";
 import { commandSource } from "../../services/unsealing/unseal-key-sources.ts";
 import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import { loadConfiguration } from "../config/config.ts";
-import { isStandardInput, type CheckedBackup } from "./backup-facts.ts";
+import { isStandardInput, type CheckedBackup } from "./backup-details.ts";
 import { OfflineRefusal } from "./report.ts";
 
 /** One way to obtain the unseal key. */

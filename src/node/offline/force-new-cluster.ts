@@ -18,7 +18,7 @@ import { newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, reportText, time, type Report, type Fact } from "./report.ts";
 import { hex } from "../../base/bytes.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
-import { holdsData } from "../../storage/floor-file.ts";
+import { holdsData } from "../../storage/watermark-file.ts";
 import { digestBytes } from "../../storage/codecs/state-digest.ts";
 
 /**
@@ -108,7 +108,7 @@ async function compareWithPeers(own: DataSummary, peers: readonly string[]): Pro
 }
 
 async function confirm({ typedClusterId }: ForceNewClusterOrder, clusterId: string): Promise<void> {
-  const typed = typedClusterId ?? (await ask("Type the cluster's ID to continue: "));
+  const typed = typedClusterId ?? (await prompt("Type the cluster's ID to continue: "));
   if (typed === clusterId) return;
   throw new OfflineRefusal("That is not the ID of the cluster to be replaced. Nothing was changed");
 }
@@ -127,7 +127,7 @@ function warningOf({ dataDir, peerDataDirs }: ForceNewClusterOrder, summary: Dat
       : `The last ${unsure} entries here, after ${commitIndex}, are not known to be committed. They are ` +
         "kept as if they were.";
   return {
-    facts: factsOfData(dataDir, summary),
+    facts: detailsOfData(dataDir, summary),
     text: `This node becomes a cluster of its own, and cluster ${identity.clusterId} is abandoned.
   - Entries after ${lastPosition.index} are lost, if other nodes acknowledged any. ${compared}
   - ${certain}
@@ -136,7 +136,7 @@ function warningOf({ dataDir, peerDataDirs }: ForceNewClusterOrder, summary: Dat
 }
 
 /** Reads one line of standard input. Empty if the input ends first. */
-async function ask(question: string): Promise<string> {
+async function prompt(question: string): Promise<string> {
   printErr(question);
   const input = createInterface({ input: process.stdin });
   try {
@@ -170,7 +170,7 @@ export async function inspectData({ dataDirs }: InspectDataOrder): Promise<Repor
     const { dataDir, summary } = only;
     const text = lineageText(summary);
     return {
-      facts: factsOfData(dataDir, summary),
+      facts: detailsOfData(dataDir, summary),
       lists: { lineage: lineageOf(summary) },
       ...(text === "" ? {} : { text }),
     };
@@ -183,7 +183,7 @@ export async function inspectData({ dataDirs }: InspectDataOrder): Promise<Repor
     lists: {
       nodes: found.map(({ dataDir, summary }) => ({
         ...Object.fromEntries(
-          factsOfData(dataDir, summary).map(([name, , value]) => [name, value]),
+          detailsOfData(dataDir, summary).map(([name, , value]) => [name, value]),
         ),
         lineage: lineageOf(summary),
       })),
@@ -197,7 +197,7 @@ function holdsMore(one: LogPosition, other: LogPosition): boolean {
   return one.term === other.term ? one.index > other.index : one.term > other.term;
 }
 
-function factsOfData(dataDir: string, summary: DataSummary): readonly Fact[] {
+function detailsOfData(dataDir: string, summary: DataSummary): readonly Fact[] {
   const { identity, lastPosition, applied } = summary;
   return [
     ["dataDir", "Data", dataDir],

@@ -32,7 +32,7 @@ import {
   decodeValue,
 } from "../../storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
-import { factsOf, readWholeBackup, isStandardInput } from "./backup-facts.ts";
+import { detailsOf, readWholeBackup, isStandardInput } from "./backup-details.ts";
 import { openBackupKeys, proveUnsealKey } from "./backup-keys.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
 
@@ -53,7 +53,7 @@ export async function listBackup(order: ListBackupOrder): Promise<Report> {
   );
   const shown = ["file", "clusterId", "region", "createdAt", "secretCount"];
   return {
-    facts: factsOf(backup).filter(([name]) => shown.includes(name)),
+    facts: detailsOf(backup).filter(([name]) => shown.includes(name)),
     lists: { secrets },
     text: [`${"Last changed".padEnd(24)}  Versions  State    Name`, ...lines].join("\n"),
   };

@@ -20,7 +20,7 @@ export class OfflineRefusal extends Error {
 
 export function reportText({ facts, text }: Report): string {
   const width = Math.max(0, ...facts.map(([, label]) => label.length));
-  const lines = facts.map(([, label, value]) => `${label.padEnd(width)}  ${shown(value)}\n`);
+  const lines = facts.map(([, label, value]) => `${label.padEnd(width)}  ${display(value)}\n`);
   return lines.join("") + (text === undefined ? "" : `\n${text}\n`);
 }
 
@@ -39,6 +39,6 @@ export function time(ms: number): string {
   return new Date(ms).toISOString();
 }
 
-function shown(value: string | number): string {
+function display(value: string | number): string {
   return typeof value === "string" ? oneLine(value) : value.toLocaleString("en-US");
 }

@@ -20,7 +20,7 @@ import {
 } from "../../storage/backups/restored-data.ts";
 import { loadConfiguration, type Configuration } from "../config/config.ts";
 import { missingSettings } from "../config/region-settings.ts";
-import { factsOf, readWholeBackup, withRows, type CheckedBackup } from "./backup-facts.ts";
+import { detailsOf, readWholeBackup, withRows, type CheckedBackup } from "./backup-details.ts";
 import { proveUnsealKey } from "./backup-keys.ts";
 import { isIdentifier, newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
@@ -47,8 +47,8 @@ export async function restoreBackup(
   beforeWriting?: (identity: NodeIdentity, checked: CheckedBackup) => NodeIdentity,
 ): Promise<Report> {
   const place = placeOf(order);
-  const objection = directoryProblem(place.dataDir);
-  if (objection !== undefined) throw new OfflineRefusal(`Cannot restore: ${objection}`);
+  const problem = directoryProblem(place.dataDir);
+  if (problem !== undefined) throw new OfflineRefusal(`Cannot restore: ${problem}`);
   using scratch = scratchInside(place.dataDir);
   const copyTo = join(scratch.path, "backup");
   const checked = await readWholeBackup(order.file, { config: order.config, copyTo });
@@ -63,7 +63,7 @@ export async function restoreBackup(
   const missing = missingSettings(checked.settings, place.configuration);
   return {
     facts: [
-      ...factsOf(checked),
+      ...detailsOf(checked),
       ["newClusterId", "New cluster", identity.clusterId],
       ["newNodeId", "Only node", identity.nodeId],
       ["dataDir", "Data", place.dataDir],
@@ -168,7 +168,7 @@ export async function verifyBackup(order: VerifyBackupOrder): Promise<Report> {
   });
   return {
     facts: [
-      ...factsOf(checked),
+      ...detailsOf(checked),
       ["sizeBytes", "Size in bytes", checked.sizeBytes],
       ["sha256", "SHA-256", checked.sha256],
       ["rootKey", "Root key", rootKey],

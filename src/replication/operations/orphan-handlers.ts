@@ -143,7 +143,7 @@ async function adoptInPrimary(
   sealFor(call, { ...secret, versionId }, value);
   const keys = await ownLinkKeys(call, call.keyring);
   const leaving = { SecretId: arn, region, versionIds: [versionId] };
-  await call.deps.trail.tellFirst("ReplicationStarted", [leaving]);
+  await call.deps.trail.recordFirst("ReplicationStarted", [leaving]);
   const kind =
     internal.ValueKind[value.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY"];
   const [response] = await reached(() =>

@@ -35,11 +35,11 @@ import type { Handler, Handlers, OperationCall } from "../../services/operation-
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { recordCreator } from "../../services/cluster/join-tokens.ts";
-import { putLinked, rebuiltFacts } from "../peer-gaps.ts";
+import { putLinked, rebuiltDetails } from "../peer-gaps.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
 
 export interface RegionHandlerDeps {
-  readonly service: Omit<RegionServiceDeps, "onHeard">;
+  readonly service: Omit<RegionServiceDeps, "onContact">;
   readonly links: RegionLinks;
   readonly wire: RegionWire;
   /** Presents a peering token to its issuer. Throws `RegionUnreachable` and `RefusedError`. */
@@ -107,7 +107,7 @@ function holdTrouble(view: QueryView): string | undefined {
 }
 
 function rebuiltTrouble(call: Pick<OperationCall, "deps">, region: string): string | undefined {
-  const facts = rebuiltFacts(call, region);
+  const facts = rebuiltDetails(call, region);
   return facts && describeRefusal({ code: "region_rebuilt", facts });
 }
 

@@ -24,7 +24,7 @@ export interface AnnouncementDeps extends JobDeps {
   readonly node: string;
   readonly address: string;
   /** Sends the announcement to the leader. Throws `RefusedError`. */
-  readonly tell: (announcement: {
+  readonly send: (announcement: {
     readonly nodeId: string;
     readonly address: string;
   }) => Promise<unknown>;
@@ -36,14 +36,14 @@ const retryMs = 1_000;
 const startingMs = 20;
 
 export function startAnnouncing(deps: AnnouncementDeps): BackgroundJob {
-  const { services, node, address, tell } = deps;
+  const { services, node, address, send } = deps;
   const { group } = services;
   const round = async (): Promise<number> => {
     if (readRecord(group.view, table, node)?.address === address) return retryMs;
     const leadership = group.leadership();
     const isLed = leadership.kind === "leader" || leadership.leader !== undefined;
     if (!isLed || group.view.member(nodeId(node)) === undefined) return startingMs;
-    await tell({ nodeId: node, address });
+    await send({ nodeId: node, address });
     return retryMs;
   };
   return new BackgroundJob(deps, {

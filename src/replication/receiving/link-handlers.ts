@@ -79,7 +79,7 @@ export const linkHandlers: {
   offer: async (deps, offer, from) => {
     const { secrets = [], owed, failed } = offer;
     const { view, call } = await prepareLeaderCall(deps);
-    deps.onHeard(from.region);
+    deps.onContact(from.region);
     const names = (secrets ?? []).map(({ name }) => textOr(name));
     // An offer with a backlog but no names is a probe, and keeps the last announcement. So does an
     // offer from a rebuilt region: a failover must still list what its predecessor did not deliver.
@@ -137,7 +137,7 @@ export const linkHandlers: {
     const position = { sequence: place.sequence, previous: regionBatchDigest(place, sealed) };
     const changed = await commitBatch(call, { from, position, batches, identities }, received);
     if (identities !== undefined) {
-      deps.services.trail.tell("ReceiveIdentities", { region: from.region });
+      deps.services.trail.record("ReceiveIdentities", { region: from.region });
     }
     auditReceived(deps.services, from.region, received, changed);
     return { answers: adoption ? [adoption] : received.map((item) => responseTo(item, changed)) };
@@ -218,7 +218,7 @@ export async function admitRegion(
     putLinked(records, joining);
   });
   const { region, clusterId } = joining;
-  deps.services.trail.tell("AdmitRegion", { region, clusterId });
+  deps.services.trail.record("AdmitRegion", { region, clusterId });
   return ownCard(deps, keys);
 }
 
@@ -372,6 +372,6 @@ function auditReceived(
     if (placed === undefined || unchanged.includes(name)) continue;
     const secret = group.view.secret(name);
     const home = secret && homeRegionOf(secret);
-    trail.tell("ReceiveSecret", { SecretId: secret?.arn ?? name, region: from, home });
+    trail.record("ReceiveSecret", { SecretId: secret?.arn ?? name, region: from, home });
   }
 }

@@ -113,8 +113,8 @@ function keepCredential(
 ): ReceivedItem {
   const { name } = local;
   const placed = placement && placedSecret(name, local, { kind: "placed", placement });
-  const answer = placement?.home === region ? done : failed(isReturning);
-  return { name, answer, orphans: [], ...(placed && { placed }) };
+  const response = placement?.home === region ? done : failed(isReturning);
+  return { name, answer: response, orphans: [], ...(placed && { placed }) };
 }
 
 function isRevived(

@@ -48,15 +48,15 @@ export async function serveLinkCall(
   requireNotOnHold(deps.services.group.view);
   try {
     return await (call === "join"
-      ? answerJoin(deps, readBody, certificate)
-      : answerKnown({ ...deps, signal }, call, { readBody, certificate }));
+      ? serveJoin(deps, readBody, certificate)
+      : serveKnown({ ...deps, signal }, call, { readBody, certificate }));
   } catch (error) {
     if (!(error instanceof MalformedBytesError)) throw error;
     throw refuseCall("malformed_request", { reason: error.message });
   }
 }
 
-async function answerJoin(
+async function serveJoin(
   deps: RegionServiceDeps,
   readBody: LinkCallReceived["readBody"],
   certificate: X509Certificate,
@@ -76,7 +76,7 @@ async function answerJoin(
   return encodeLinkResponse("join", await admitRegion(deps, request));
 }
 
-async function answerKnown(
+async function serveKnown(
   deps: RegionServiceDeps,
   call: Exclude<LinkCall, "join">,
   {

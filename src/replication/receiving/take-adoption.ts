@@ -42,7 +42,7 @@ export async function takeAdoption(
   };
   try {
     const { arn } = await planUntilApplied(call, adopt);
-    trail.tell("ReceiveSecret", { SecretId: arn, region: from, home: call.deps.identity.region });
+    trail.record("ReceiveSecret", { SecretId: arn, region: from, home: call.deps.identity.region });
     return { outcome: outcomes.ITEM_OUTCOME_DONE };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;

@@ -5,7 +5,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { IdentityHome, KnownRegion } from "../../generated/record-types.ts";
 import type { ForgottenTime, QueryView } from "../../machine/state-view.ts";
-import { heardCluster, identityHomeId } from "../../services/regions/identity-home.ts";
+import { sourceCluster, identityHomeId } from "../../services/regions/identity-home.ts";
 import { PlannedRecords } from "../../services/change-records.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
@@ -163,7 +163,7 @@ function lacksTables(from: Sender, { format }: Piece): boolean {
  */
 function isAheadOf(from: Sender, home: IdentityHome, forgotten: readonly ForgottenTime[]): boolean {
   const { sentAt } = home;
-  return heardCluster(home) !== from.clusterId && isForgottenTime(sentAt ?? 0, forgotten);
+  return sourceCluster(home) !== from.clusterId && isForgottenTime(sentAt ?? 0, forgotten);
 }
 
 /**
@@ -182,7 +182,7 @@ async function takePiece(
     changed.push(...(await removeOthers(target, target.view, { ...piece, format })));
   }
   const wasComplete = home.digest.length > 0;
-  if (wasComplete && heardCluster(home) === from.clusterId) return [];
+  if (wasComplete && sourceCluster(home) === from.clusterId) return [];
   const isRestored = wasComplete && home.region === from.region;
   // An added record may be one that was deliberately deleted here.
   const revived = added.filter(

@@ -119,15 +119,15 @@ export async function deliver(
   const message = { items: sent, batches: parts, identities };
   const { place, sealed } = encryptContent(deps, to, position, message);
   for (const record of identities?.records ?? []) record.content?.fill(0);
-  if (identities !== undefined) await trail.tellFirst("SendIdentities", [{ region: to.region }]);
+  if (identities !== undefined) await trail.recordFirst("SendIdentities", [{ region: to.region }]);
   await auditSending(call.deps, to.region, items);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
   const remaining = [...(answers ?? [])];
   const responses = items.map(({ item, lacksUnreadable, isInquiry }) => {
-    const answer = item === undefined ? unreadable : (remaining.shift() ?? {});
-    if (isInquiry === true && answer.outcome === outcomes.ITEM_OUTCOME_AGAIN) return unreadable;
-    const isPartial = answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL;
-    return lacksUnreadable && isPartial ? unreadable : answer;
+    const response = item === undefined ? unreadable : (remaining.shift() ?? {});
+    if (isInquiry === true && response.outcome === outcomes.ITEM_OUTCOME_AGAIN) return unreadable;
+    const isPartial = response.outcome === outcomes.ITEM_OUTCOME_PARTIAL;
+    return lacksUnreadable && isPartial ? unreadable : response;
   });
   auditResponses(call.deps, to.region, { items, answers: responses });
   const next = { sequence: position.sequence + 1, previous: regionBatchDigest(place, sealed) };
@@ -171,7 +171,7 @@ function auditSending(
     const entry = { SecretId: item.secret.arn, region, versionIds };
     return versionIds.length === 0 ? [] : [entry];
   });
-  return trail.tellFirst("ReplicationStarted", leaving);
+  return trail.recordFirst("ReplicationStarted", leaving);
 }
 
 /** Audits the region's response to each item. */
@@ -188,10 +188,10 @@ function auditResponses(
     const { outcome, reason } = answers[at] ?? {};
     const entry = { SecretId: item.secret.arn, region };
     if (outcome === outcomes.ITEM_OUTCOME_DONE || outcome === outcomes.ITEM_OUTCOME_PARTIAL) {
-      trail.tell("ReplicationSucceeded", entry);
+      trail.record("ReplicationSucceeded", entry);
     } else {
       const errorMessage = textOr(reason) || "The replica region did not accept the secret.";
-      trail.tell("ReplicationFailed", entry, { errorMessage });
+      trail.record("ReplicationFailed", entry, { errorMessage });
     }
   }
 }

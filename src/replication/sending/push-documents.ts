@@ -163,8 +163,8 @@ async function deliverSecrets(
     through = batch.through;
     const isLast = through === secrets.length || clock.monotonicMs() >= endsMs;
     const sending = sendBatch(deps, to, { position: sent.at(-1)?.next ?? position, batch });
-    const [answer, next] = await settleBoth(sending, isLast ? undefined : pack(through));
-    sent.push(answer);
+    const [response, next] = await settleBoth(sending, isLast ? undefined : pack(through));
+    sent.push(response);
     batch = next;
   }
   const last = secrets[through - 1]?.place;

@@ -16,7 +16,7 @@ import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
 
 export interface RegionLinksDeps {
-  readonly service: Omit<RegionServiceDeps, "onHeard">;
+  readonly service: Omit<RegionServiceDeps, "onContact">;
   readonly wire: RegionWire;
   /** Runs `callback` after `ms` milliseconds. Returns a function that cancels the timer. */
   readonly later: (ms: number, callback: () => void) => () => void;
@@ -92,7 +92,7 @@ export class RegionLinks {
     return this.#linkTo(region).history.samples();
   }
 
-  onHeard(region: string): void {
+  onContact(region: string): void {
     this.#linkTo(region).heardAt = this.#deps.service.services.clock.now();
   }
 
@@ -155,7 +155,7 @@ export class RegionLinks {
       link.heardAt = clock.now();
       link.trouble = round.awaitsRebuild ? rebuildSteps(region) : undefined;
       link.remote = round;
-      if (link.failures >= failuresUntilUnreachable) trail.tell("ReachRegion", { region });
+      if (link.failures >= failuresUntilUnreachable) trail.record("ReachRegion", { region });
       if (link.failures > 0) link.comparison.forgetError();
       link.failures = 0;
       return round.hasMore ? 0 : heartbeatMs;
@@ -164,7 +164,7 @@ export class RegionLinks {
       link.trouble = error instanceof Error ? error.message : String(error);
       link.failures += 1;
       if (link.failures === failuresUntilUnreachable) {
-        trail.tell("LoseRegion", { region }, { errorMessage: link.trouble });
+        trail.record("LoseRegion", { region }, { errorMessage: link.trouble });
       }
       return 50 + backoffMs(backoff, link.failures, entropy.below(1_000) / 1_000);
     }

@@ -176,8 +176,8 @@ async function removeDeleted(
   for (let at = 0; at < removals.length; at += batchSize) {
     const items = removals.slice(at, at + batchSize);
     const keys = await ownLinkKeys(deps.call, requireKeyring(source));
-    const answers = await deliverAlone({ ...deps, keys }, to, { deletions: items });
-    const kept = items.filter((_, n) => answers[n]?.outcome !== outcomes.ITEM_OUTCOME_DONE);
+    const responses = await deliverAlone({ ...deps, keys }, to, { deletions: items });
+    const kept = items.filter((_, n) => responses[n]?.outcome !== outcomes.ITEM_OUTCOME_DONE);
     stranded.push(...kept.map(({ name }) => textOr(name)));
   }
   return stranded;

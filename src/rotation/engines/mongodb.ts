@@ -9,7 +9,7 @@ import type {
   Session,
   TwinChange,
 } from "../strategies/database-engine.ts";
-import { addressFrom, shown, trustOf, type Address, type Login } from "../functions/login.ts";
+import { addressFrom, quoted, trustOf, type Address, type Login } from "../functions/login.ts";
 import { notUndoable } from "../functions/four-steps.ts";
 import { ignoreLasting, isLasting, misconfigured } from "../functions/rotation-function.ts";
 import { scramVerifier } from "./scram-verifier.ts";
@@ -60,10 +60,7 @@ async function openMongodb(login: Login, signal: AbortSignal): Promise<MongodbCl
     signal.removeEventListener("abort", cut);
     await client.close(true);
   };
-  const attempt = async <Answer>(
-    work: Promise<Answer>,
-    secrets: string[] = [],
-  ): Promise<Answer> => {
+  const attempt = async <Reply>(work: Promise<Reply>, secrets: string[] = []): Promise<Reply> => {
     try {
       return await work;
     } catch (error) {
@@ -162,7 +159,7 @@ async function requireOwnChange(client: MongodbClient, login: Login): Promise<vo
   );
   if (mayChange !== false) return;
   throw misconfigured(
-    `${shown(username)} lacks the action changeOwnPassword: grant it, or add masterarn to the secret.`,
+    `${quoted(username)} lacks the action changeOwnPassword: grant it, or add masterarn to the secret.`,
   );
 }
 
@@ -230,15 +227,15 @@ async function holdsPassword(
 }
 
 async function userOf({ run }: MongodbClient, username: string): Promise<User | undefined> {
-  const asked = { usersInfo: username };
-  const answer = await run({ ...asked, showAuthenticationRestrictions: true }).catch(
+  const command = { usersInfo: username };
+  const response = await run({ ...command, showAuthenticationRestrictions: true }).catch(
     (error: unknown) => {
       // A server without authentication restrictions may reject the option.
-      if (isLasting(error)) return run(asked);
+      if (isLasting(error)) return run(command);
       throw error;
     },
   );
-  return (answer["users"] as readonly User[])[0];
+  return (response["users"] as readonly User[])[0];
 }
 
 /** Network, lock and write concern timeouts, shutdown, elections (MongoDB: "Error Codes"). */

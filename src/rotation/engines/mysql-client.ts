@@ -6,7 +6,7 @@ import { RotationError } from "../functions/rotation-function.ts";
 import {
   codeOf,
   failureFrom,
-  shownText,
+  displayText,
   withoutTls,
   type Meaning,
 } from "../functions/target-failure.ts";
@@ -125,7 +125,7 @@ function unsupportedPlugin(error: unknown, { host, port }: Login): RotationError
   if (plugin === undefined) return undefined;
   return new RotationError(
     "misconfigured",
-    `${host}:${port} asks for the authentication plugin ${shownText(plugin, [])}. Holdfast ` +
+    `${host}:${port} asks for the authentication plugin ${displayText(plugin, [])}. Holdfast ` +
       "supports caching_sha2_password, sha256_password, mysql_native_password and ed25519: " +
       "switch the account to one of them.",
     "barred",

@@ -3,14 +3,14 @@
 import { createHash } from "node:crypto";
 import { isSameSecret } from "../../base/same-secret.ts";
 import type { Credential, PasswordChange } from "../strategies/database-engine.ts";
-import { shown } from "../functions/login.ts";
+import { quoted } from "../functions/login.ts";
 import {
   ignoreLasting,
   isLasting,
   misconfigured,
   RotationError,
 } from "../functions/rotation-function.ts";
-import { shownText } from "../functions/target-failure.ts";
+import { displayText } from "../functions/target-failure.ts";
 import { throwAwayName } from "../strategies/throw-away-login.ts";
 import { ed25519Hash } from "./mariadb-ed25519.ts";
 import {
@@ -88,7 +88,7 @@ export async function setPasswords(
   const changed = accounts.filter(({ methods }) => methods.some(hasPassword));
   if (changed.length === 0) {
     throw misconfigured(
-      `No account of ${shown(username)} has a password. Check the username and its plugin.`,
+      `No account of ${quoted(username)} has a password. Check the username and its plugin.`,
     );
   }
   const clauseOf = ({ methods }: DescribedAccount) => identification(client, methods, password);
@@ -112,7 +112,7 @@ export async function alterUsers(
   for (const account of accounts) clauses.push(`${account.name} ${await clauseOf(account)}`);
   await client.run(`ALTER USER ${clauses.join(", ")}`, secrets).catch((error: unknown) => {
     if (!isLasting(error)) throw error;
-    const names = shownText(accounts.map(({ name }) => name).join(", "), []);
+    const names = displayText(accounts.map(({ name }) => name).join(", "), []);
     throw misconfigured(`Cannot change ${names}: ${error.message}`);
   });
 }

@@ -9,8 +9,8 @@ import type {
 } from "../strategies/database-engine.ts";
 import { notUndoable } from "../functions/four-steps.ts";
 import { logIn } from "../strategies/log-in.ts";
-import { shown, type Login } from "../functions/login.ts";
-import { shownText } from "../functions/target-failure.ts";
+import { quoted, type Login } from "../functions/login.ts";
+import { displayText } from "../functions/target-failure.ts";
 import { ignoreLasting, misconfigured, RotationError } from "../functions/rotation-function.ts";
 import {
   tryPasswordOnThrowAway,
@@ -99,7 +99,9 @@ async function open(login: Login, signal: AbortSignal): Promise<Session> {
       }
       if (change.username === login.username) return await tryOwnPassword(client, change, several);
       const untried = await tryPasswordOnThrowAway(means, change);
-      return several === undefined ? [...untried, unseenAccounts(shown(change.username))] : untried;
+      return several === undefined
+        ? [...untried, unseenAccounts(quoted(change.username))]
+        : untried;
     },
     tryTwin: (change) => tryTwinOnThrowAway(means, change),
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
@@ -140,7 +142,7 @@ function unseenAccounts(account: string): string {
  * that there is another. Returns this account's name, for messages.
  */
 async function requireNoOtherAccount(client: MysqlClient, username: string): Promise<string> {
-  if (client.isExpired) return shown(username);
+  if (client.isExpired) return quoted(username);
   const account = String((await client.run("SELECT CURRENT_USER()"))[0]);
   const sessions = await client
     .run(
@@ -150,10 +152,10 @@ async function requireNoOtherAccount(client: MysqlClient, username: string): Pro
     .catch(ignoreLasting);
   const pattern = account.slice(account.lastIndexOf("@") + 1);
   const other = sessions?.map(String).find((host) => isOutside(pattern, host));
-  if (other === undefined) return shownText(account, []);
+  if (other === undefined) return displayText(account, []);
   throw misconfigured(
-    `${shown(username)} is also connected from ${shownText(other.replace(/:$/, ""), [])}, so it ` +
-      `has an account besides ${shownText(account, [])}. A user can change only its own: add ` +
+    `${quoted(username)} is also connected from ${displayText(other.replace(/:$/, ""), [])}, so it ` +
+      `has an account besides ${displayText(account, [])}. A user can change only its own: add ` +
       "masterarn to the secret.",
   );
 }
@@ -185,7 +187,7 @@ async function setTwin(client: MysqlClient, change: TwinChange): Promise<void> {
   const { username, twin, rights } = change;
   const twins = await accountsOf(client, twin);
   if (twins.length === 0) {
-    throw misconfigured(`There is no account of ${shown(twin)} to copy. Check the username.`);
+    throw misconfigured(`There is no account of ${quoted(twin)} to copy. Check the username.`);
   }
   const there = await accountsOf(client, username);
   if (there.length === 0 || rights === "of_twin") {

@@ -1,6 +1,6 @@
 // Logging in through PostgreSQL's protocol, which Redshift and connection poolers speak too.
 // Without verified TLS the server gets a SCRAM proof or nothing.
-import { shown, trustOf, type Login } from "../functions/login.ts";
+import { quoted, trustOf, type Login } from "../functions/login.ts";
 import { misconfigured, RotationError } from "../functions/rotation-function.ts";
 import type { ScramParameters } from "./scram-verifier.ts";
 import { failureFrom, withoutTls, type Meaning } from "../functions/target-failure.ts";
@@ -39,7 +39,7 @@ export async function openPostgres(
     port: login.port,
     user: login.username,
     database: login.dbname,
-    password: () => answerTo(handshake, login),
+    password: () => responseTo(handshake, login),
     stream: () => stream,
     ssl: login.tls === "verified" && trustOf(login),
     connectionTimeoutMillis: connectLimitMs,
@@ -109,7 +109,7 @@ function isWithoutTls(error: unknown): boolean {
 }
 
 /** MD5 is easy to crack, so like a cleartext password it needs a verified certificate. */
-function answerTo({ asked }: Handshake, { password, tls, host, port }: Login): string {
+function responseTo({ asked }: Handshake, { password, tls, host, port }: Login): string {
   if (asked === "proof" || tls === "verified") return password;
   throw new RotationError(
     "misconfigured",
@@ -123,7 +123,7 @@ function answerTo({ asked }: Handshake, { password, tls, host, port }: Login): s
 function requireQuestion({ asked }: Handshake, { username, host, port }: Login): void {
   if (asked !== "nothing") return;
   throw misconfigured(
-    `${host}:${port} accepts ${shown(username)} without a password, so none can be verified. ` +
+    `${host}:${port} accepts ${quoted(username)} without a password, so none can be verified. ` +
       "Set scram-sha-256 in pg_hba.conf.",
   );
 }

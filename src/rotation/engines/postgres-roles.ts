@@ -3,9 +3,9 @@
 import { systemEntropy } from "../../base/entropy.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import type { Credential, TwinChange } from "../strategies/database-engine.ts";
-import { shown, type Login } from "../functions/login.ts";
+import { quoted, type Login } from "../functions/login.ts";
 import { ignoreLasting, misconfigured, RotationError } from "../functions/rotation-function.ts";
-import { shownText } from "../functions/target-failure.ts";
+import { displayText } from "../functions/target-failure.ts";
 import { md5Verifier, scramParametersOf, scramVerifier } from "./scram-verifier.ts";
 import type { PostgresClient } from "./postgres-client.ts";
 
@@ -53,7 +53,7 @@ export async function roleOf(
 /** `VALID UNTIL` is how administrators end access on a date, so a rotation never moves it. */
 export function expiryOf(username: string, { validUntil }: Role): string {
   return (
-    `${shown(username)} expired on ${shownText(validUntil, [])}, and a rotation does not extend ` +
+    `${quoted(username)} expired on ${displayText(validUntil, [])}, and a rotation does not extend ` +
     "its access. If it should log in, run ALTER ROLE … VALID UNTIL."
   );
 }
@@ -68,7 +68,7 @@ export async function twinStatements(
 ): Promise<readonly string[]> {
   const { name } = client;
   const [own, other] = [await roleOf(client, username, twin), await roleOf(client, twin, username)];
-  if (other === undefined) throw misconfigured(`The role ${shown(twin)} does not exist.`);
+  if (other === undefined) throw misconfigured(`The role ${quoted(twin)} does not exist.`);
   const grant = `GRANT ${name(twin)} TO ${name(username)}`;
   if (own === undefined) {
     const likeTwin = alterations(client, username, undefined, actingAs(twin, other));

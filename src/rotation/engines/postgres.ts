@@ -7,7 +7,7 @@ import type {
   Session,
   TwinChange,
 } from "../strategies/database-engine.ts";
-import { shown, type Login } from "../functions/login.ts";
+import { quoted, type Login } from "../functions/login.ts";
 import { isLoginRejection, misconfigured, RotationError } from "../functions/rotation-function.ts";
 import { scramParametersOf, scramVerifier } from "./scram-verifier.ts";
 import { tryTwinOnThrowAway, type ThrowAwayMeans } from "../strategies/throw-away-login.ts";
@@ -144,7 +144,7 @@ class PostgresSession implements Session {
   async #requireLogin({ username, twin, rights }: TwinChange): Promise<readonly string[]> {
     if (rights !== "own") return await this.#expiryNote(twin);
     if ((await roleOf(this.#client, username))?.canLogIn === false) {
-      const message = `${shown(username)} is NOLOGIN. To rotate to it, run ALTER ROLE … LOGIN.`;
+      const message = `${quoted(username)} is NOLOGIN. To rotate to it, run ALTER ROLE … LOGIN.`;
       throw new RotationError("misconfigured", message, "blocked");
     }
     return await this.#expiryNote(username);
@@ -219,7 +219,7 @@ class PostgresSession implements Session {
   #stalePooler(username: string): string {
     const { host, port } = this.#login;
     return (
-      `The connection pooler at ${host}:${port} does not take the password of ${shown(username)} ` +
+      `The connection pooler at ${host}:${port} does not take the password of ${quoted(username)} ` +
       "from the server: set auth_query, and remove the user from auth_file."
     );
   }

@@ -10,7 +10,7 @@ import type {
   Session,
   TwinChange,
 } from "../strategies/database-engine.ts";
-import { shown } from "../functions/login.ts";
+import { quoted } from "../functions/login.ts";
 import {
   ignoreLasting,
   isLasting,
@@ -131,7 +131,7 @@ async function rulesOfBoth(
   const ofTwin = (await rulesOf(node, twin)) ?? [];
   if (own?.includes("off") !== true || ofTwin.includes("off")) return { own, ofTwin };
   throw misconfigured(
-    `${shown(username)} is off at ${placeOf(node.login)}. Enable it with ACL SETUSER.`,
+    `${quoted(username)} is off at ${placeOf(node.login)}. Enable it with ACL SETUSER.`,
   );
 }
 
@@ -177,7 +177,7 @@ async function requireUser(
   if (rules?.includes("nopass") === true) throw withAnyPassword(username);
   if (rules !== undefined || known === "logged_in") return;
   throw misconfigured(
-    `The replica or cluster node ${placeOf(node.login)} has no user ${shown(username)}: create it there.`,
+    `The replica or cluster node ${placeOf(node.login)} has no user ${quoted(username)}: create it there.`,
   );
 }
 
@@ -195,7 +195,7 @@ async function requirePassword({ run, login: { username } }: RedisClient): Promi
 
 function withAnyPassword(username: string): RotationError {
   return misconfigured(
-    `Redis accepts any password for ${shown(username)}. Remove nopass from the user.`,
+    `Redis accepts any password for ${quoted(username)}. Remove nopass from the user.`,
   );
 }
 

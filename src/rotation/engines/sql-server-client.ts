@@ -73,14 +73,14 @@ export async function openSqlServer(login: Login, signal: AbortSignal): Promise<
   return {
     run: async (batch, secrets = []) => {
       errors = [];
-      const answers: string[] = [];
+      const responses: string[] = [];
       return await new Promise((resolve, reject) => {
         const request = new tedious.Request(batch, (error) => {
           if (error) reject(failure(error, secrets));
-          else resolve(answers);
+          else resolve(responses);
         });
         request.on("row", (columns: readonly { value: unknown }[]) => {
-          answers.push(String(columns[0]?.value));
+          responses.push(String(columns[0]?.value));
         });
         connection.execSqlBatch(request);
       });

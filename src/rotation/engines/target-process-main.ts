@@ -30,10 +30,10 @@ let session: Session | undefined;
 
 process.on("message", (order: TargetOrder) => {
   // An unexpected error from a driver ends the process, as an unhandled rejection.
-  void answerTo(order).then((answer) => process.send?.(answer));
+  void responseTo(order).then((response) => process.send?.(response));
 });
 
-async function answerTo(order: TargetOrder): Promise<TargetResponse> {
+async function responseTo(order: TargetOrder): Promise<TargetResponse> {
   try {
     return { result: await carryOut(order) };
   } catch (error) {

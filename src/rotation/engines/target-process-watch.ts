@@ -2,7 +2,7 @@
 // exited. It is a separate thread because the main one may be blocked permanently.
 import { workerData } from "node:worker_threads";
 
-const lookMs = 100;
+const pollMs = 100;
 /** Drivers normally use less than a third of this. */
 const maxMemoryBytes = 256 * 1024 * 1024;
 
@@ -11,4 +11,4 @@ const node = workerData as number;
 setInterval(() => {
   const isTooLarge = process.memoryUsage.rss() > maxMemoryBytes;
   if (isTooLarge || process.ppid !== node) process.kill(process.pid, "SIGKILL");
-}, lookMs);
+}, pollMs);

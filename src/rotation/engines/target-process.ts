@@ -98,7 +98,7 @@ function sessionIn(target: TargetProcess): Session {
   };
 }
 
-interface Asked {
+interface PendingOrder {
   readonly resolve: (result: unknown) => void;
   readonly reject: (problem: RotationError) => void;
 }
@@ -106,7 +106,7 @@ interface Asked {
 class TargetProcess {
   readonly place: string;
   readonly #child: ChildProcess;
-  #asked: Asked | undefined;
+  #pending: PendingOrder | undefined;
   /** Why the process ended, once it has. */
   #problem: RotationError | undefined;
   #stopResting: () => void = () => undefined;
@@ -118,8 +118,8 @@ class TargetProcess {
     this.#child = fork(program, [`${process.pid}`], {
       stdio: ["ignore", "ignore", "ignore", "ipc"],
     });
-    this.#child.on("message", (answer: TargetResponse) => {
-      this.#hear(answer);
+    this.#child.on("message", (response: TargetResponse) => {
+      this.#receive(response);
     });
     this.#child.on("error", (error: NodeJS.ErrnoException) => {
       this.#lose(`the driver process could not be started (${error.code ?? error.name})`);
@@ -150,11 +150,11 @@ class TargetProcess {
     if (this.#problem !== undefined) return;
     this.#child.unref();
     this.#child.channel?.unref();
-    const patience = setTimeout(() => {
+    const timeouts = setTimeout(() => {
       this.end();
     }, restMs).unref();
     this.#stopResting = () => {
-      clearTimeout(patience);
+      clearTimeout(timeouts);
       resting.delete(this);
     };
     resting.add(this);
@@ -176,18 +176,18 @@ class TargetProcess {
         reject(this.#problem);
         return;
       }
-      this.#asked = { resolve, reject };
+      this.#pending = { resolve, reject };
       // Ignore send errors: if the process has ended, the exit handler rejects the request.
       this.#child.send(order, () => undefined);
     }) as Promise<Result>;
   }
 
-  #hear(answer: TargetResponse): void {
-    const asked = this.#asked;
-    this.#asked = undefined;
-    if ("failure" in answer) {
-      asked?.reject(new RotationError(answer.failure, answer.problem, answer.obstacle));
-    } else asked?.resolve(answer.result);
+  #receive(response: TargetResponse): void {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    if ("failure" in response) {
+      pending?.reject(new RotationError(response.failure, response.problem, response.obstacle));
+    } else pending?.resolve(response.result);
   }
 
   #lose(reason: string): void {
@@ -197,6 +197,6 @@ class TargetProcess {
     );
     this.#stopResting();
     this.#leaveStep();
-    this.#asked?.reject(this.#problem);
+    this.#pending?.reject(this.#problem);
   }
 }

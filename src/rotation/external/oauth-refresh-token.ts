@@ -15,7 +15,7 @@ import {
   type RotationCall,
   type RotationFunction,
 } from "../functions/rotation-function.ts";
-import { shownText } from "../functions/target-failure.ts";
+import { displayText } from "../functions/target-failure.ts";
 import type { OutboundResponse } from "../../base/outbound-http.ts";
 
 export const oauthFunctionName = "oauth-refresh-token";
@@ -246,7 +246,7 @@ function responseFrom({ status, body }: OutboundResponse, client: OAuthClient): 
   );
   const secrets = [client.refreshToken, client.secret ?? client.refreshToken];
   const hidden = [...secrets, ...secrets.map(encodeURIComponent), basicCredentials(client)];
-  const said = shownText(`HTTP ${status} ${code} ${description}`, hidden);
+  const said = displayText(`HTTP ${status} ${code} ${description}`, hidden);
   const problem = `The token endpoint issued no token: ${said}`;
   if (isPassing(status, code)) throw new RotationError("transport", problem);
   return { kind: "error", code, problem };

@@ -77,20 +77,17 @@ async function unlessFinished(
 }
 
 /** Throws `transport` when the caller's signal aborts or the step exceeds its time limit. */
-async function inTime<Call extends CheckCall, Answer>(
+async function inTime<Call extends CheckCall, Reply>(
   call: Call,
-  work: (step: Call) => Promise<Answer>,
-): Promise<Answer> {
+  work: (step: Call) => Promise<Reply>,
+): Promise<Reply> {
   return await withinLimit(call.signal, stepLimitMs, (signal) =>
     untilEnded(signal, () => work({ ...call, signal })),
   );
 }
 
-async function untilEnded<Answer>(
-  signal: AbortSignal,
-  work: () => Promise<Answer>,
-): Promise<Answer> {
-  return await new Promise<Answer>((resolve, reject) => {
+async function untilEnded<Reply>(signal: AbortSignal, work: () => Promise<Reply>): Promise<Reply> {
+  return await new Promise<Reply>((resolve, reject) => {
     const end = (): void => {
       reject(
         new RotationError(
@@ -139,11 +136,11 @@ async function moveCurrentLabel({ secrets, clientRequestToken }: RotationCall): 
  * Gives `work` a signal that aborts with `signal` or after `limitMs`. `AbortSignal.any` with
  * `AbortSignal.timeout` would not do: Node.js 20 garbage-collects the timeout before it fires.
  */
-export async function withinLimit<Answer>(
+export async function withinLimit<Reply>(
   signal: AbortSignal,
   limitMs: number,
-  work: (limited: AbortSignal) => Promise<Answer>,
-): Promise<Answer> {
+  work: (limited: AbortSignal) => Promise<Reply>,
+): Promise<Reply> {
   const limit = new AbortController();
   const end = (): void => {
     limit.abort();
@@ -170,7 +167,7 @@ export const cloneLoginUntried =
 export const revocationsNotCopied =
   "Revocations are not copied to the clone. Revoke privileges from both users.";
 
-export interface Look {
+export interface Check {
   /** The statement that holds if the probe succeeds. */
   readonly what: string;
   /** Throws `RotationError` if it does not hold. Returns a message for each thing not tried. */
@@ -178,9 +175,9 @@ export interface Look {
 }
 
 /** Runs the probes in order. Skips those after a failure, which would fail for the same reason. */
-export async function findingsOf(looks: readonly Look[]): Promise<readonly Finding[]> {
+export async function findingsOf(checks: readonly Check[]): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
-  for (const { what, look } of looks) {
+  for (const { what, look } of checks) {
     if (findings.some(({ verdict }) => verdict === "fails")) {
       findings.push({ verdict: "untried", sentence: what });
       continue;
@@ -190,9 +187,9 @@ export async function findingsOf(looks: readonly Look[]): Promise<readonly Findi
   return findings;
 }
 
-async function found(what: string, look: Look["look"]): Promise<readonly Finding[]> {
+async function found(what: string, check: Check["look"]): Promise<readonly Finding[]> {
   try {
-    const untried = await look();
+    const untried = await check();
     const rest = untried.map((sentence) => ({ verdict: "untried", sentence }) as const);
     return untried.includes(notUndoable) ? rest : [{ verdict: "works", sentence: what }, ...rest];
   } catch (error) {

@@ -81,7 +81,7 @@ export type Address = Pick<Login, "host" | "port">;
 export function addressFrom(text: string): Address {
   const [, host = "", port] = /^\[?(.*?)\]?:(\d+)$/.exec(text) ?? [];
   if (port === undefined) {
-    throw misconfigured(`${shown(text.slice(0, 100))} must have the form host:port.`);
+    throw misconfigured(`${quoted(text.slice(0, 100))} must have the form host:port.`);
   }
   return { host: hostFrom(host), port: portFrom(port) };
 }
@@ -105,12 +105,12 @@ export function trustOf({ authority }: Login): { readonly ca?: string } {
 export function fittingName(name: string, { title, longestNameBytes }: LoginRules): string {
   if (Buffer.byteLength(name) <= longestNameBytes) return name;
   throw misconfigured(
-    `${title} allows user names of at most ${longestNameBytes} bytes. Use a shorter one than ${shown(name)}.`,
+    `${title} allows user names of at most ${longestNameBytes} bytes. Use a shorter one than ${quoted(name)}.`,
   );
 }
 
 /** Quotes a name for a message, so that it cannot be mistaken for part of the message. */
-export function shown(name: string): string {
+export function quoted(name: string): string {
   return JSON.stringify(name);
 }
 
@@ -123,7 +123,7 @@ export function requireText(members: SecretMembers, key: string): string {
   const text = textAt(members, key);
   if (text !== undefined) return text;
   const similar = Object.keys(members).find((each) => each !== key && each.toLowerCase() === key);
-  const hint = similar === undefined ? "" : `: rename ${shown(similar)}, keys are case-sensitive`;
+  const hint = similar === undefined ? "" : `: rename ${quoted(similar)}, keys are case-sensitive`;
   throw misconfigured(`${key} key is missing from secret JSON${hint}`);
 }
 

@@ -50,7 +50,7 @@ export async function newPassword(
     excludePunctuation: !/[^a-z\d]/i.test(allowed),
   };
   let password = await secrets.getRandomPassword(request);
-  for (let draw = 1; draw < maxDraws && !isWidelyAccepted(password, allowed); draw += 1) {
+  for (let attempt = 1; attempt < maxDraws && !isWidelyAccepted(password, allowed); attempt += 1) {
     password = await secrets.getRandomPassword(request);
   }
   return password;

@@ -27,7 +27,7 @@ export type Meaning = keyof typeof meanings;
  */
 type FailureOf = (code: string, said: string) => Meaning | undefined;
 
-const shownBytes = 300;
+const displayBytes = 300;
 
 /** Matches the code or message of TLS errors. A retry cannot fix a bad certificate or setting. */
 const tlsFault = /CERT|SIGNATURE|ERR_TLS|ERR_SSL|EPROTO|certificate/;
@@ -47,7 +47,7 @@ export function failureFrom(
   const meaning = failureOf(code, said) ?? (isTlsFault ? "misconfigured" : "transport");
   const [failure, obstacle]: readonly [RotationFailure, LoginObstacle?] = meanings[meaning];
   const place = `${login.host}:${login.port}`;
-  return new RotationError(failure, `${place}: ${shownText(said, secrets)}`, obstacle);
+  return new RotationError(failure, `${place}: ${displayText(said, secrets)}`, obstacle);
 }
 
 export interface FailureContext {
@@ -71,7 +71,7 @@ export function codeOf(error: unknown): string {
 }
 
 /** Returns a peer's message on one line, truncated, with `secrets` redacted. */
-export function shownText(said: string, secrets: readonly string[]): string {
+export function displayText(said: string, secrets: readonly string[]): string {
   const hidden = secrets.reduce((text, secret) => text.replaceAll(secret, "[password]"), said);
-  return beginningOf(hidden.replaceAll(/[\p{C}\s]+/gu, " ").trim(), shownBytes);
+  return beginningOf(hidden.replaceAll(/[\p{C}\s]+/gu, " ").trim(), displayBytes);
 }

@@ -12,7 +12,7 @@ export const connectLimitMs = 10_000;
 const goodbyeLimitMs = 1000;
 
 /** Total bytes received on one connection. A user with many grants needs about 100 kB. */
-const heardLimitBytes = 1024 * 1024;
+const maxReceivedBytes = 1024 * 1024;
 
 /** Opens a TCP connection to the login's host and port. Throws `transport`. */
 export async function connectTo(login: Address, signal: AbortSignal): Promise<TargetStream> {
@@ -60,7 +60,7 @@ export class TargetStream extends Duplex {
   /** As on `Socket`: Node.js verifies the certificate against this if a driver names no host. */
   readonly _host: string;
   readonly #socket: Socket;
-  #heardBytes = 0;
+  #receivedBytes = 0;
 
   constructor(socket: Socket, host: string, signal: AbortSignal) {
     super();
@@ -68,7 +68,7 @@ export class TargetStream extends Duplex {
     this.#socket = socket;
     addAbortSignal(signal, this);
     socket.on("data", (bytes: Buffer) => {
-      this.#hear(bytes);
+      this.#receive(bytes);
     });
     socket.on("end", () => this.push(null));
     socket.on("error", (error) => this.destroy(error));
@@ -77,9 +77,9 @@ export class TargetStream extends Duplex {
 
   /** Waits up to a second for the graceful shutdown `goodbye`, then destroys the stream. */
   async close(goodbye: Promise<unknown>): Promise<void> {
-    const patience = setTimeout(() => this.destroy(), goodbyeLimitMs);
+    const timeouts = setTimeout(() => this.destroy(), goodbyeLimitMs);
     await goodbye.finally(() => {
-      clearTimeout(patience);
+      clearTimeout(timeouts);
       this.destroy();
     });
   }
@@ -128,9 +128,9 @@ export class TargetStream extends Duplex {
     setImmediate(done, error);
   }
 
-  #hear(bytes: Buffer): void {
-    this.#heardBytes += bytes.length;
-    if (this.#heardBytes > heardLimitBytes) {
+  #receive(bytes: Buffer): void {
+    this.#receivedBytes += bytes.length;
+    if (this.#receivedBytes > maxReceivedBytes) {
       this.destroy(
         new RotationError(
           "transport",

@@ -59,8 +59,8 @@ async function proposeRotation(
 ): Promise<void> {
   const { rotationHistory } = recordTables;
   const kept = readRecord(call.deps.group.view, rotationHistory, arn) ?? { rotations: [] };
-  const told = withEndByHand(kept, before?.run);
-  const history = note && rotationHistory.encode(withNote(told, note.run, { ...note, at }));
+  const recorded = withEndByHand(kept, before?.run);
+  const history = note && rotationHistory.encode(withNote(recorded, note.run, { ...note, at }));
   const expectedRevision = before?.revision ?? 0;
   const change = { expectedRevision, rotation, version, history };
   await propose(call, { kind: "change_rotation", name, arn, ...change });

@@ -208,9 +208,9 @@ function wishOf(
   const service = rotatorOf(call, secret).principal;
   const { rotationLambdaArn, rotationRules: rules } = request;
   const partner = partnerOf(request);
-  const isTold = [rotationLambdaArn, rules, partner].some((member) => member !== undefined);
+  const isReported = [rotationLambdaArn, rules, partner].some((member) => member !== undefined);
   const principal =
-    before === undefined || isTold
+    before === undefined || isReported
       ? encodePrincipal(service ?? storedPrincipal(caller.principal), service ? {} : caller)
       : before.principal;
   return { functionArn, rules, partner, principal };

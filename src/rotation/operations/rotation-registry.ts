@@ -3,7 +3,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import {
   decidingRegion,
-  heardCluster,
+  sourceCluster,
   identityHomeId,
   requireDecidesHere,
 } from "../../services/regions/identity-home.ts";
@@ -63,7 +63,7 @@ export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (
     // It may have shadowed a shared function, which only a full transfer restores.
     const home = records.get(identityHome, identityHomeId);
     if (home === undefined || home.region === region) return;
-    records.put(identityHome, identityHomeId, { ...home, heardFrom: heardCluster(home) });
+    records.put(identityHome, identityHomeId, { ...home, heardFrom: sourceCluster(home) });
   });
   return {};
 };

@@ -8,7 +8,7 @@ import {
   completeChange,
   confirmOf,
   logIn,
-  lookAtLogin,
+  inspectLogin,
   notAccepted,
   openSuperuser,
   proveSession,
@@ -20,7 +20,7 @@ import {
   isSameServer,
   loginFrom,
   parseMembers,
-  shown,
+  quoted,
   type Login,
 } from "../functions/login.ts";
 import { newPassword } from "../functions/new-password.ts";
@@ -57,7 +57,7 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
 
     check: (call, current) =>
       findingsOf([
-        ...lookAtLogin(call, engine, current),
+        ...inspectLogin(call, engine, current),
         {
           what: "The superuser may create or update the clone, and set the next password.",
           look: async () =>
@@ -140,7 +140,7 @@ async function provenTwin(target: Target, wanted: Login): Promise<string> {
   const isOther = otherUser(current.username, target.engine) === wanted.username;
   if (!isOther || !isSameServer(current, wanted)) {
     throw misconfigured(
-      `The pending value is not for the alternate user of ${shown(current.username)} on the same server. Abandon the rotation, then rotate again.`,
+      `The pending value is not for the alternate user of ${quoted(current.username)} on the same server. Abandon the rotation, then rotate again.`,
     );
   }
   await using access = await authenticate(target, current);

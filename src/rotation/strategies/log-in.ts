@@ -5,7 +5,7 @@ import { inRegion, regionOf, storedSecretArn } from "../../base/arn.ts";
 import { sharedMonotonicMs } from "../../base/clock.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { DatabaseEngine, Session, TimedOrder } from "./database-engine.ts";
-import type { Look } from "../functions/four-steps.ts";
+import type { Check } from "../functions/four-steps.ts";
 import {
   databaseOf,
   isSameServer,
@@ -65,7 +65,7 @@ export async function authenticate(
   const held =
     opened.obstacle === "blocked"
       ? "all"
-      : await askSuperuser(call, engine, members, (superuser) =>
+      : await withSuperuser(call, engine, members, (superuser) =>
           superuser.holdsPassword?.({ username, password }),
         );
   const isProven = held === "all" || held === "some";
@@ -89,11 +89,11 @@ export function notAccepted({ failure, message }: RotationError): RotationError 
 }
 
 /** The first probes of every check: the secret is well-formed, and its value logs in. */
-export function lookAtLogin(
+export function inspectLogin(
   call: CheckCall,
   engine: DatabaseEngine,
   current: string,
-): readonly Look[] {
+): readonly Check[] {
   return [
     {
       what: "The secret has all required fields.",
@@ -182,15 +182,15 @@ export function hasSuperuser(members: SecretMembers): boolean {
  * Runs an optional query as the superuser. Undefined if the secret names no superuser, or if the
  * superuser is misconfigured or lacks the privileges.
  */
-export async function askSuperuser<Answer>(
+export async function withSuperuser<Reply>(
   call: CheckCall,
   engine: DatabaseEngine,
   members: SecretMembers,
-  ask: (superuser: Session) => Promise<Answer> | undefined,
-): Promise<Answer | undefined> {
+  use: (superuser: Session) => Promise<Reply> | undefined,
+): Promise<Reply | undefined> {
   if (!hasSuperuser(members)) return undefined;
   await using superuser = await openSuperuser(call, engine, members).catch(ignoreLasting);
-  return superuser && (await ask(superuser)?.catch(ignoreLasting));
+  return superuser && (await use(superuser)?.catch(ignoreLasting));
 }
 
 /**

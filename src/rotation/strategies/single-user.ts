@@ -4,12 +4,12 @@ import type { DatabaseEngine, Session } from "./database-engine.ts";
 import { findingsOf, inFourSteps, notUndoable } from "../functions/four-steps.ts";
 import { withStrings } from "../../base/json-object.ts";
 import {
-  askSuperuser,
+  withSuperuser,
   authenticate,
   completeChange,
   confirmOf,
   hasSuperuser,
-  lookAtLogin,
+  inspectLogin,
   notAccepted,
   openSuperuser,
   proveSession,
@@ -21,7 +21,7 @@ import {
   isSameServer,
   loginFrom,
   parseMembers,
-  shown,
+  quoted,
   type Login,
   type LoginRules,
 } from "../functions/login.ts";
@@ -51,7 +51,7 @@ export function singleUser(name: string, engine: DatabaseEngine): RotationFuncti
 
     check: (call, current) =>
       findingsOf([
-        ...lookAtLogin(call, engine, current),
+        ...inspectLogin(call, engine, current),
         {
           what: "The user may change its password, or the superuser in masterarn may.",
           look: async () =>
@@ -92,7 +92,7 @@ async function setPassword(call: RotationCall, target: Target): Promise<void> {
     return;
   }
   throw misconfigured(
-    `No value of the secret logs in as ${shown(username)}. Put its current password into the secret. ` +
+    `No value of the secret logs in as ${quoted(username)}. Put its current password into the secret. ` +
       problems.join(" "),
   );
 }
@@ -122,14 +122,14 @@ async function testPassword(target: Target): Promise<void> {
   if (access.session !== undefined) await proveSession(access.session);
   else if (!access.isProven) throw notAccepted(access.problem);
   if (engine.changesInParts !== true) return;
-  const held = await askSuperuser(call, engine, members, async (superuser) =>
+  const held = await withSuperuser(call, engine, members, async (superuser) =>
     (await superuser.hasSeveralLogins?.(username)) === true
       ? superuser.holdsPassword?.({ username, password })
       : "all",
   );
   if (held !== "some") return;
   throw misconfigured(
-    `Only some accounts or nodes of ${shown(username)} have the new password. Check that the superuser may change all of them, then retry.`,
+    `Only some accounts or nodes of ${quoted(username)} have the new password. Check that the superuser may change all of them, then retry.`,
   );
 }
 
@@ -158,11 +158,11 @@ async function tryChange(target: Target, password: string): Promise<readonly str
  * Has the user make the change. The superuser in `masterarn` does it when the user cannot, or
  * would reach only one of several logins.
  */
-async function byUserOrSuperuser<Answer>(
+async function byUserOrSuperuser<Reply>(
   { call, engine, members }: Target,
   access: Access,
-  change: (session: Session) => Promise<Answer>,
-): Promise<Answer> {
+  change: (session: Session) => Promise<Reply>,
+): Promise<Reply> {
   if (!hasSuperuser(members)) {
     if (access.session === undefined) throw access.problem;
     return await change(access.session);
@@ -182,10 +182,10 @@ async function byUserOrSuperuser<Answer>(
 async function hasSeveralLogins({ call, engine, members }: Target): Promise<boolean> {
   if (engine.changesInParts !== true) return false;
   const { username } = loginFrom(members, engine);
-  const answer = await askSuperuser(call, engine, members, (superuser) =>
+  const response = await withSuperuser(call, engine, members, (superuser) =>
     superuser.hasSeveralLogins?.(username),
   );
-  return answer === true;
+  return response === true;
 }
 
 export interface FormerValue {

@@ -2,7 +2,7 @@
 // superuser creates and drops again.
 import { systemEntropy } from "../../base/entropy.ts";
 import type { Credential, PasswordChange, Session, TwinChange } from "./database-engine.ts";
-import { shown } from "../functions/login.ts";
+import { quoted } from "../functions/login.ts";
 import { notUndoable } from "../functions/four-steps.ts";
 import { isLasting, isLoginRejection, RotationError } from "../functions/rotation-function.ts";
 
@@ -68,7 +68,7 @@ export async function tryTwinOnThrowAway(
     await means.superuser.setTwin({ ...credential, twin, rights: "own" });
     const problem = await loginProblem(means, credential);
     if (problem === undefined) return [];
-    const message = `A user like ${shown(twin)} cannot log in: ${problem.message}`;
+    const message = `A user like ${quoted(twin)} cannot log in: ${problem.message}`;
     throw new RotationError("misconfigured", message, problem.obstacle ?? "barred");
   } finally {
     await dropIfThere(means, credential.username);

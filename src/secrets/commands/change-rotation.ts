@@ -47,8 +47,8 @@ export function changeRotation(
   const changed = { ...secret, changedAt: changedAt(secret, rotation, at), rotation };
   const change =
     version === undefined ? followed(changed, rotation.run) : withCopy(changed, version, at);
-  const told = history === undefined ? {} : { rotationHistory: history };
-  return accept({ ...change, ...told }, identityOf(secret));
+  const recorded = history === undefined ? {} : { rotationHistory: history };
+  return accept({ ...change, ...recorded }, identityOf(secret));
 }
 
 function refusalOf(

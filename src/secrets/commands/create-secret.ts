@@ -61,7 +61,7 @@ export function createSecret(
   region: RegionCount,
 ): Outcome<SecretChange, CreateSecretReply> {
   if (secret === undefined) return created(command, at, region);
-  if (!isHiddenTombstone(secret)) return answerTaken(secret, command);
+  if (!isHiddenTombstone(secret)) return responseTaken(secret, command);
   // The new secret replaces the tombstone, and must remove or replace its old replicas.
   const successor = { ...command, placement: command.placement ?? secret.placement };
   return created(successor, at, { nextOrder: secret.order, secretCount: region.secretCount - 1 });
@@ -119,7 +119,7 @@ export function mayBeRetry(secret: SecretRecord, token: VersionId): boolean {
   return secret.versions.has(token) || secret.creationToken === token;
 }
 
-function answerTaken(
+function responseTaken(
   secret: SecretRecord,
   { name, token, version }: CreateSecret,
 ): Outcome<SecretChange, CreateSecretReply> {

@@ -65,7 +65,7 @@ export function randomPassword(
 
   const password = new Uint8Array(length);
   for (let place = 0; place < length; place += 1) {
-    password[place] = drawFrom(required[place] ?? alphabet, below);
+    password[place] = pickFrom(required[place] ?? alphabet, below);
   }
   shuffle(password, below);
   return accept(undefined, Plaintext.take(password));
@@ -96,7 +96,7 @@ function without(characters: string, excluded: string): string {
     .join("");
 }
 
-function drawFrom(characters: string, below: Below): number {
+function pickFrom(characters: string, below: Below): number {
   return characters.charCodeAt(below(characters.length));
 }
 

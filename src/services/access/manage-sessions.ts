@@ -1,5 +1,5 @@
 // Operations that start role sessions and revoke them.
-import type { FactTag } from "../../access/access-facts.ts";
+import type { ContextTag } from "../../access/access-attributes.ts";
 import { recordNamed } from "../../access/policy-principal.ts";
 import {
   type Principal,
@@ -44,9 +44,7 @@ const maxChainLength = 5;
 export const assumeRole: Handler<"AssumeRole"> = (call, request) =>
   beginSession(call, withInherited(request, call.caller.principal.session));
 
-/**
- * Authorized by the trust policy alone, and only by a statement that names the token's provider.
- */
+/** Authorized by the trust policy alone, by a statement that names the token's provider. */
 export const assumeRoleWithWebIdentity: Handler<"AssumeRoleWithWebIdentity"> = async (
   call,
   request,
@@ -185,7 +183,7 @@ export function withInherited<Request extends Partial<SessionRequest>>(
     throw invalid("The source identity is already set for this assume role session");
   }
   const { tags = [], transitiveTagKeys = [] } = request;
-  const isInherited = ({ key }: FactTag): boolean => keys.some((each) => isSameKey(each, key));
+  const isInherited = ({ key }: ContextTag): boolean => keys.some((each) => isSameKey(each, key));
   if (tags.some(isInherited)) {
     throw invalid("A session tag has the key of a transitive tag of the calling session");
   }

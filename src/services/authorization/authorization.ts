@@ -1,11 +1,11 @@
 // Decides one permission: gathers the policies that apply and the condition keys, and calls the
 // evaluator in access/. Which permissions a request needs is decided in ../requirements.ts.
-import type { RequestFacts } from "../../access/access-facts.ts";
+import type { RequestContext } from "../../access/access-attributes.ts";
 import { decide, type DecidingStatement, type Decision } from "../../access/decide.ts";
 import { describeExplanation, explainDecision } from "../../access/explain-decision.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
-import { type Refusal, type RefusalFacts, refuse } from "../../contract/errors/errors.ts";
+import { type Refusal, type ErrorDetailsByCode, refuse } from "../../contract/errors/errors.ts";
 import type { Caller } from "./caller.ts";
 import { CredentialUses } from "./credential-uses.ts";
 import { Decisions, whyRejected, type Reasons } from "./decisions.ts";
@@ -26,7 +26,7 @@ export interface Requester extends Pick<
   "principal" | "sourceIp" | "userAgent" | "onAllowed" | "onDenied"
 > {
   /** The source of the request's condition keys. */
-  readonly context?: RequestFacts | undefined;
+  readonly context?: RequestContext | undefined;
   /** AWS's other names for the action, in lower case: see contract/aws-actions.ts. */
   readonly awsActions?: readonly string[] | undefined;
   /** No statement has to allow the action; only an explicit Deny denies it. */
@@ -138,7 +138,7 @@ function decisionOf(
 
 interface Denial {
   /** What the caller learns: which kind of policy denied it, never a policy's name. */
-  readonly cause: () => Pick<RefusalFacts["access_denied"], "denial" | "source">;
+  readonly cause: () => Pick<ErrorDetailsByCode["access_denied"], "denial" | "source">;
   readonly reasons: () => Reasons;
 }
 

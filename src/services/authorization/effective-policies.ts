@@ -4,7 +4,7 @@ import type { AttachedPolicy } from "../../access/decide.ts";
 import { assert } from "../../base/assert.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { ConsoleRevocations, AccessTag } from "../../generated/record-types.ts";
-import type { FactTag } from "../../access/access-facts.ts";
+import type { ContextTag } from "../../access/access-attributes.ts";
 import {
   shareOf,
   type ConsoleGrant,
@@ -23,7 +23,7 @@ import type { KnownPrincipal, KnownPrincipals } from "./known-principals.ts";
 export interface EffectivePolicies {
   readonly identity: readonly AttachedPolicy[];
   readonly boundary: AttachedPolicy | undefined;
-  readonly tags: readonly FactTag[];
+  readonly tags: readonly ContextTag[];
   /** The session policies, which limit the session to what was requested when it started. */
   readonly session?: readonly AttachedPolicy[] | undefined;
   /** For a session: the ARN of its role. */
@@ -189,7 +189,10 @@ function sessionPolicies(
 }
 
 /** Session tags override role tags with the same key, ignoring case. */
-function mergedTags(roleTags: readonly AccessTag[], given: readonly FactTag[]): readonly FactTag[] {
+function mergedTags(
+  roleTags: readonly AccessTag[],
+  given: readonly ContextTag[],
+): readonly ContextTag[] {
   const replaced = new Set(given.map(({ key }) => key?.toLowerCase()));
   return [...roleTags.filter(({ key }) => !replaced.has(key.toLowerCase())), ...given];
 }

@@ -1,7 +1,11 @@
 // Builds the input of the policy engine (access/) for one request: the context keys that conditions
 // can test, and the policies that apply.
-import { remembering } from "../../base/lru-cache.ts";
-import type { CallerFacts, RequestFacts, SecretFacts } from "../../access/access-facts.ts";
+import { memoized } from "../../base/lru-cache.ts";
+import type {
+  CallerAttributes,
+  RequestContext,
+  SecretAttributes,
+} from "../../access/access-attributes.ts";
 import { contextKeysOf } from "../../access/context-keys.ts";
 import {
   decide,
@@ -55,10 +59,10 @@ function evaluationIn(
   const { requester, action, resource } = translateToRegion(permission, state.region, region);
   const { principal, sourceIp, userAgent, context = {}, awsActions, simulation } = requester;
   const keys = contextKeysOf(action, {
-    caller: callerFactsOf(principal, effective),
+    caller: callerAttributesOf(principal, effective),
     connection: { region, time: now, isSecure: true, sourceIp, userAgent },
     request: context,
-    secret: resource && secretFactsOf(resource, context, { here: state.region, region }),
+    secret: resource && secretAttributesOf(resource, context, { here: state.region, region }),
   });
   const attached = isRepair(requester, action) ? undefined : policyOf(known, resource);
   return {
@@ -80,7 +84,10 @@ function evaluationIn(
   };
 }
 
-function callerFactsOf(principal: Principal, { tags, roleArn }: EffectivePolicies): CallerFacts {
+function callerAttributesOf(
+  principal: Principal,
+  { tags, roleArn }: EffectivePolicies,
+): CallerAttributes {
   const { arn, account, userId, session, token } = principal;
   // As in AWS, a web identity token's condition keys are not inherited by chained sessions.
   const isFirst = session?.begunBy?.length === 0;
@@ -143,7 +150,11 @@ interface Regions {
   readonly region: string;
 }
 
-function secretFactsOf(resource: Resource, context: RequestFacts, regions: Regions): SecretFacts {
+function secretAttributesOf(
+  resource: Resource,
+  context: RequestContext,
+  regions: Regions,
+): SecretAttributes {
   const { arn, secret, key } = resource;
   const functionArn = secret?.rotation?.functionArn;
   return {
@@ -190,12 +201,12 @@ function policyOf(
 /** A resource that the request creates has the request's tags. */
 function tagsOf(
   { secret, key, role, entity, keptTags, isNew }: Resource,
-  { tags }: RequestFacts,
-): RequestFacts["tags"] {
+  { tags }: RequestContext,
+): RequestContext["tags"] {
   return isNew === true ? tags : ((secret ?? key ?? role ?? entity)?.tags ?? keptTags);
 }
 
-const userNameOf = remembering((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1]);
+const userNameOf = memoized((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1]);
 
 /** The actions needed to repair a resource policy or key policy. */
 const repairActions: ReadonlySet<string> = new Set([

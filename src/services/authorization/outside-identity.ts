@@ -89,8 +89,8 @@ export function bestBindings({ provider, claims }: OutsideIdentity): readonly Bo
   const matching = provider.identities.filter((bound) =>
     bound.claims.every(({ key, value }) => claims.get(key)?.includes(value) === true),
   );
-  const most = Math.max(1, ...matching.map((bound) => bound.claims.length));
-  return matching.filter((bound) => bound.claims.length === most);
+  const limit = Math.max(1, ...matching.map((bound) => bound.claims.length));
+  return matching.filter((bound) => bound.claims.length === limit);
 }
 
 /** A credential ID that encodes everything `holderOfIdentity` rechecks on each decision. */

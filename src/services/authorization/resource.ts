@@ -1,7 +1,7 @@
 // The resource that an action is authorized on, and what a caller may learn about it.
 import type { Key, PrincipalRecord } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { RequestFacts } from "../../access/access-facts.ts";
+import type { RequestContext } from "../../access/access-attributes.ts";
 
 export interface Resource {
   /** The name as the caller wrote it. A denial shows only this, so it cannot reveal what exists. */
@@ -72,7 +72,7 @@ export function checksToDescribe({
 
 /** The permissions needed to see the looked-up ARNs of the condition keys that `reasons` quote. */
 export function checksForContext(
-  context: RequestFacts | undefined,
+  context: RequestContext | undefined,
   reasons: readonly string[],
 ): readonly Check[] {
   const quoted = reasons.join().toLowerCase();

@@ -19,7 +19,7 @@ import { recordCreator } from "./join-tokens.ts";
 const defaultLifetimeSeconds = 900;
 
 /** Converts a member to its API representation. */
-export function shownMember({
+export function memberView({
   nodeId: id,
   standing,
   addresses,
@@ -50,7 +50,7 @@ export const listMembers: Handler<"ListMembers"> = async (call) => {
     leader,
     lastIndex,
     changing: isChanging,
-    members: members.map(shownMember),
+    members: members.map(memberView),
   };
 };
 

@@ -35,7 +35,7 @@ export interface BackupDeps {
 }
 
 /** The polling interval. A batch that is being written reaches the disk within milliseconds. */
-const lookAgainMs = 5;
+const recheckMs = 5;
 
 export class BackupService {
   readonly #deps: BackupDeps;
@@ -71,7 +71,7 @@ export class BackupService {
     await using source = await this.#sourceFrom(index, deadlineMs);
     const writer = new BackupWriter(source, { identity, settings, createdAt: clock.now() });
     for await (const content of writer.pieces()) yield { content };
-    yield { summary: told(writer.summary()) };
+    yield { summary: summaryView(writer.summary()) };
   }
 
   /** Waits for a snapshot that includes `index`: an applied write may not be on disk yet. */
@@ -81,12 +81,12 @@ export class BackupService {
       if (source.meta.position.index >= index) return source;
       await source[Symbol.asyncDispose]();
       if (this.#deps.clock.monotonicMs() > deadlineMs) throw refuseCall("timed_out", {});
-      await pause(lookAgainMs);
+      await pause(recheckMs);
     }
   }
 }
 
-function told(summary: BackupSummary): NonNullable<CreateBackupResponse["summary"]> {
+function summaryView(summary: BackupSummary): NonNullable<CreateBackupResponse["summary"]> {
   const { clusterId, region, nodeId, position, createdAt, sha256, digest } = summary;
   const { secretCount, valueCount, sizeBytes } = summary;
   return {

@@ -107,7 +107,7 @@ function isRevokedCredential(known: KnownPrincipals, id: string | undefined): bo
 export function requireLiveJoinToken(deps: ServiceDeps, digest: Uint8Array): void {
   if (!hasEndedWithCreator(deps, "InviteMember", hex(digest))) return;
   const error = refuseCall("join_token_refused", { reason: "revoked" });
-  deps.trail.tell(
+  deps.trail.record(
     "EnrollNode",
     { tokenId: publicId(hex(digest)) },
     { errorMessage: error.message },

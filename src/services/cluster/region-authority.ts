@@ -34,7 +34,7 @@ export async function createRegionAuthority(
     records.put(recordTables.authority, recordId, { certificate, sealedKey, account });
     return true;
   });
-  if (isNew) trail.tell("CreateCertificateAuthority");
+  if (isNew) trail.record("CreateCertificateAuthority");
 }
 
 /** Decrypts the CA's private key, for signing. Throws `node_locked`. */

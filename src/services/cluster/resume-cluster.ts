@@ -44,13 +44,13 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
   const now = call.deps.group.stateTime();
   const regions = await allOf(view, recordTables.region);
   const keys = await allOf(view, recordTables.key);
-  const doomedKeys = keys.filter(([key]) => key.deletion);
+  const pendingDeletion = keys.filter(([key]) => key.deletion);
   const plan = {
     hold,
     rotations: await scheduled(call, "rotation", now),
     purges: await scheduled(call, "deletion", now),
-    keyDeletionCount: doomedKeys.length,
-    keyDeletions: doomedKeys.slice(0, maxNames).map(([, id]) => id),
+    keyDeletionCount: pendingDeletion.length,
+    keyDeletions: pendingDeletion.slice(0, maxNames).map(([, id]) => id),
     regions: regions.map(([, id]) => id),
     webhooks: (await allOf(view, recordTables.webhook)).map(([, id]) => id),
   };

@@ -1,6 +1,6 @@
 // Validates an operation, then runs it on this node or forwards it to the leader once. Callers
 // reach it through api/pipeline.ts; the node's own jobs call it directly.
-import type { RequestFacts, FactTag } from "../../access/access-facts.ts";
+import type { RequestContext, ContextTag } from "../../access/access-attributes.ts";
 import { parseSecretId } from "../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { ForwardedResponse, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
@@ -84,7 +84,7 @@ export class Dispatcher {
   async serveForwarded(request: ReceivedRequest): Promise<ForwardedResponse> {
     const subject: RequestSubject = {};
     try {
-      const response = await this.#answerForwarded(request, subject);
+      const response = await this.#serveForwarded(request, subject);
       return { ok: true, ...response, ...subjectField(subject) };
     } catch (error) {
       if (error instanceof RefusedError) {
@@ -96,7 +96,7 @@ export class Dispatcher {
     }
   }
 
-  async #answerForwarded(
+  async #serveForwarded(
     request: ReceivedRequest,
     subject: RequestSubject,
   ): Promise<Omit<Extract<ForwardedResponse, { ok: true }>, "ok">> {
@@ -185,7 +185,7 @@ export class Dispatcher {
     const body = encodeRequest(operation, draft);
     try {
       const { principal, requestId, deadlineMs, signal } = caller;
-      const answer = await this.#deps.group.forward({
+      const reply = await this.#deps.group.forward({
         operation,
         body,
         principal: encodePrincipal(principal, caller),
@@ -193,14 +193,14 @@ export class Dispatcher {
         deadlineMs,
         signal,
       });
-      if (caller.subject !== undefined) Object.assign(caller.subject, answer.subject);
-      if (!answer.ok) {
-        const { facts } = answer.refusal;
+      if (caller.subject !== undefined) Object.assign(caller.subject, reply.subject);
+      if (!reply.ok) {
+        const { facts } = reply.refusal;
         if ("decision" in facts && facts.decision !== undefined) caller.onDenied?.(facts.decision);
-        throw new RefusedError(answer.refusal);
+        throw new RefusedError(reply.refusal);
       }
-      const response = decodeResponse(operation, answer.body);
-      const { index, allowedBy } = answer;
+      const response = decodeResponse(operation, reply.body);
+      const { index, allowedBy } = reply;
       if (index !== undefined) caller.onReflected?.(index);
       if (allowedBy !== undefined) caller.onAllowed?.(policyAction(operation), allowedBy);
       return response;
@@ -224,7 +224,7 @@ class CallInHand implements OperationCall {
   readonly deps: ServiceDeps;
   readonly caller: Caller;
 
-  constructor(deps: ServiceDeps, caller: Caller, request: RequestFacts) {
+  constructor(deps: ServiceDeps, caller: Caller, request: RequestContext) {
     this.deps = deps;
     this.caller = addressedCaller(deps, caller, request["secretId"] ?? request["arn"]);
   }
@@ -265,7 +265,7 @@ class BilledCall {
   readonly #deps: ServiceDeps;
   readonly #principal: Caller["principal"];
   /** The tags that each call is charged to. Emptied once the calls are counted. */
-  #calls: readonly (readonly FactTag[] | undefined)[] = [];
+  #calls: readonly (readonly ContextTag[] | undefined)[] = [];
 
   constructor(deps: ServiceDeps, { principal }: Caller, operation: OperationName, request: object) {
     this.#deps = deps;

@@ -83,14 +83,15 @@ async function explanation(
   { headline, first, denial }: Simulated,
   error: RefusedError | undefined,
 ): Promise<readonly string[]> {
-  const shown = async (reasons: Reasons) => (await redactedFor(call, reasons)) ?? reasons.reasons;
-  if (error === undefined) return first === undefined ? [headline] : shown(first);
+  const explained = async (reasons: Reasons) =>
+    (await redactedFor(call, reasons)) ?? reasons.reasons;
+  if (error === undefined) return first === undefined ? [headline] : explained(first);
   // These errors reveal details of the first resource: its KMS key or its managing service.
   const isRevealing = ["kms_access_denied", "secret_managed"].includes(error.refusal.code);
   if (isRevealing && first !== undefined && (await redactedFor(call, first)) !== undefined) {
     return [headline, redactionNote(first)];
   }
-  return denial === undefined ? [headline, describeRefusal(error.refusal)] : shown(denial);
+  return denial === undefined ? [headline, describeRefusal(error.refusal)] : explained(denial);
 }
 
 /** Reveals no more than making the calls would. A denial is not kept for ExplainDecision. */

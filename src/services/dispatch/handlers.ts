@@ -14,7 +14,7 @@ import * as managingServices from "../managed/managing-services.ts";
 import * as changeMembers from "../cluster/change-members.ts";
 import * as joinTokens from "../cluster/join-tokens.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
-import * as keyLife from "../keys/key-life.ts";
+import * as keyLife from "../keys/key-lifecycle.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
 import * as rotateKey from "../keys/rotate-key.ts";
 import * as recoveryHold from "../cluster/resume-cluster.ts";

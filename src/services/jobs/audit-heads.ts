@@ -63,7 +63,7 @@ export interface AuditHeadReportDeps extends JobDeps {
   /** Signs the audit log up to its head, if the node has the signing key. */
   readonly sign: () => Promise<void>;
   /** Sends the head to the leader. Throws `RefusedError`. */
-  readonly tell: (head: AuditHead, options: WaitOptions) => Promise<unknown>;
+  readonly send: (head: AuditHead, options: WaitOptions) => Promise<unknown>;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
@@ -72,18 +72,18 @@ const restMs = 10_000;
 const manyRecords = 1_000;
 const timeoutMs = 2_000;
 /** The timeout of the last report, which shutdown waits for. */
-const lastPatienceMs = 500;
+const lastTimeoutMs = 500;
 
 export class AuditHeadReport {
   readonly #deps: AuditHeadReportDeps;
   readonly #job: BackgroundJob;
-  #toldSeq = 0;
-  #toldAtMs = -Infinity;
+  #reportedSeq = 0;
+  #reportedAtMs = -Infinity;
   #isRecalled = false;
 
   constructor(deps: AuditHeadReportDeps) {
     this.#deps = deps;
-    const round = (): Promise<number> => this.#look().then(() => pollMs);
+    const round = (): Promise<number> => this.#check().then(() => pollMs);
     this.#job = new BackgroundJob(deps, {
       name: "audit-head",
       round,
@@ -95,25 +95,25 @@ export class AuditHeadReport {
   /** Sends a last report, if there is a leader. */
   async close(): Promise<void> {
     await this.#job.close();
-    await this.#job.runOnce(() => this.#tell(lastPatienceMs));
+    await this.#job.runOnce(() => this.#report(lastTimeoutMs));
   }
 
-  async #look(): Promise<void> {
-    const fresh = (this.#deps.head()?.seq ?? 0) - this.#toldSeq;
-    const isRested = this.#deps.clock.monotonicMs() - this.#toldAtMs >= restMs;
-    if (fresh >= manyRecords || isRested) await this.#tell(timeoutMs);
+  async #check(): Promise<void> {
+    const fresh = (this.#deps.head()?.seq ?? 0) - this.#reportedSeq;
+    const isRested = this.#deps.clock.monotonicMs() - this.#reportedAtMs >= restMs;
+    if (fresh >= manyRecords || isRested) await this.#report(timeoutMs);
   }
 
-  async #tell(waitMs: number): Promise<void> {
-    const { head, sign, tell, clock } = this.#deps;
+  async #report(waitMs: number): Promise<void> {
+    const { head, sign, send, clock } = this.#deps;
     const before = head();
-    if (before === undefined || before.seq <= this.#toldSeq) return;
+    if (before === undefined || before.seq <= this.#reportedSeq) return;
     await this.#recallOnce(before.chainId, { deadlineMs: clock.monotonicMs() + waitMs });
     await sign();
     const last = head() ?? before;
-    await tell(last, { deadlineMs: clock.monotonicMs() + waitMs });
-    this.#toldSeq = last.seq;
-    this.#toldAtMs = clock.monotonicMs();
+    await send(last, { deadlineMs: clock.monotonicMs() + waitMs });
+    this.#reportedSeq = last.seq;
+    this.#reportedAtMs = clock.monotonicMs();
   }
 
   /** Logs the committed head before the node signs existing files, which may have been modified. */

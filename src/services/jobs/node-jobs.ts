@@ -4,7 +4,7 @@
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/curve-keys.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
-import { startBootstrap, type FirstStart } from "../access/first-start.ts";
+import { startBootstrap, type BootstrapData } from "../access/bootstrap.ts";
 import { supports } from "../../machine/feature-level.ts";
 import { startCensus } from "../usage/count-secrets.ts";
 import { AuditHeadReport, type AuditHeadReportDeps } from "./audit-heads.ts";
@@ -24,7 +24,7 @@ export interface NodeJobsDeps extends ServiceJobDeps, RecoveryWindowsDeps {
   readonly services: ServicesWithUsage;
   readonly dispatcher: Dispatcher;
   /** Reads the bootstrap file. Absent: the region starts with only its administrator. */
-  readonly firstStart: (() => FirstStart) | undefined;
+  readonly firstStart: (() => BootstrapData) | undefined;
   readonly audit: Pick<AuditHeadReportDeps, "head" | "recall"> & {
     /** Signs the whole audit trail, together with the node's applied log index. */
     readonly sign: (signer: AuditSigner) => Promise<void>;
@@ -50,7 +50,7 @@ export function startNodeJobs(deps: NodeJobsDeps): NodeJobs {
       const signer = services.keys.keyring()?.auditSigner;
       if (signer !== undefined) await audit.sign(signer);
     },
-    tell: (head, options) => dispatcher.call("NoteAuditHead", caller(options), head),
+    send: (head, options) => dispatcher.call("NoteAuditHead", caller(options), head),
     clock,
   });
   const started = [
@@ -75,10 +75,10 @@ function startUsageJobs(deps: NodeJobsDeps): readonly NodeJobs[] {
     operation: Name,
     notes: AccessReportDeps<DraftOf<Name>>["notes"],
   ): NodeJobs => {
-    const tell = (batch: DraftOf<Name>, options: WaitOptions): Promise<unknown> =>
+    const send = (batch: DraftOf<Name>, options: WaitOptions): Promise<unknown> =>
       deps.dispatcher.call(operation, deps.caller(options), batch);
     const below = entropy.below.bind(entropy);
-    return new AccessReport({ ...deps, group, clock, below, notes, tell }, name);
+    return new AccessReport({ ...deps, group, clock, below, notes, send }, name);
   };
   return [
     report("access-dates", "NoteAccesses", accessNotes),

@@ -34,7 +34,7 @@ export function changeKey(
 ): Promise<Key> {
   return changeRecords(call, (records) => {
     const key = needKey({ ...keySearch(call.deps), records }, keyId);
-    if (toldToOthers.has(action)) requireUnlinked(call, records, key);
+    if (reportedToOthers.has(action)) requireUnlinked(call, records, key);
     const changed = change({ key, records, now: call.deps.group.stateTime() });
     if (changed !== key) putKey(records, changed, call.deps.group.stateTime());
     return changed;
@@ -42,7 +42,7 @@ export function changeKey(
 }
 
 /** The changes that regions with shared identities replicate; a key's state is per region. */
-const toldToOthers: ReadonlySet<KeyOperationName> = new Set([
+const reportedToOthers: ReadonlySet<KeyOperationName> = new Set([
   ...(["UpdateKeyDescription", "PutKeyPolicy", "TagKey", "UntagKey"] as const),
   ...(["CreateAlias", "UpdateAlias"] as const),
 ]);

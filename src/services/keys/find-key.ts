@@ -1,7 +1,7 @@
 // Resolves a `KmsKeyId` to its key. The default key has a record only once it has been changed;
 // until then it is derived from the region's keyring.
 import { assert } from "../../base/assert.ts";
-import type { RequestFacts } from "../../access/access-facts.ts";
+import type { RequestContext } from "../../access/access-attributes.ts";
 import type { RegionIdentity } from "../../base/arn.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { defaultKeyOf } from "../../keys/default-key.ts";
@@ -61,8 +61,8 @@ export function defaultKey({ view, identity, records }: KeySearch): Key {
  */
 export function withKeyArn(
   deps: Pick<ServiceDeps, "group" | "identity">,
-  request: RequestFacts,
-): RequestFacts {
+  request: RequestContext,
+): RequestContext {
   const { kmsKeyId } = request;
   if (kmsKeyId === undefined || kmsKeyId === "") return request;
   return {

@@ -88,7 +88,7 @@ export class KeyJob extends BackgroundJob {
       if (!last.isRotated) return current;
       return rotated({ key: current, ...plan }, { keyring, destroysRetired: false });
     });
-    if (last.isRotated) services.trail.tell("RotateKey", { keyId: key.id });
+    if (last.isRotated) services.trail.record("RotateKey", { keyId: key.id });
   }
 
   /** A key that is still waiting is written at most once an hour. */
@@ -104,7 +104,7 @@ export class KeyJob extends BackgroundJob {
       records.remove(keyRewrap, key.id);
       return destroyed(waited);
     });
-    if (last.isOver) this.#deps.services.trail.tell("DeleteKey", { keyId: pending.id });
+    if (last.isOver) this.#deps.services.trail.record("DeleteKey", { keyId: pending.id });
   }
 
   #change(
@@ -126,9 +126,9 @@ export class KeyJob extends BackgroundJob {
 function withWaiting(key: Key, waitedMs: number, now: number): Key {
   const { deletion } = key;
   if (deletion === undefined || waitedMs === 0) return key;
-  const most = now - deletion.requestedAt;
+  const limit = now - deletion.requestedAt;
   return {
     ...key,
-    deletion: { ...deletion, waitedMs: Math.min(deletion.waitedMs + waitedMs, most) },
+    deletion: { ...deletion, waitedMs: Math.min(deletion.waitedMs + waitedMs, limit) },
   };
 }

@@ -49,14 +49,14 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
     putKey(records, named, createdAt);
     return named;
   });
-  return { keyMetadata: shownKey(keySearch(deps), key) };
+  return { keyMetadata: keyView(keySearch(deps), key) };
 };
 
 /** AWS: DescribeKey. Unlike AWS, it also describes a destroyed key. */
 export const describeKey: Handler<"DescribeKey"> = async (call, { keyId }) => {
   const search = keySearch(call.deps);
   return {
-    keyMetadata: shownKey(search, needKey(search, keyId)),
+    keyMetadata: keyView(search, needKey(search, keyId)),
   };
 };
 
@@ -84,7 +84,7 @@ export const listKeys: Handler<"ListKeys"> = async (call, { limit = standardPage
   const isLast = keys.length === all.length && found.length <= limit;
   const place = last === undefined || last.id === first.id ? "" : last.id;
   return {
-    keys: keys.map((key) => shownKey(search, key)),
+    keys: keys.map((key) => keyView(search, key)),
     nextMarker: isLast ? undefined : sealPosition(call, listing, place),
   };
 };
@@ -203,7 +203,7 @@ function allowingAll(): AttachedPolicy {
 
 type KeyMetadata = NonNullable<ResponseOf<"DescribeKey">["keyMetadata"]>;
 
-function shownKey({ identity, records }: KeySearch, key: Key): KeyMetadata {
+function keyView({ identity, records }: KeySearch, key: Key): KeyMetadata {
   const { id, deletion, versions } = key;
   return {
     keyId: id,

@@ -67,19 +67,19 @@ async function takeStep(call: RewrapCall, key: Key, walk: KeyRewrap): Promise<vo
     }
     records.remove(keyRewrap, key.id);
     const { keyId, version } = next;
-    const told = { keyId, version, rewrapped: next.rewrapped, failed: next.failed };
+    const fields = { keyId, version, rewrapped: next.rewrapped, failed: next.failed };
     const current = keyWithId({ ...keySearch(call.deps), records }, key.id);
     const keepsAll = !next.destroysRetired || next.failed > 0 || isNeeded;
-    if (keepsAll || current === undefined) return { ...told, destroyedVersions: [] };
+    if (keepsAll || current === undefined) return { ...fields, destroyedVersions: [] };
     putKey(
       records,
       { ...current, versions: current.versions.slice(-1) },
       call.deps.group.stateTime(),
     );
     const retired = current.versions.slice(0, -1);
-    return { ...told, destroyedVersions: retired.map((each) => each.version) };
+    return { ...fields, destroyedVersions: retired.map((each) => each.version) };
   });
-  if (ended !== undefined) call.deps.trail.tell("RewrapDataKeys", ended);
+  if (ended !== undefined) call.deps.trail.record("RewrapDataKeys", ended);
 }
 
 /** Whether an orphan can be decrypted only with a retired version of the key. */

@@ -24,7 +24,7 @@ export function decidingRegion({ region, givenTo }: IdentityHome): string {
 }
 
 /** The cluster that last sent identities. In `heardFrom`, their format follows the cluster ID. */
-export function heardCluster({ heardFrom }: IdentityHome): string {
+export function sourceCluster({ heardFrom }: IdentityHome): string {
   return heardFrom.split(" ")[0] ?? "";
 }
 

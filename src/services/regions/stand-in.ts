@@ -58,7 +58,7 @@ export function visiblePage(call: OperationCall, page: SecretPage): SecretPage {
 /** Whether a listing shows a secret to the caller. */
 export function listableBy({ deps, caller }: OperationCall): (secret: SecretRecord) => boolean {
   const addressed = addressedRegion(deps.access.known, caller.principal);
-  const asker = { ...caller, onAllowed: undefined, silent: true } as const;
+  const viewer = { ...caller, onAllowed: undefined, silent: true } as const;
   const listedBy = new Map<string, boolean>();
   // A replica created by a rule is listed only if the caller may list secrets in its origin region.
   const mayList = (secret: SecretRecord): boolean => {
@@ -67,7 +67,7 @@ export function listableBy({ deps, caller }: OperationCall): (secret: SecretReco
     const resource = { named: "*", arn: "*", placed: secret };
     const isListed =
       listedBy.get(origin) ??
-      deps.authorize(asker, "secretsmanager:ListSecrets", resource) === undefined;
+      deps.authorize(viewer, "secretsmanager:ListSecrets", resource) === undefined;
     listedBy.set(origin, isListed);
     return isListed;
   };

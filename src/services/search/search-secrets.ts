@@ -142,7 +142,7 @@ async function pageAlong(
   {
     names,
     limit,
-    passed: mostPassed,
+    passed: maxPassed,
   }: {
     readonly names: AsyncIterable<PlacedName> | Iterable<PlacedName>;
     readonly limit: number;
@@ -166,7 +166,7 @@ async function pageAlong(
     }
     last = place;
     passed += 1;
-    if (passed === mostPassed) return pageOf(found.values(), last);
+    if (passed === maxPassed) return pageOf(found.values(), last);
   }
   return pageOf(found.values(), undefined);
 }
@@ -283,17 +283,17 @@ async function firstAfter(
 // Keeps the first few items of a sort order, without storing the rest.
 
 export class FirstFew<Item> {
-  readonly #most: number;
+  readonly #limit: number;
   readonly #compare: (one: Item, other: Item) => number;
   /** Sorted. */
   readonly #kept: Item[] = [];
 
-  constructor(most: number, compare: (one: Item, other: Item) => number) {
-    this.#most = most;
+  constructor(limit: number, compare: (one: Item, other: Item) => number) {
+    this.#limit = limit;
     this.#compare = compare;
   }
 
-  /** Sorted; at most `most` items. */
+  /** Sorted; at most `limit` items. */
   get items(): readonly Item[] {
     return this.#kept;
   }
@@ -301,13 +301,13 @@ export class FirstFew<Item> {
   /** Whether the item would be kept if it were offered now. */
   wouldKeep(item: Item): boolean {
     const last = this.#kept.at(-1);
-    return this.#kept.length < this.#most || (last !== undefined && this.#compare(item, last) < 0);
+    return this.#kept.length < this.#limit || (last !== undefined && this.#compare(item, last) < 0);
   }
 
   offer(item: Item): void {
     if (!this.wouldKeep(item)) return;
     this.#kept.splice(this.#placeFor(item), 0, item);
-    if (this.#kept.length > this.#most) this.#kept.pop();
+    if (this.#kept.length > this.#limit) this.#kept.pop();
   }
 
   #placeFor(item: Item): number {

@@ -151,11 +151,11 @@ export async function candidatesFor(
 ): Promise<Candidates | undefined> {
   const usable = usableOf(filters);
   const budget = { left: inAll };
-  for (const look of [Math.min(first, most), most]) {
+  for (const check of [Math.min(first, most), most]) {
     let fewest: Candidates | undefined;
     for (const values of usable) {
-      const most = fewest === undefined ? look : Math.min(look, fewest.size);
-      fewest = (await gathered(view, values, { most, budget })) ?? fewest;
+      const limit = fewest === undefined ? check : Math.min(check, fewest.size);
+      fewest = (await gathered(view, values, { most: limit, budget })) ?? fewest;
       if (fewest?.size === 0) return fewest;
     }
     if (fewest !== undefined) return fewest;

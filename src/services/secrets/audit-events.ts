@@ -7,21 +7,21 @@ import type { ServiceDeps } from "../deps.ts";
 
 type VersionEventName = Extract<ServiceEventName, `${string}VersionDelet${string}`>;
 
-type Told = Pick<SecretRecord, "arn" | "versions">;
+type AuditedSecret = Pick<SecretRecord, "arn" | "versions">;
 
 export function auditVersions(
   { trail }: Pick<ServiceDeps, "trail">,
   name: VersionEventName,
-  { arn, versions }: Told,
+  { arn, versions }: AuditedSecret,
 ): void {
-  if (versions.size === 0) trail.tell(name, { SecretId: arn });
-  for (const versionId of versions.keys()) tellVersion(trail, name, { arn, versionId });
+  if (versions.size === 0) trail.record(name, { SecretId: arn });
+  for (const versionId of versions.keys()) reportVersion(trail, name, { arn, versionId });
 }
 
 /** `before`: the secret before a value was written, which may have pruned an old version. */
 export function auditPruned(
   { trail, group, limits }: Pick<ServiceDeps, "trail" | "group" | "limits">,
-  before: Told & Pick<SecretRecord, "name">,
+  before: AuditedSecret & Pick<SecretRecord, "name">,
 ): void {
   const { arn, name, versions } = before;
   const secret = group.view.secret(name);
@@ -30,16 +30,16 @@ export function auditPruned(
   const kept = new Set(secret.versions.keys());
   for (const versionId of versions.keys()) {
     if (kept.has(versionId)) continue;
-    tellVersion(trail, "SecretVersionDeletion", { arn, versionId });
+    reportVersion(trail, "SecretVersionDeletion", { arn, versionId });
   }
 }
 
-function tellVersion(
+function reportVersion(
   trail: ServiceDeps["trail"],
   name: VersionEventName,
   { arn, versionId }: { readonly arn: string; readonly versionId: VersionId },
 ): void {
-  trail.tell(name, { SecretId: arn, SecretVersionId: versionId });
+  trail.record(name, { SecretId: arn, SecretVersionId: versionId });
 }
 
 // The node that served the request records an abandoned rotation, because the node that rotates may
@@ -55,7 +55,7 @@ export function auditAbandoned(
   const { versionId, attempt, purpose } = run;
   const event = purpose === "test" ? "TestRotationAbandoned" : "RotationAbandoned";
   const requestID = rotationRequestId(arn, run);
-  trail.tell(event, { SecretId: arn, versionId, attempt }, { requestID });
+  trail.record(event, { SecretId: arn, versionId, attempt }, { requestID });
 }
 
 function isGivenUp(before: RotationRun | undefined, after: RotationRun): boolean {

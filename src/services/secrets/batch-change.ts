@@ -48,7 +48,7 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
       secrets: planned.map(({ batched }) => batched),
       receipt: { id, content: concat([digest, encodeResponse("ChangeSecrets", response)]) },
     });
-    for (const event of planned.flatMap(({ events }) => events)) trail.tell(...event);
+    for (const event of planned.flatMap(({ events }) => events)) trail.record(...event);
     return response;
   });
 };

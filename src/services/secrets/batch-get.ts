@@ -21,7 +21,7 @@ import { addressedCaller, visiblePage } from "../regions/stand-in.ts";
 import { enforce, required } from "../requirements.ts";
 import { secretRequirements } from "./requirements.ts";
 
-const mostValues = 20;
+const maxValues = 20;
 
 /** AWS: BatchGetSecretValue. A truncated response has a token for the remaining values. */
 export const batchGetSecretValue: Handler<"BatchGetSecretValue"> = async (call, request) => {
@@ -32,7 +32,7 @@ export const batchGetSecretValue: Handler<"BatchGetSecretValue"> = async (call, 
   const selection = isSearch
     ? await searched(call, request, slices)
     : named(call, request.secretIdList, request);
-  return answered(call, selection, slices);
+  return responseFor(call, selection, slices);
 };
 
 /** The secrets to read for a response, in order. */
@@ -82,7 +82,7 @@ async function searched(
   request: BatchRequest,
   slices: WorkSlices,
 ): Promise<Selection> {
-  const { secretIdList, filters = [], maxResults = mostValues, nextToken } = request;
+  const { secretIdList, filters = [], maxResults = maxValues, nextToken } = request;
   if (secretIdList !== undefined) throw refuseCall("batch_selection_invalid", {});
 
   const search: SortedSearch = {
@@ -118,7 +118,7 @@ function requireReadable({ deps, caller }: OperationCall, secretId: string): voi
 
 type BatchResponse = ResponseOf<"BatchGetSecretValue">;
 
-async function answered(
+async function responseFor(
   call: OperationCall,
   { listing, items, next }: Selection,
   slices: WorkSlices,

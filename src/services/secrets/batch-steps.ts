@@ -45,7 +45,7 @@ export interface PlannedChange {
   readonly batched: BatchedSecret;
   readonly result: Result;
   /** Audit events for side effects, to be recorded once the batch is applied. */
-  readonly events: readonly Parameters<NodeTrail["tell"]>[];
+  readonly events: readonly Parameters<NodeTrail["record"]>[];
   /** By how much it changes the number of secrets. */
   readonly added: number;
 }
@@ -285,7 +285,7 @@ class StagedSecret {
   readonly call: OperationCall;
   readonly steps: Step[] = [];
   readonly done: ResultStep[] = [];
-  readonly events: Parameters<NodeTrail["tell"]>[] = [];
+  readonly events: Parameters<NodeTrail["record"]>[] = [];
   secret: SecretRecord | undefined;
   readonly #unstaged: OperationCall;
   readonly #group: RaftGroup;
@@ -308,7 +308,7 @@ class StagedSecret {
       readBarrier: () => Promise.resolve(index),
       propose: (command) => Promise.resolve({ ...this.stage(command as Step), index } as never),
     });
-    const deferred = overriding(trail, { tell: (...event) => void this.events.push(event) });
+    const deferred = overriding(trail, { record: (...event) => void this.events.push(event) });
     this.call = callWith(call, { deps: { ...call.deps, group: staging, trail: deferred } });
   }
 

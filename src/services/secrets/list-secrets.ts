@@ -18,14 +18,14 @@ import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { findSecret } from "./find-secret.ts";
-import { shownPlacement } from "./replication.ts";
-import { describedMembers, shownDay, stagesByVersion } from "./shown-secret.ts";
+import { replicationView } from "./replication.ts";
+import { describedMembers, dayToTime, stagesByVersion } from "./secret-view.ts";
 import { visiblePage } from "../regions/stand-in.ts";
 
 const standardPageSize = 100;
 
 /** The name of the default key in ListSecretVersionIds. */
-const defaultKeyShown = "DefaultEncryptionKey";
+const defaultKeyView = "DefaultEncryptionKey";
 
 /** AWS: ListSecrets. A page may be empty and still have a token, from which the search resumes. */
 export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
@@ -70,24 +70,24 @@ export const listSecretVersionIds: Handler<"ListSecretVersionIds"> = async (call
     versions: versions.map(({ versionId, createdAt, accessedDay, labels }) => ({
       versionId,
       versionStages: labels,
-      lastAccessedDate: shownDay(accessedDay),
+      lastAccessedDate: dayToTime(accessedDay),
       createdDate: createdAt,
-      kmsKeyIds: [shownKeyOf(call, secret, versionId)],
+      kmsKeyIds: [keyViewOf(call, secret, versionId)],
     })),
     nextToken: next === undefined ? undefined : sealPosition(call, listing, next),
   };
 };
 
 /** A version that has no value yet shows the secret's chosen key, which will encrypt it. */
-function shownKeyOf(
+function keyViewOf(
   { keyring, deps }: OperationCall,
   { versions, kmsKeyId }: SecretRecord,
   versionId: VersionId,
 ): string {
   const keyRef = versions.get(versionId)?.keyRef;
-  if (keyRef === undefined) return kmsKeyId ?? defaultKeyShown;
+  if (keyRef === undefined) return kmsKeyId ?? defaultKeyView;
   const keyId = keyIdOf(keyRef);
-  return keyId === keyring.defaultKeyId ? defaultKeyShown : keyArn(deps.identity, keyId);
+  return keyId === keyring.defaultKeyId ? defaultKeyView : keyArn(deps.identity, keyId);
 }
 
 /** The leading entries that fit within the response size limit. */
@@ -112,7 +112,7 @@ export function listed(secret: SecretRecord): ListedSecret {
   const description = describeSecret(secret);
   return withMembers<ListedSecret>(describedMembers(description), {
     secretVersionsToStages: stagesByVersion(description),
-    ...without(shownPlacement(secret), "replicationStatus"),
+    ...without(replicationView(secret), "replicationStatus"),
   });
 }
 

@@ -5,8 +5,8 @@ import { describeSecret as describe } from "../../secrets/queries/describe-secre
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
 import { findSecret } from "./find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import { shownPlacement } from "./replication.ts";
-import { describedMembers, stagesByVersion } from "./shown-secret.ts";
+import { replicationView } from "./replication.ts";
+import { describedMembers, stagesByVersion } from "./secret-view.ts";
 import { assert } from "../../base/assert.ts";
 import type { Plaintext } from "../../base/plaintext.ts";
 import { OpenError } from "../../crypto/open-error.ts";
@@ -30,7 +30,7 @@ export const describeSecret: Handler<"DescribeSecret"> = async (call, request) =
   return {
     ...describedMembers(description),
     versionIdsToStages: stagesByVersion(description),
-    ...shownPlacement(secret),
+    ...replicationView(secret),
   };
 };
 

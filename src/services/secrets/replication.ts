@@ -27,7 +27,7 @@ import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { placeSecrets } from "./place-secrets.ts";
-import { shownDay } from "./shown-secret.ts";
+import { dayToTime } from "./secret-view.ts";
 
 type ReplicaRegions = RequestOf<"ReplicateSecretToRegions">["addReplicaRegions"];
 type ReplicationStatus = NonNullable<ResponseOf<"DescribeSecret">["replicationStatus"]>;
@@ -179,7 +179,7 @@ function statusNow({ deps }: OperationCall, name: string): ReplicationStatus {
 }
 
 /** AWS: PrimaryRegion and ReplicationStatus. Only a replicated secret has either. */
-export function shownPlacement(
+export function replicationView(
   secret: SecretRecord,
 ): Pick<ResponseOf<"DescribeSecret">, "primaryRegion" | "replicationStatus"> {
   const primaryRegion = primaryRegionOf(secret);
@@ -195,7 +195,7 @@ function replicationStatus(secret: SecretRecord): ReplicationStatus {
     region: copy.region,
     kmsKeyId: copy.kmsKeyId ?? defaultKeyAlias,
     ...statusOf(copy, placement),
-    ...(copy.accessedDay !== undefined && { lastAccessedDate: shownDay(copy.accessedDay) }),
+    ...(copy.accessedDay !== undefined && { lastAccessedDate: dayToTime(copy.accessedDay) }),
   }));
 }
 

@@ -22,7 +22,7 @@ export const getSecretHistory: Handler<"GetSecretHistory"> = async (call, { secr
   return {
     arn: secret.arn,
     name: secret.name,
-    entries: withUnrecordedVersions(secret, entries).reverse().map(shown),
+    entries: withUnrecordedVersions(secret, entries).reverse().map(entryView),
     completeSince: since === 0 ? undefined : epochMs(since),
     versionIds: [...secret.versions.keys()],
     stateAt: at === undefined ? undefined : stateAt(secret, { since, entries }, { at, now }),
@@ -48,7 +48,7 @@ function withUnrecordedVersions(
   return all;
 }
 
-function shown(entry: HistoryEntry): NonNullable<Response["entries"]>[number] {
+function entryView(entry: HistoryEntry): NonNullable<Response["entries"]>[number] {
   const present = (text: string): string | undefined => (text === "" ? undefined : text);
   return {
     date: epochMs(entry.at),

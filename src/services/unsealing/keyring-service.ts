@@ -39,7 +39,7 @@ export interface KeyringServiceDeps {
 const proposalMs = 10_000;
 
 /** The backoff between attempts after an unseal key was unavailable or wrong. */
-const patience = { firstMs: 1_000, mostMs: 60_000 };
+const timeouts = { firstMs: 1_000, mostMs: 60_000 };
 
 const lockedBecause: Readonly<Record<KeyringFailure, string>> = {
   wrong_unseal_key: "its unseal key is not the one that the region's keys were sealed with",
@@ -165,9 +165,9 @@ export class KeyringService implements KeyringHolder, Disposable {
       this.#stayLocked('the region has no keys yet: run "holdfast init"');
       return false;
     }
-    const drawn = await source.draw();
-    using unsealKey = drawn.unsealKey;
-    const made = { ...home, unsealKey, source: drawn.source, now: clock.now(), entropy };
+    const generated = await source.draw();
+    using unsealKey = generated.unsealKey;
+    const made = { ...home, unsealKey, source: generated.source, now: clock.now(), entropy };
     try {
       const outcome = await group.propose(
         { kind: "initialize_keys", keyring: createKeyring(made) },
@@ -244,7 +244,7 @@ export class KeyringService implements KeyringHolder, Disposable {
     const { later, entropy, onFatal } = this.#deps;
     this.#resting?.stop();
     this.#failures += 1;
-    const ms = backoffMs(patience, this.#failures, 1 - entropy.below(500) / 1_000);
+    const ms = backoffMs(timeouts, this.#failures, 1 - entropy.below(500) / 1_000);
     const stop = later(ms, () => {
       this.#resting = undefined;
       this.poll().catch(onFatal);

@@ -36,9 +36,9 @@ export class OperatorService implements Disposable {
   answer(order: NodeOrder): Promise<OperatorResponse> {
     // Sealing takes effect immediately, without waiting for a queued passphrase derivation.
     if (order.kind === "lock") this.#deps.keys.lock();
-    const answered = this.#turn.then(() => this.#answer(order));
-    this.#turn = answered.catch(() => undefined);
-    return answered;
+    const responded = this.#turn.then(() => this.#serve(order));
+    this.#turn = responded.catch(() => undefined);
+    return responded;
   }
 
   [Symbol.dispose](): void {
@@ -46,7 +46,7 @@ export class OperatorService implements Disposable {
     this.#change[Symbol.dispose]();
   }
 
-  async #answer(order: NodeOrder): Promise<OperatorResponse> {
+  async #serve(order: NodeOrder): Promise<OperatorResponse> {
     try {
       if (order.kind === "prepare_seal") {
         const prepared = await this.#change.prepare(order.next, order.proofs);

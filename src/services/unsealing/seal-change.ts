@@ -50,7 +50,7 @@ interface Pending {
   readonly stopWaiting: () => void;
 }
 
-interface DrawnSeal extends SealingKey {
+interface GeneratedSeal extends SealingKey {
   readonly shares: readonly string[];
 }
 
@@ -74,10 +74,10 @@ export class SealChange implements Disposable {
     }
     await this.#catchUp();
     const record = this.#deps.group.view.keyring();
-    if (record === undefined) return this.#prepareFirst(await this.#draw(next));
+    if (record === undefined) return this.#prepareFirst(await this.#generate(next));
     // The operator must prove the old seal before a new one is generated.
     using currentKey = await this.#currentKey(record, proofs);
-    const { shares, source, unsealKey } = await this.#draw(next);
+    const { shares, source, unsealKey } = await this.#generate(next);
     using nextKey = unsealKey;
     const { keys, entropy } = this.#deps;
     const home = keys.homeOf(record);
@@ -116,7 +116,7 @@ export class SealChange implements Disposable {
     for (const sealId of this.#pending.keys()) this.#forget(sealId);
   }
 
-  #prepareFirst({ shares, source, unsealKey }: DrawnSeal): PreparedSeal {
+  #prepareFirst({ shares, source, unsealKey }: GeneratedSeal): PreparedSeal {
     const { home, clock, entropy } = this.#deps;
     const keyring = createKeyring({ ...home, unsealKey, source, now: clock.now(), entropy });
     this.#await(keyring.sealId, { kind: "initialize_keys", keyring }, unsealKey);
@@ -153,7 +153,7 @@ export class SealChange implements Disposable {
     }
   }
 
-  async #draw(next: NextSeal): Promise<DrawnSeal> {
+  async #generate(next: NextSeal): Promise<GeneratedSeal> {
     const { entropy, sources } = this.#deps;
     try {
       switch (next.kind) {
@@ -243,16 +243,16 @@ async function proposeSeal(
 ): Promise<string | undefined> {
   const options = { deadlineMs: clock.monotonicMs() + proposalMs };
   if (group.leadership().kind === "leader") return standingAfter(group, command, options);
-  const answer = await group.forward({
+  const response = await group.forward({
     ...options,
     operation,
     body: encodeEnvelope({ at: clock.now(), command }),
     principal: new Uint8Array(),
     requestId: entropy.uuid(),
   });
-  if (!answer.ok) throw new RefusedError(answer.refusal);
+  if (!response.ok) throw new RefusedError(response.refusal);
   await group.readBarrier(options);
-  return textOf(answer.body);
+  return textOf(response.body);
 }
 
 /** Whether the request is for `serveSealProposal`, which even a sealed leader can serve. */

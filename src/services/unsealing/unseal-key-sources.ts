@@ -57,11 +57,11 @@ export function commandSource(
       }
     },
     draw: async () => {
-      using drawn = SecretKey.take(entropy.bytes(keyBytes));
-      const wrappedKey = await wrapKey(command, home, drawn);
+      using generated = SecretKey.take(entropy.bytes(keyBytes));
+      const wrappedKey = await wrapKey(command, home, generated);
       // Verify the round trip now: a key that cannot be unwrapped would be noticed too late.
       const unsealKey = await unwrapKey(command, home, wrappedKey);
-      if (!unsealKey.isSameAs(drawn)) {
+      if (!unsealKey.isSameAs(generated)) {
         unsealKey[Symbol.dispose]();
         throw new KeyCommandError(
           `The key program "${command.program[0]}" did not return the key that it wrapped: check its unwrap step`,

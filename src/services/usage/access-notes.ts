@@ -19,7 +19,7 @@ export function noteLimits({ accessNoteBytes }: MemoryPlan = memoryPlan()): Note
 /** More new notes than this between two reports are a rush, such as after an outage. */
 const rushNotes = 1_000;
 /** About a minute's worth. */
-const mostPostponedReports = 12;
+const maxPostponedReports = 12;
 
 /** One day's notes, to report to the leader. */
 export interface NotedReads {
@@ -96,17 +96,16 @@ export class AccessNotes {
   postpone(): boolean {
     const { versions, bytes } = this.#limits;
     const hasRoom = this.#versions < versions * 0.75 && this.#bytes < bytes * 0.75;
-    const waits =
-      this.#newVersions > rushNotes && hasRoom && this.#postponed < mostPostponedReports;
+    const waits = this.#newVersions > rushNotes && hasRoom && this.#postponed < maxPostponedReports;
     this.#newVersions = 0;
     this.#postponed = waits ? this.#postponed + 1 : 0;
     return waits;
   }
 
   /** The oldest notes, all of one day. They stay buffered until `settle`. */
-  batch(most: number): NotedReads | undefined {
+  batch(limit: number): NotedReads | undefined {
     let day: number | undefined;
-    let room = most;
+    let room = limit;
     const reads: SecretRead[] = [];
     for (const { name, arn, days } of this.#noted.values()) {
       day ??= days.values().next().value;

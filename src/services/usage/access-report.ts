@@ -10,12 +10,12 @@ import type { CallCounts } from "./call-counts.ts";
 export interface AccessReportDeps<Batch> extends JobDeps {
   readonly notes: {
     /** The oldest notes, up to a limit. They stay buffered until `settle`. */
-    batch(most: number): Batch | undefined;
-    settle(told: Batch): void;
+    batch(limit: number): Batch | undefined;
+    settle(batch: Batch): void;
     postpone?(): boolean;
   };
   /** Sends a batch to the leader. Throws `RefusedError`. */
-  readonly tell: (batch: Batch, options: WaitOptions) => Promise<unknown>;
+  readonly send: (batch: Batch, options: WaitOptions) => Promise<unknown>;
   readonly group: Pick<RaftGroup, "readBarrier">;
   readonly clock: Pick<Clock, "monotonicMs">;
   /** A whole number in `[0, below)`. */
@@ -29,7 +29,7 @@ const notesAtOnce = 100;
 /** For one batch. */
 const timeoutMs = 2_000;
 /** For the final flush, which shutdown waits for. */
-const lastPatienceMs = 1_000;
+const lastTimeoutMs = 1_000;
 
 export class AccessReport<Batch> {
   readonly #deps: AccessReportDeps<Batch>;
@@ -41,7 +41,7 @@ export class AccessReport<Batch> {
     const soon = (): WaitOptions | undefined =>
       this.#job.mayGoOn() ? { deadlineMs: clock.monotonicMs() + timeoutMs } : undefined;
     const round = async (): Promise<number> => {
-      if (notes.postpone?.() !== true) await this.#tellAll(soon);
+      if (notes.postpone?.() !== true) await this.#reportAll(soon);
       return nextMs();
     };
     const firstMs = nextMs();
@@ -58,18 +58,18 @@ export class AccessReport<Batch> {
   /** Reports the remaining notes, if there is a leader. Later notes are lost. */
   async close(): Promise<void> {
     await this.#job.close();
-    const deadlineMs = this.#deps.clock.monotonicMs() + lastPatienceMs;
-    await this.#job.runOnce(() => this.#tellAll(() => ({ deadlineMs })));
+    const deadlineMs = this.#deps.clock.monotonicMs() + lastTimeoutMs;
+    await this.#job.runOnce(() => this.#reportAll(() => ({ deadlineMs })));
   }
 
   /** `options` for the next batch; undefined to stop. After an error, the notes stay buffered. */
-  async #tellAll(options: () => WaitOptions | undefined): Promise<void> {
-    const { notes, tell, group } = this.#deps;
+  async #reportAll(options: () => WaitOptions | undefined): Promise<void> {
+    const { notes, send, group } = this.#deps;
     for (;;) {
       const batch = notes.batch(notesAtOnce);
       const wait = options();
       if (batch === undefined || wait === undefined) return;
-      await tell(batch, wait);
+      await send(batch, wait);
       // After the barrier, this node's state has the dates, so the buffered copies can be dropped.
       await group.readBarrier(wait);
       notes.settle(batch);

@@ -1,5 +1,5 @@
 // Counts of calls, by principal and by tag.
-import type { FactTag } from "../../access/access-facts.ts";
+import type { ContextTag } from "../../access/access-attributes.ts";
 import type { Principal } from "../../access/principal.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { RequestOf } from "../../contract/operations.ts";
@@ -49,7 +49,7 @@ export class UsageTally {
   readonly principals = new NamedCounts();
   readonly tags = new NamedCounts();
 
-  addTags(tags: readonly FactTag[] | undefined): void {
+  addTags(tags: readonly ContextTag[] | undefined): void {
     if (tags === undefined || tags.length === 0) this.tags.add("(untagged)", 1);
     else for (const { key = "", value = "" } of tags) this.tags.add(`${key}=${value}`, 1);
   }
@@ -90,7 +90,7 @@ export class CallCounts {
   }
 
   /** The sessions of a role count as the role. */
-  count({ arn, account, session }: Principal, tags: readonly FactTag[] | undefined): void {
+  count({ arn, account, session }: Principal, tags: readonly ContextTag[] | undefined): void {
     const now = this.#clock.now();
     if (this.#open !== undefined && now >= this.#open.monthEndsAt) this.closeBatch();
     const { tally } = (this.#open ??= {

@@ -12,7 +12,7 @@ import { openPosition, sealPosition } from "../page-token.ts";
 import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { shownDay } from "../secrets/shown-secret.ts";
+import { dayToTime } from "../secrets/secret-view.ts";
 import { visiblePage } from "../regions/stand-in.ts";
 import { countSecrets, retainedMonths } from "./count-secrets.ts";
 import { memberIds, missingNode, queryMember } from "../reports/member-queries.ts";
@@ -164,7 +164,7 @@ export const listUnusedSecrets: Handler<"ListUnusedSecrets"> = async (call, requ
     secretList: unused.slice(0, maxResults).map(({ name, arn, accessedDay, createdAt }) => ({
       name,
       arn,
-      lastAccessedDate: shownDay(accessedDay),
+      lastAccessedDate: dayToTime(accessedDay),
       createdDate: createdAt,
     })),
     nextToken: next && sealPosition(call, listing, next),

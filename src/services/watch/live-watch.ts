@@ -46,7 +46,7 @@ export class LiveWatch {
   }
 
   /** `events` must hold every event after the cursor up to `through`; earlier ones are skipped. */
-  take(events: readonly ShownEvent[], through: LogIndex): void {
+  take(events: readonly EventView[], through: LogIndex): void {
     for (const { index, event, item } of events) {
       if (index > this.#cursor && this.#deps.filter(event)) this.queue.push(item);
     }
@@ -76,13 +76,13 @@ export function heartbeat({
   readonly staleMs?: number;
   readonly intervalMs: number;
 }): WatchResponse {
-  const told = staleMs === undefined ? {} : { staleMs: Math.max(Math.ceil(staleMs), 0) };
-  return { heartbeat: { ...rest, ...told } };
+  const staleness = staleMs === undefined ? {} : { staleMs: Math.max(Math.ceil(staleMs), 0) };
+  return { heartbeat: { ...rest, ...staleness } };
 }
 
 // Events as watchers receive them, each with its position; built once for all watchers.
 
-export interface ShownEvent {
+export interface EventView {
   readonly index: LogIndex;
   /** The event's number within its log entry, starting at 1. */
   readonly ordinal: number;
@@ -94,24 +94,24 @@ export interface ShownEvent {
 const restBytes = 150;
 
 /** The events up to `page.through`, in order. An entry applied during the read may be partial. */
-export function shownEvents(home: WatchHome, page: EventPage): readonly ShownEvent[] {
+export function eventViews(home: WatchHome, page: EventPage): readonly EventView[] {
   const events = page.events.filter(({ index, event }) => index <= page.through && !isMove(event));
   let ordinal = 0;
   return events.map(({ index, event }, at) => {
     ordinal = events[at - 1]?.index === index ? ordinal + 1 : 1;
     const isLast = events[at + 1]?.index !== index;
     const position = positionText(home, { index, seen: isLast ? "all" : ordinal });
-    const response = { event: shownEvent(event, position) };
+    const response = { event: eventView(event, position) };
     return { index, ordinal, event, item: { response, event, sizeBytes: sizeOf(event) } };
   });
 }
 
-export function isAfter({ index, ordinal }: ShownEvent, position: WatchPosition): boolean {
+export function isAfter({ index, ordinal }: EventView, position: WatchPosition): boolean {
   if (index !== position.index) return index > position.index;
   return position.seen !== "all" && ordinal > position.seen;
 }
 
-function shownEvent({ kind, name, arn, at, labels }: SecretEvent, position: string): WatchEvent {
+function eventView({ kind, name, arn, at, labels }: SecretEvent, position: string): WatchEvent {
   const versionIdsToStages: Record<string, string[]> = {};
   for (const [label, versionId] of labels) (versionIdsToStages[versionId] ??= []).push(label);
   return { kind, name, arn, versionIdsToStages, time: at, position };

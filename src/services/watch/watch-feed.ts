@@ -5,7 +5,7 @@ import type { Clock } from "../../base/clock.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
 import type { RaftGroup } from "../../consensus/raft-group.ts";
-import { type LiveWatch, shownEvents, type ShownEvent } from "./live-watch.ts";
+import { type LiveWatch, eventViews, type EventView } from "./live-watch.ts";
 import type { WatchHome } from "./watch-request.ts";
 
 export interface WatchFeedDeps {
@@ -21,19 +21,19 @@ export interface WatchFeedDeps {
 
 const pageEvents = 500;
 /** How many watchers are notified before the feed yields to the event loop. */
-const toldAtOnce = 32;
+const reportedTogether = 32;
 /** How many recent events are retained for watchers that have almost caught up. */
 const maxRecentEvents = 500;
 
 export class WatchFeed {
   readonly #deps: WatchFeedDeps;
   readonly #watches = new Set<LiveWatch>();
-  /** Events up to this index have been read; their delivery may still be in progress. */
+  /** Events up to this index are in the watchers' queues. `#notifiedWaiters` wait for it. */
   #head = logIndex(0);
-  #recent: { readonly after: LogIndex; readonly events: readonly ShownEvent[] } | undefined;
-  /** Events up to this index are in the watchers' queues. `#toldWaiters` wait for it to advance. */
-  #told = logIndex(0);
-  #toldWaiters: { readonly index: LogIndex; readonly resolve: () => void }[] = [];
+  #recent: { readonly after: LogIndex; readonly events: readonly EventView[] } | undefined;
+  /** Events up to this index are in the watchers' queues. `#notifiedWaiters` wait for it to advance. */
+  #notifiedUpTo = logIndex(0);
+  #notifiedWaiters: { readonly index: LogIndex; readonly resolve: () => void }[] = [];
   #isDirty = false;
   #isReading = false;
   #stopListening: (() => void) | undefined;
@@ -70,7 +70,7 @@ export class WatchFeed {
 
   #begin(cursor: LogIndex): void {
     this.#head = cursor;
-    this.#told = cursor;
+    this.#notifiedUpTo = cursor;
     this.#recent = undefined;
     this.#period += 1;
     this.#stopListening = this.#deps.group.onApplied(() => {
@@ -84,7 +84,7 @@ export class WatchFeed {
     this.#stopBeating?.();
     this.#stopListening = undefined;
     this.#stopBeating = undefined;
-    this.#settleTold(Infinity);
+    this.#settleReported(Infinity);
   }
 
   #failAll(code: "watch_ended" | "position_too_old"): void {
@@ -125,7 +125,7 @@ export class WatchFeed {
         return;
       }
       const period = this.#period;
-      const events = shownEvents(this.#deps.home, page);
+      const events = eventViews(this.#deps.home, page);
       this.#head = page.through;
       this.#remember(from, events);
       await this.#forEach((watch) => {
@@ -133,13 +133,13 @@ export class WatchFeed {
       });
       // The feed restarted during delivery. Its new watchers did not get this page.
       if (this.#period !== period) continue;
-      this.#told = page.through;
-      this.#settleTold(page.through);
+      this.#notifiedUpTo = page.through;
+      this.#settleReported(page.through);
       isMore = page.events.some(({ index }) => index <= page.through);
     }
   }
 
-  #remember(from: LogIndex, events: readonly ShownEvent[]): void {
+  #remember(from: LogIndex, events: readonly EventView[]): void {
     const before = this.#recent ?? { after: from, events: [] };
     const all = [...before.events, ...events];
     // Evict whole log entries only, because a cursor is just a log index.
@@ -151,12 +151,12 @@ export class WatchFeed {
   }
 
   /** Visits the current watchers in batches, yielding in between: sending costs more than this. */
-  async #forEach(tell: (watch: LiveWatch) => void): Promise<void> {
+  async #forEach(notify: (watch: LiveWatch) => void): Promise<void> {
     let count = 0;
     for (const watch of [...this.#watches]) {
-      tell(watch);
+      notify(watch);
       count += 1;
-      if (count % toldAtOnce === 0) await nextTurn();
+      if (count % reportedTogether === 0) await nextTurn();
     }
   }
 
@@ -181,24 +181,24 @@ export class WatchFeed {
     const atMs = clock.monotonicMs();
     try {
       const index = await group.readBarrier({ deadlineMs: atMs + heartbeatMs / 2 });
-      await this.#toldUpTo(index);
+      await this.#reportedUpTo(index);
       for (const watch of this.#watches) watch.confirm({ index, atMs });
     } catch (error) {
       if (!(error instanceof RefusedError)) throw error;
     }
   }
 
-  #toldUpTo(index: LogIndex): Promise<void> {
-    if (this.#told >= index || this.#watches.size === 0) return Promise.resolve();
+  #reportedUpTo(index: LogIndex): Promise<void> {
+    if (this.#notifiedUpTo >= index || this.#watches.size === 0) return Promise.resolve();
     return new Promise((resolve) => {
-      this.#toldWaiters.push({ index, resolve });
+      this.#notifiedWaiters.push({ index, resolve });
       this.#wake();
     });
   }
 
-  #settleTold(index: number): void {
-    const done = this.#toldWaiters.filter((waiter) => waiter.index <= index);
-    this.#toldWaiters = this.#toldWaiters.filter((waiter) => waiter.index > index);
+  #settleReported(index: number): void {
+    const done = this.#notifiedWaiters.filter((waiter) => waiter.index <= index);
+    this.#notifiedWaiters = this.#notifiedWaiters.filter((waiter) => waiter.index > index);
     for (const { resolve } of done) resolve();
   }
 }

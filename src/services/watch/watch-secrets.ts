@@ -12,7 +12,7 @@ import {
   LiveWatch,
   type Confirmation,
   isAfter,
-  shownEvents,
+  eventViews,
   WatchQueue,
 } from "./live-watch.ts";
 import { WatchFeed, type WatchFeedDeps } from "./watch-feed.ts";
@@ -134,7 +134,7 @@ export class WatchService {
         beatMs = clock.monotonicMs();
         yield this.#beatOf(stream, at);
       }
-      yield* this.#told(stream, page, at);
+      yield* this.#responsesOf(stream, page, at);
       at = { index: logIndex(Math.max(page.through, at.index)), seen: "all" };
       const isLast = page.events.length < pageEvents;
       const live = isLast ? this.#attach(stream, at.index) : undefined;
@@ -143,12 +143,12 @@ export class WatchService {
     return undefined;
   }
 
-  *#told(
+  *#responsesOf(
     { caller, filter }: Stream,
     page: EventPage,
     after: WatchPosition,
   ): Generator<WatchResponse> {
-    for (const shown of shownEvents(this.#deps.home, page)) {
+    for (const shown of eventViews(this.#deps.home, page)) {
       const isMeant = isAfter(shown, after) && filter(shown.event);
       if (isMeant && this.#mayKnow(caller, shown.event)) yield shown.item.response;
     }

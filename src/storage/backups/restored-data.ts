@@ -88,7 +88,7 @@ export async function fillData(
 export async function proveData(
   { directory, identity, now }: NewData,
   written: StateTally,
-  look: (store: NodeStore) => Promise<void> = () => Promise.resolve(),
+  check: (store: NodeStore) => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const founders = votersOnly([identity.nodeId]);
   const onCorruption = (): void => undefined;
@@ -99,7 +99,7 @@ export async function proveData(
       "the restored data does not match it when read back. Check the target disk",
     );
   }
-  await look(store);
+  await check(store);
 }
 
 /** Names the scratch folder of a restore, inside the data directory. */

@@ -11,7 +11,7 @@ import { getPriority, setPriority } from "node:os";
 const moreNice = 5;
 const nicest = 19;
 /** Bytes written between two searches for the thread. */
-const lookEveryBytes = 8 * 1024 * 1024;
+const checkEveryBytes = 8 * 1024 * 1024;
 
 export class CompactionThread {
   /** The threads that existed before the database opened. `undefined` once the search is over. */
@@ -30,7 +30,7 @@ export class CompactionThread {
   /** Never rejects: if the thread cannot be identified or changed, it keeps its priority. */
   async noteWritten(bytes: number): Promise<void> {
     this.#writtenBytes += bytes;
-    if (this.#earlier === undefined || this.#writtenBytes < lookEveryBytes) return;
+    if (this.#earlier === undefined || this.#writtenBytes < checkEveryBytes) return;
     this.#writtenBytes = 0;
     this.#lowerAmong(await threadIds());
   }

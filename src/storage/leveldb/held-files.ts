@@ -9,7 +9,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 /** Each time `bytes` have been written, files are held for another `looks` directory polls. */
 const busy = { bytes: 4 * 1024 * 1024, looks: 20 };
-const lookEveryMs = 250;
+const pollMs = 250;
 const maxHeldFiles = 256;
 /** Excludes `LOCK`: closing any descriptor of that file would release LevelDB's lock. */
 const tableOrLog = /^\d+\.(?:ldb|log)$/;
@@ -19,7 +19,7 @@ export class HeldFiles {
   readonly #held = new Map<string, FileHandle>();
   readonly #ending = new AbortController();
   #writtenBytes = 0;
-  #looksLeft = 0;
+  #checksLeft = 0;
   #holding: Promise<void> | undefined;
 
   constructor(folder: string) {
@@ -30,7 +30,7 @@ export class HeldFiles {
     this.#writtenBytes += bytes;
     if (this.#writtenBytes < busy.bytes) return;
     this.#writtenBytes = 0;
-    this.#looksLeft = busy.looks;
+    this.#checksLeft = busy.looks;
     this.#holding ??= this.#holdWhileBusy();
   }
 
@@ -43,8 +43,8 @@ export class HeldFiles {
   /** Ignores errors: LevelDB still deletes a file that is not held, and reports disk failures. */
   async #holdWhileBusy(): Promise<void> {
     const { signal } = this.#ending;
-    for (; this.#looksLeft > 0 && !signal.aborted; this.#looksLeft -= 1) {
-      await Promise.allSettled([this.#holdNewest(), pause(lookEveryMs, undefined, { signal })]);
+    for (; this.#checksLeft > 0 && !signal.aborted; this.#checksLeft -= 1) {
+      await Promise.allSettled([this.#holdNewest(), pause(pollMs, undefined, { signal })]);
     }
     await Promise.allSettled([...this.#held.values()].map((file) => file.close()));
     this.#held.clear();

@@ -1,7 +1,7 @@
 // Builds the search index for existing secrets, in small steps between commands.
 import type { StateStore } from "./state-store.ts";
 
-/** How many names are read at once. */
+/** How many names are read together. */
 const stride = 100;
 
 /**

@@ -78,8 +78,8 @@ export class DerivedRows {
     return this.#progress.builtThrough;
   }
 
-  get unlandedCount(): number {
-    return this.#rows.unlandedCount;
+  get unflushedCount(): number {
+    return this.#rows.unflushedCount;
   }
 
   /** Applies the index changes and events of the entry at `at`. Call once per entry, in order. */

@@ -36,21 +36,21 @@ export class OverlaidRows {
   #waiting: Overlay = new Map();
   #landing = noRows;
   /** The last error reported. `checked` calls can nest, and each error is reported only once. */
-  #told: unknown;
+  #reported: unknown;
 
   constructor(parts: OverlaidDeps) {
     this.#parts = parts;
   }
 
   /** The number of row changes that are not durable yet. */
-  get unlandedCount(): number {
+  get unflushedCount(): number {
     return this.#waiting.size + this.#landing.size;
   }
 
   get(key: KeyText): Uint8Array | undefined {
     const overlay = this.#waiting.has(key) ? this.#waiting : this.#landing;
-    const unlanded = overlay.get(key);
-    if (unlanded !== undefined) return unlanded ?? undefined;
+    const unflushed = overlay.get(key);
+    if (unflushed !== undefined) return unflushed ?? undefined;
     const stored = this.#stored(key);
     return this.checked(() => {
       const framed = this.#parts.database.get(stored);
@@ -67,17 +67,17 @@ export class OverlaidRows {
   async page({ range, limit, isReverse }: RowPage): Promise<readonly FoundRow[]> {
     const { database } = this.#parts;
     // Read the overlay and request the page in one turn, so no batch can complete between them.
-    const unlanded = this.#overlayIn(range);
-    const removedCount = [...unlanded.values()].filter((payload) => payload === null).length;
+    const unflushed = this.#overlayIn(range);
+    const removedCount = [...unflushed.values()].filter((payload) => payload === null).length;
     const page = database.page(
       { gte: this.#stored(range.gte), lt: this.#stored(range.lt) },
       { limit: limit + removedCount, reverse: isReverse },
     );
     const stored = await page.catch((error: unknown) => this.fail(error));
     const found = stored.map(([key, framed]) => this.#found(key, framed));
-    if (unlanded.size === 0) return found;
-    const rows = found.filter(({ key }) => !unlanded.has(key));
-    for (const [key, payload] of unlanded) if (payload !== null) rows.push({ key, payload });
+    if (unflushed.size === 0) return found;
+    const rows = found.filter(({ key }) => !unflushed.has(key));
+    for (const [key, payload] of unflushed) if (payload !== null) rows.push({ key, payload });
     const sign = isReverse ? -1 : 1;
     return rows.sort((one, other) => (one.key < other.key ? -sign : sign)).slice(0, limit);
   }
@@ -111,8 +111,8 @@ export class OverlaidRows {
 
   /** Reports the error to `onCorruption`, and rethrows it. */
   fail(error: unknown): never {
-    if (error !== this.#told) this.#parts.onCorruption(error);
-    this.#told = error;
+    if (error !== this.#reported) this.#parts.onCorruption(error);
+    this.#reported = error;
     throw error;
   }
 

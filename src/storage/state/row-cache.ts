@@ -65,7 +65,7 @@ function weightOf(key: KeyText, payload: Uint8Array): number {
   return packedBytes + decodedGrowth * (payload.length - packedBytes);
 }
 
-interface RememberedValue {
+interface CachedValue {
   readonly versionId: VersionId;
   readonly row: CachedRow;
 }
@@ -76,7 +76,7 @@ export class RowCache {
   readonly #load: (key: KeyText) => Uint8Array | undefined;
   readonly #secrets: LruCache<string, CachedRow>;
   /** By secret name, only the version that was read last: nearly always the current one. */
-  readonly #values: LruCache<string, RememberedValue>;
+  readonly #values: LruCache<string, CachedValue>;
   readonly #others: LruCache<KeyText, CachedRow>;
 
   /** `load` returns a row's bytes, or `undefined` if the row does not exist. */

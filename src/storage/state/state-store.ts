@@ -92,7 +92,7 @@ export class StateStore implements QueryView {
   #regionVersion = 0;
   /** What was purged since the last batch. */
   readonly #remains: Remains[] = [];
-  #remembered: RowCache;
+  #cached: RowCache;
   /**
    * Changes that are applied, but not yet encoded or in the digest. That work waits until a batch
    * or a reader of `applied` needs it, so it is done once for all changes to a row.
@@ -105,7 +105,7 @@ export class StateStore implements QueryView {
     this.#recovered = recovered;
     this.#generation = recovered.generation;
     this.#applied = recovered.applied;
-    this.#remembered = this.#noRows();
+    this.#cached = this.#noRows();
     this.#rows = this.#stateRows();
     this.#derived = this.#derivedRows();
   }
@@ -130,9 +130,9 @@ export class StateStore implements QueryView {
   }
 
   /** How many rows are not durable yet. */
-  get unlandedCount(): number {
+  get unflushedCount(): number {
     const unsettled = this.#unsettledSecrets.size + Number(this.#unsettledCounters !== undefined);
-    return unsettled + this.#rows.unlandedCount + this.#derived.unlandedCount;
+    return unsettled + this.#rows.unflushedCount + this.#derived.unflushedCount;
   }
 
   /** Changes whenever the membership or a member's addresses may have changed. */
@@ -152,18 +152,18 @@ export class StateStore implements QueryView {
     this.#rows = this.#stateRows();
     this.#derived = this.#derivedRows();
     this.#membersVersion += 1;
-    this.#remembered = this.#noRows();
+    this.#cached = this.#noRows();
     this.#unsettledSecrets.clear();
     this.#unsettledCounters = undefined;
   }
 
   secret(name: string, use?: "once"): SecretRecord | undefined {
     if (this.#unsettledSecrets.has(name)) return this.#unsettledSecrets.get(name);
-    return this.#decoded(this.#remembered.secret(name, use), decodeStoredSecret);
+    return this.#decoded(this.#cached.secret(name, use), decodeStoredSecret);
   }
 
   sealedValue(name: string, versionId: VersionId, use?: "once"): SealedValue | undefined {
-    return this.#decoded(this.#remembered.value(name, versionId, use), decodeValue);
+    return this.#decoded(this.#cached.value(name, versionId, use), decodeValue);
   }
 
   resourcePolicy(name: string): string | undefined {
@@ -260,9 +260,9 @@ export class StateStore implements QueryView {
     const applied = appliedKey(this.#generation);
     batch.put(applied, frame(applied, encodeApplied(this.#applied)));
     for (const remains of this.#remains.splice(0)) noteRemains(batch, remains);
-    const landed = [this.#rows.writeTo(batch), this.#derived.writeTo(batch)];
+    const durable = [this.#rows.writeTo(batch), this.#derived.writeTo(batch)];
     return () => {
-      for (const note of landed) note();
+      for (const note of durable) note();
     };
   }
 
@@ -289,7 +289,7 @@ export class StateStore implements QueryView {
 
   #writeRow(change: RowOfState): void {
     const key = rowKeyOf(change);
-    const former = this.#remembered.before(change, key);
+    const former = this.#cached.before(change, key);
     const { payload, record } = encodeRow(change);
     const number = payload === undefined ? 0n : rowNumber(key, payload);
     const { position, rowCount, configuration } = this.#applied;
@@ -301,11 +301,11 @@ export class StateStore implements QueryView {
     };
     this.#rows.set(key, payload);
     const written = record && new CachedRow(key, payload, { record, number });
-    this.#remembered.after(change, key, written);
+    this.#cached.after(change, key, written);
   }
 
   #read<Row>(key: KeyText, decode: (payload: Uint8Array) => Row): Row | undefined {
-    return this.#decoded(this.#remembered.other(key), decode);
+    return this.#decoded(this.#cached.other(key), decode);
   }
 
   #decoded<Row>(row: CachedRow, decode: (payload: Uint8Array) => Row): Row | undefined {

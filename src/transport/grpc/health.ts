@@ -35,7 +35,7 @@ export class HealthService {
   set(health: Health): void {
     if (health === this.#health) return;
     this.#health = health;
-    for (const tell of this.#watchers) tell(health);
+    for (const report of this.#watchers) report(health);
   }
 
   handlers(): UntypedServiceImplementation {
@@ -67,7 +67,7 @@ export class HealthService {
     let isFull = false;
     let waiting: Health | undefined;
     const isKnown = this.#names.has(call.request.service);
-    const tell = (health: Health): void => {
+    const report = (health: Health): void => {
       if (!isKnown) return;
       if (isFull) waiting = health;
       else isFull = !call.write({ status: health });
@@ -76,14 +76,14 @@ export class HealthService {
       isFull = false;
       const latest = waiting;
       waiting = undefined;
-      if (latest !== undefined) tell(latest);
+      if (latest !== undefined) report(latest);
     });
-    this.#watchers.add(tell);
+    this.#watchers.add(report);
     call.once("cancelled", () => {
-      this.#watchers.delete(tell);
+      this.#watchers.delete(report);
     });
     // An unknown service may appear later, so the stream stays open (grpc.health.v1).
-    if (isKnown) tell(this.#health);
+    if (isKnown) report(this.#health);
     else call.write({ status: "SERVICE_UNKNOWN" });
   }
 }

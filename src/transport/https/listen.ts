@@ -131,7 +131,7 @@ function limitOfEvent(
 function countTimesAndSizes(server: Server, { onLimit, requestsPerConnection }: HttpsLimits): void {
   if (onLimit === undefined) return;
   const last: LastRequests = new WeakMap();
-  const emit = server.emit.bind(server) as (event: string, ...told: unknown[]) => boolean;
+  const emit = server.emit.bind(server) as (event: string, ...reported: unknown[]) => boolean;
   server.emit = (event: string, ...told: unknown[]): boolean => {
     const limit = limitOfEvent(event, told, last);
     if (limit !== undefined) onLimit(limit);

@@ -69,7 +69,7 @@ export async function listenForRegions(
   });
   const budget = new BodyBudget(room);
   server.on("request", (request: IncomingMessage, response: ServerResponse) => {
-    void answerRequest(deps, budget, { request, response });
+    void serveRequest(deps, budget, { request, response });
   });
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
@@ -97,7 +97,7 @@ interface Exchange {
   readonly response: ServerResponse;
 }
 
-async function answerRequest(
+async function serveRequest(
   { answer, onInternalError }: RegionListenerDeps,
   budget: BodyBudget,
   { request, response }: Exchange,
@@ -109,14 +109,14 @@ async function answerRequest(
     const { socket } = request;
     const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
     const call = (request.url ?? "").slice(1);
-    const answered = await answer({
+    const reply = await answer({
       call,
       readBody: (maxBytes = limitBytes) => readBody(request, { limitBytes: maxBytes, budget }),
       certificate,
       signal,
     });
-    response.writeHead(200, { "content-length": answered.length });
-    response.end(answered);
+    response.writeHead(200, { "content-length": reply.length });
+    response.end(reply);
   } catch (error) {
     if (error instanceof CallerGone) return;
     if (!(error instanceof RefusedError)) {

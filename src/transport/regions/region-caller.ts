@@ -30,7 +30,7 @@ export interface ResponseTimeouts {
 }
 
 const defaultTimes: ResponseTimeouts = { usualMs: 10_000, comparisonMs: 600_000 };
-const maxAnswerBytes = 4 * 1_048_576;
+const maxResponseBytes = 4 * 1_048_576;
 /** The errors after which another node of the region may still serve the call. */
 const notThere: ReadonlySet<RefusalCode> = new Set(["no_leader", "node_locked", "timed_out"]);
 
@@ -38,7 +38,7 @@ export class RegionCaller implements RegionWire, Disposable {
   readonly #certificates: PeerCertificates;
   readonly #agents = new Map<string, Agent>();
   /** For each region, the address that last responded successfully. */
-  readonly #answering = new Map<string, string>();
+  readonly #responding = new Map<string, string>();
   readonly #times: ResponseTimeouts;
   #isClosed = false;
 
@@ -57,18 +57,18 @@ export class RegionCaller implements RegionWire, Disposable {
     request: LinkRequest<Call>,
   ): Promise<LinkResponse<Call>> {
     const body = encodeLinkRequest(call, request);
-    const last = this.#answering.get(region.region);
+    const last = this.#responding.get(region.region);
     const addresses = [...region.addresses].sort(
       (one, other) => Number(other === last) - Number(one === last),
     );
     const reasons: string[] = [];
     for (const address of addresses) {
-      const answer = await this.#askAt(region, address, { call, body });
-      if (answer instanceof Uint8Array) {
-        this.#answering.set(region.region, address);
-        return decodeLinkResponse(call, answer);
+      const response = await this.#requestAt(region, address, { call, body });
+      if (response instanceof Uint8Array) {
+        this.#responding.set(region.region, address);
+        return decodeLinkResponse(call, response);
       }
-      reasons.push(answer);
+      reasons.push(response);
     }
     const reason = reasons.length === 0 ? "it has announced no address" : reasons.join("; ");
     throw new RegionUnreachable(`${region.region} is unreachable: ${reason}`);
@@ -81,20 +81,20 @@ export class RegionCaller implements RegionWire, Disposable {
   }
 
   /** Returns the response body, or the reason to try another node. Throws a final rejection. */
-  async #askAt(
+  async #requestAt(
     region: RegionAddress,
     address: string,
-    asked: { readonly call: LinkCall; readonly body: Uint8Array },
+    request: { readonly call: LinkCall; readonly body: Uint8Array },
   ): Promise<Uint8Array | string> {
-    let answer: Answer;
+    let response: Reply;
     try {
-      answer = await this.#send(region, address, asked);
+      response = await this.#send(region, address, request);
     } catch (error) {
       return `${address}: ${error instanceof Error ? error.message : String(error)}`;
     }
-    if (answer.http === 200) return answer.body;
-    const refusal = refusalIn(answer.body);
-    if (refusal === undefined) return `${address}: it returned HTTP ${answer.http}`;
+    if (response.http === 200) return response.body;
+    const refusal = refusalIn(response.body);
+    if (refusal === undefined) return `${address}: it returned HTTP ${response.http}`;
     if (!notThere.has(refusal.code)) throw new RefusedError(refusal);
     return `${address}: ${describeRefusal(refusal)}`;
   }
@@ -103,7 +103,7 @@ export class RegionCaller implements RegionWire, Disposable {
     region: RegionAddress,
     address: string,
     { call, body }: { readonly call: LinkCall; readonly body: Uint8Array },
-  ): Promise<Answer> {
+  ): Promise<Reply> {
     const { usualMs, comparisonMs } = this.#times;
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new Error("this node is stopping");
@@ -113,21 +113,21 @@ export class RegionCaller implements RegionWire, Disposable {
         headers: { "content-length": body.length },
         signal: AbortSignal.timeout(["compare", "reads"].includes(call) ? comparisonMs : usualMs),
       });
-      let hasAnswer = false;
+      let hasResponse = false;
       sent.on("error", (error: NodeJS.ErrnoException) => {
         // A reset of a reused connection says nothing about the node, so retry. Every call is safe
         // to repeat: a batch that was already accepted is rejected as out of order.
-        const isStale = sent.reusedSocket && !hasAnswer && error.code === "ECONNRESET";
+        const isStale = sent.reusedSocket && !hasResponse && error.code === "ECONNRESET";
         if (isStale) resolve(this.#send(region, address, { call, body }));
         else reject(error);
       });
       sent.on("response", (response) => {
-        hasAnswer = true;
+        hasResponse = true;
         const chunks: Buffer[] = [];
         let length = 0;
         response.on("data", (chunk: Buffer) => {
           length += chunk.length;
-          if (length > maxAnswerBytes) sent.destroy(new Error("the response is too long"));
+          if (length > maxResponseBytes) sent.destroy(new Error("the response is too long"));
           else chunks.push(chunk);
         });
         response.on("error", reject);
@@ -170,7 +170,7 @@ function retire(agent: Agent): void {
   }
 }
 
-interface Answer {
+interface Reply {
   readonly http: number;
   readonly body: Uint8Array;
 }

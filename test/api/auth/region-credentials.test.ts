@@ -12,7 +12,7 @@ import {
 } from "../../../src/api/auth/credentials.ts";
 import { signingKey } from "../../../src/api/auth/signature.ts";
 import { KnownPrincipals } from "../../../src/services/authorization/known-principals.ts";
-import { applyBootstrap } from "../../../src/services/access/first-start.ts";
+import { applyBootstrap } from "../../../src/services/access/bootstrap.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { addUser, callOn, changeUser } from "../../services/access/known-user.ts";

@@ -9,7 +9,7 @@ import { CallEnd } from "../../../src/base/call-end.ts";
 import { hostAndPort } from "../../../src/base/host-and-port.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import {
-  answerOf,
+  responseOf,
   peerClient,
   peerLimits,
   peerMessageBytesMax,
@@ -20,7 +20,7 @@ import {
   type PeerHandlers,
   type PeerReply,
 } from "../../../src/consensus/peers/peer-service.ts";
-import { PeerConnection, type Patience } from "../../../src/consensus/peers/peer-connection.ts";
+import { PeerConnection, type Timeouts } from "../../../src/consensus/peers/peer-connection.ts";
 import {
   credentialsOf,
   nodeUri,
@@ -39,11 +39,11 @@ import { serverCredentials } from "./grpc-js-peer.ts";
 const n1 = nodeId("n1");
 const n2 = nodeId("n2");
 const longest = Buffer.alloc(peerMessageBytesMax - 100, "every byte in its place");
-const patient: Patience = { deadlineMs: 20_000, signal: undefined };
+const patient: Timeouts = { deadlineMs: 20_000, signal: undefined };
 const nothing = (): void => undefined;
 
 interface Caller {
-  ask(request: HandOverRequest, patience?: Patience): Promise<HandOverReply>;
+  ask(request: HandOverRequest, patience?: Timeouts): Promise<HandOverReply>;
   /** On a stream of its own, after a greeting. */
   send(frames: readonly PeerFrame[]): void;
 }
@@ -138,7 +138,7 @@ describe("a connection between nodes", () => {
     opened.push(client);
     return {
       ask: (request, { deadlineMs, signal } = patient) =>
-        answerOf(deadlineMs, (options, answer) => {
+        responseOf(deadlineMs, (options, answer) => {
           const call = client.HandOver(request, new Metadata(), options, answer);
           signal?.addEventListener("abort", call.cancel.bind(call));
         }),

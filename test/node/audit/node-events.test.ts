@@ -11,7 +11,7 @@ let trail: ToldTrail;
 let events: NodeEvents;
 beforeEach(() => {
   trail = new ToldTrail();
-  events = new NodeEvents(trail.tell.bind(trail));
+  events = new NodeEvents(trail.record.bind(trail));
 });
 
 function see(configuration: Configuration, role = "follower"): void {

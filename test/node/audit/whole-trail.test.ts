@@ -79,7 +79,7 @@ describe("the trail of a whole node", function () {
     writeFileSync(join(whole.folder, "server.crt"), cert);
     writeFileSync(join(whole.folder, "server.key"), key);
 
-    whole.node.lookForCertificates();
+    whole.node.reloadCertificates();
     // Its answer leaves once all before it is on the disk.
     await done("DescribeSecret", { SecretId: "db" });
 

@@ -17,7 +17,7 @@ import {
 import { systemClock } from "../../../src/base/clock.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import {
-  answerOf,
+  responseOf,
   peerClient,
   peerService,
   type HandOverReply,
@@ -170,7 +170,7 @@ describe("certificates that are replaced while the node runs", function () {
     await assert.rejects(ask(), { code: 14 });
     await listenAsPeer(certificates, port);
     assert.equal(textOf(await ask()), "n2");
-    const overGrpcJs = await answerOf<HandOverReply>(5_000, (options, answer) => {
+    const overGrpcJs = await responseOf<HandOverReply>(5_000, (options, answer) => {
       forSnapshots.HandOver({}, new Metadata(), options, answer);
     });
     assert.equal(textOf(overGrpcJs), "n2");

@@ -8,7 +8,7 @@ import {
   RefusedError,
   refuseCall,
   type RefusalCode,
-  type RefusalFacts,
+  type ErrorDetailsByCode,
 } from "../../../src/contract/errors/errors.ts";
 import { Proposals, type ProposalLimits } from "../../../src/consensus/runtime/proposals.ts";
 import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
@@ -70,7 +70,7 @@ class Counted {
 type Cause = (counted: Counted) => Promise<void> | void;
 
 /** Where the limit is, it is refused so: each of these has a test there that meets it. */
-function refused<Code extends RefusalCode>(code: Code, facts: RefusalFacts[Code]): Cause {
+function refused<Code extends RefusalCode>(code: Code, facts: ErrorDetailsByCode[Code]): Cause {
   return (counted) => {
     counted.rejected(refuseCall(code, facts));
   };

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { openTrailFolder } from "../../../src/audit/trail-writer.ts";
-import type { AuditHeadFact } from "../../../src/contract/local/offline-order.ts";
+import type { AuditHeadDetail } from "../../../src/contract/local/offline-order.ts";
 import { follow, searchAudit, verifyAudit } from "../../../src/node/offline/audit-tools.ts";
 import { anEvent, openTrail, signer } from "../../audit/example-trail.ts";
 import { holdfastProgram, runHoldfast } from "../../cli/run-holdfast.ts";
@@ -17,7 +17,7 @@ import { recordedCalls } from "../audit/recorded-trail.ts";
 import { pipelineCalls } from "../../support/test-pipeline.ts";
 
 let folder: TemporaryFolder;
-let head: AuditHeadFact;
+let head: AuditHeadDetail;
 before(async () => {
   folder = await temporaryFolder();
   const trail = await openTrail(await openTrailFolder(folder.path));

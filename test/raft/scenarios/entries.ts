@@ -7,7 +7,7 @@ import { extend, type LogPosition, type LogTerms } from "../../../src/raft/log-t
 import {
   enterChange,
   leaveJoint,
-  objectionTo,
+  problemWith,
   type MembershipChange,
 } from "../../../src/raft/membership-change.ts";
 
@@ -34,7 +34,7 @@ export function payloadOf(change: Partial<MembershipChange>): Uint8Array {
 export function configurationAfter(before: Configuration, entry: Entry): Configuration {
   if (entry.kind === "leave_joint") return leaveJoint(before);
   const change = changeOf(entry.payload);
-  return objectionTo(before, change) === undefined ? enterChange(before, change) : before;
+  return problemWith(before, change) === undefined ? enterChange(before, change) : before;
 }
 
 function changeOf(payload: Uint8Array): MembershipChange {

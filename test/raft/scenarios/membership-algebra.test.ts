@@ -8,7 +8,7 @@ import {
   enterChange,
   isJoint,
   leaveJoint,
-  objectionTo,
+  problemWith,
   type MembershipChange,
 } from "../../../src/raft/membership-change.ts";
 
@@ -57,7 +57,7 @@ describe("scenario: a change of many, and many changes of one", () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
-      fc.pre(objectionTo(before, change) === undefined);
+      fc.pre(problemWith(before, change) === undefined);
 
       const atOnce = completed(enterChange(before, change));
       const stepwise = oneByOne(change).reduce(
@@ -75,7 +75,7 @@ describe("scenario: a change of many, and many changes of one", () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
-      fc.pre(objectionTo(before, change) === undefined);
+      fc.pre(problemWith(before, change) === undefined);
 
       const entered = enterChange(before, change);
 
@@ -92,7 +92,7 @@ describe("scenario: a change of many, and many changes of one", () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
-      fc.pre(objectionTo(before, change) === undefined);
+      fc.pre(problemWith(before, change) === undefined);
 
       const entered = enterChange(before, change);
       const left = completed(entered);
@@ -113,12 +113,12 @@ describe("scenario: a change of many, and many changes of one", () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
-      fc.pre(objectionTo(before, change) === undefined);
+      fc.pre(problemWith(before, change) === undefined);
       const entered = enterChange(before, change);
       fc.pre(isJoint(entered));
 
       for (const single of oneByOne(change)) {
-        assert.match(objectionTo(entered, single) ?? "none", /not complete/);
+        assert.match(problemWith(entered, single) ?? "none", /not complete/);
         assert.throws(() => enterChange(entered, single));
       }
     };

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/access/principal.ts";
-import { RefusedError, type RefusalFacts } from "../../../src/contract/errors/errors.ts";
+import { RefusedError, type ErrorDetailsByCode } from "../../../src/contract/errors/errors.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
@@ -32,8 +32,8 @@ async function read(principal: Principal, secretId = "db"): Promise<string | und
 
 function denied(
   { arn: principal }: Principal,
-  facts: Partial<RefusalFacts["access_denied"]> = {},
-): RefusalFacts["access_denied"] {
+  facts: Partial<ErrorDetailsByCode["access_denied"]> = {},
+): ErrorDetailsByCode["access_denied"] {
   const action = "secretsmanager:GetSecretValue";
   const standard = { denial: "no_allow", source: "identity" } as const;
   return { principal, action, resource: "db", ...standard, ...facts };
@@ -42,7 +42,7 @@ function denied(
 /** Of these facts, and of a decision that can be asked about. */
 async function assertDenied(
   call: Promise<unknown>,
-  facts: RefusalFacts["access_denied"],
+  facts: ErrorDetailsByCode["access_denied"],
 ): Promise<void> {
   await assert.rejects(call, (error) => {
     if (!(error instanceof RefusedError) || error.refusal.code !== "access_denied") return false;

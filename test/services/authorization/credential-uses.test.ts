@@ -28,7 +28,7 @@ beforeEach(async () => {
 function report(): AccessReport<UsageBatch> {
   return new AccessReport({
     notes: node.parts.access.uses,
-    tell: (batch, options) => {
+    send: (batch, options) => {
       const caller = nodeCaller(node.parts, nodeId("n1"), options);
       return node.dispatcher.call("NoteCredentialUses", caller, batch);
     },

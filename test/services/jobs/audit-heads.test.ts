@@ -83,7 +83,7 @@ describe("AuditHeadReport", () => {
       sign: async () => {
         signed.push(seq);
       },
-      tell: async (head) => {
+      send: async (head) => {
         if (isRefused) throw refuseCall("no_leader", {});
         told.push(head.seq);
       },

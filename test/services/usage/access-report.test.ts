@@ -30,7 +30,7 @@ class Reporting {
   constructor(node: ServiceNode) {
     this.report = new AccessReport({
       notes: node.parts.accessNotes,
-      tell: (reads, options) => {
+      send: (reads, options) => {
         this.told += 1;
         if (this.fails !== undefined) throw this.fails;
         const caller = nodeCaller(node.parts, nodeId("n1"), options);
@@ -158,7 +158,7 @@ describe("AccessReport", () => {
     assert.deepEqual(atFollower.fatal, []);
   });
 
-  it("keeps what it could not tell, shows it still, and tells it later", async () => {
+  it("keeps what it could not send, shows it still, and tells it later", async () => {
     await node.call("GetSecretValue", { secretId: "db" });
     for (const code of ["no_leader", "upgrade_under_way", "low_space", "timed_out"] as const) {
       reporting.fails = refuseCall(code, {});
@@ -198,7 +198,7 @@ describe("AccessReport", () => {
     assert.deepEqual(reporting.fatal, [broken]);
   });
 
-  it("waits seconds between reports, and says nothing when there is nothing to tell", async () => {
+  it("waits seconds between reports, and says nothing when there is nothing to send", async () => {
     for (let times = 0; times < 3; times += 1) {
       assert.deepEqual(reporting.timers.waits, [3_000]);
       await reporting.timers.run();

@@ -7,7 +7,7 @@ import {
   refuseCall,
   RefusedError,
   type RefusalCode,
-  type RefusalFacts,
+  type ErrorDetailsByCode,
 } from "../../../src/contract/errors/errors.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import {
@@ -210,7 +210,7 @@ describe("the same signature, six seconds after a call for a change that", () =>
 
 function refusing<Code extends RefusalCode>(
   code: Code,
-  facts: RefusalFacts[Code],
+  facts: ErrorDetailsByCode[Code],
 ): () => Promise<object> {
   return () => Promise.reject(refuseCall(code, facts));
 }

@@ -5,8 +5,8 @@ import {
   startBootstrap,
   isBootstrapped,
   applyBootstrap,
-  type FirstStart,
-} from "../../../src/services/access/first-start.ts";
+  type BootstrapData,
+} from "../../../src/services/access/bootstrap.ts";
 import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { policyText } from "../../access/example-policy.ts";
@@ -21,7 +21,7 @@ const alice = {
   groups: ["readers"],
   tags: [{ key: "team", value: "blue" }],
 };
-const first: FirstStart = {
+const first: BootstrapData = {
   roles: [],
   keys: [],
   oneTime: true,
@@ -30,7 +30,7 @@ const first: FirstStart = {
   users: [alice],
 };
 
-function jobOn(node: ServiceNode, readFile: () => FirstStart) {
+function jobOn(node: ServiceNode, readFile: () => BootstrapData) {
   const timers = new SetTimers();
   const job = startBootstrap(
     {

@@ -29,36 +29,36 @@ import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { resetIdentityCursor } from "../regions/identity-home.ts";
 import { BackgroundJob, jobCall, type ServiceJobDeps } from "../background-job.ts";
 
-export interface FirstStart {
+export interface BootstrapData {
   readonly policies: readonly NamedPolicy[];
-  readonly groups: readonly FirstGroup[];
-  readonly users: readonly FirstUser[];
+  readonly groups: readonly BootstrapGroup[];
+  readonly users: readonly BootstrapUser[];
   readonly roles: readonly FirstRole[];
   readonly keys: readonly FirstKey[];
   /** Whether the users' credentials are only for bootstrap, and expire after an hour. */
   readonly oneTime: boolean;
 }
 
-export interface FirstGroup {
+export interface BootstrapGroup {
   readonly name: string;
   /** Names of `policies`. */
   readonly policies: readonly string[];
 }
 
-export interface FirstPrincipal extends FirstGroup {
+export interface BootstrapPrincipal extends BootstrapGroup {
   readonly groups: readonly string[];
   readonly tags: readonly AccessTag[];
   /** The name of a policy in the bootstrap file. */
   readonly permissionsBoundary?: string | undefined;
 }
 
-export interface FirstUser extends FirstPrincipal {
+export interface BootstrapUser extends BootstrapPrincipal {
   readonly accessKey?: AccessKeyPair | undefined;
   /** The whole token, `hft_...`. */
   readonly token?: string | undefined;
 }
 
-export interface FirstRole extends FirstPrincipal {
+export interface FirstRole extends BootstrapPrincipal {
   readonly trustPolicy?: string | undefined;
 }
 
@@ -85,7 +85,7 @@ export function isBootstrapped(view: Parameters<typeof readRecord>[0]): boolean 
  */
 export async function applyBootstrap(
   call: Pick<OperationCall, "deps" | "caller">,
-  first: FirstStart,
+  first: BootstrapData,
   marker = done,
 ): Promise<void> {
   const { entropy, identity, keys, trail } = call.deps;
@@ -103,10 +103,10 @@ export async function applyBootstrap(
     resetIdentityCursor(records);
     return true;
   });
-  if (isNew) trail.tell("TakeUpFirstStart", namesIn(first));
+  if (isNew) trail.record("TakeUpFirstStart", namesIn(first));
 }
 
-function namesIn({ policies, groups, users, roles, keys }: FirstStart): AuditFields {
+function namesIn({ policies, groups, users, roles, keys }: BootstrapData): AuditFields {
   const names = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
   return {
     policies: names(policies),
@@ -117,14 +117,14 @@ function namesIn({ policies, groups, users, roles, keys }: FirstStart): AuditFie
   };
 }
 
-interface FirstSetting extends ChangeSetting {
+interface BootstrapSetting extends ChangeSetting {
   readonly keyring: Keyring;
 }
 
 function planPrincipals(
   records: PlannedRecords,
-  { policies, groups, users, roles, oneTime }: FirstStart,
-  setting: FirstSetting,
+  { policies, groups, users, roles, oneTime }: BootstrapData,
+  setting: BootstrapSetting,
 ): void {
   for (const policy of policies) putSharedPolicy(records, policy, setting);
   for (const group of groups) planGroup(records, group, setting);
@@ -144,7 +144,7 @@ function planPrincipals(
 
 function planGroup(
   records: PlannedRecords,
-  { name, policies }: FirstGroup,
+  { name, policies }: BootstrapGroup,
   setting: ChangeSetting,
 ): void {
   const group = policies.reduce(
@@ -158,7 +158,7 @@ function planGroup(
 function planPrincipal(
   records: PlannedRecords,
   kind: "user" | "role",
-  { name, policies, groups, tags, permissionsBoundary }: FirstPrincipal,
+  { name, policies, groups, tags, permissionsBoundary }: BootstrapPrincipal,
   setting: ChangeSetting,
 ): string {
   let principal = addPrincipal(records, { kind, name, tags }, setting);
@@ -169,14 +169,14 @@ function planPrincipal(
   return id;
 }
 
-interface CredentialSetting extends FirstSetting {
+interface CredentialSetting extends BootstrapSetting {
   readonly principal: string;
   readonly expiresAt: number | undefined;
 }
 
 function planCredentials(
   records: PlannedRecords,
-  { accessKey, token }: FirstUser,
+  { accessKey, token }: BootstrapUser,
   { principal, expiresAt, keyring, now: createdAt }: CredentialSetting,
 ): void {
   if (accessKey !== undefined) {
@@ -194,7 +194,7 @@ function planCredentials(
 }
 
 /** Applies the bootstrap file as soon as this node leads and is unsealed. Reads it only then. */
-export function startBootstrap(deps: ServiceJobDeps, readFile: () => FirstStart): BackgroundJob {
+export function startBootstrap(deps: ServiceJobDeps, readFile: () => BootstrapData): BackgroundJob {
   const { services } = deps;
   const round = async (): Promise<number> => {
     if (!isBootstrapped(services.group.view)) await applyBootstrap(jobCall(deps), readFile());

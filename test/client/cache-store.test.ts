@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { CacheShelf, type Entry } from "../../src/client/cache-shelf.ts";
+import { CacheStore, type Entry } from "../../src/client/cache-store.ts";
 import { KeptValue } from "../../src/client/cached-secret.ts";
 
 function entryOf(secretId: string, size = 10): Entry & { readonly value: KeptValue } {
@@ -21,12 +21,12 @@ function bytesOf(value: KeptValue): readonly number[] {
   return [...new Set(secret.secretBinary)];
 }
 
-function shelfOf(maxEntries: number): CacheShelf {
-  return new CacheShelf({ maxEntries, maxBytes: 100_000, onEvicted: () => undefined });
+function shelfOf(maxEntries: number): CacheStore {
+  return new CacheStore({ maxEntries, maxBytes: 100_000, onEvicted: () => undefined });
 }
 
 describe("CacheShelf", () => {
-  const ends: [what: string, end: (shelf: CacheShelf, entry: Entry) => void][] = [
+  const ends: [what: string, end: (shelf: CacheStore, entry: Entry) => void][] = [
     [
       "is dropped",
       (shelf) => {

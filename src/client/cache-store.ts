@@ -4,7 +4,7 @@ import type { HoldfastError } from "./call-errors.ts";
 import type { KeptValue } from "./cached-secret.ts";
 
 /** The request for one version of a secret. */
-export interface Asked {
+export interface ValueRequest {
   readonly secretId: string;
   readonly versionId?: string | undefined;
   readonly versionStage?: string | undefined;
@@ -12,7 +12,7 @@ export interface Asked {
 
 /** The cached state of one request. Times are milliseconds on the monotonic clock. */
 export interface Entry {
-  readonly asked: Asked;
+  readonly asked: ValueRequest;
   /** The last good value. */
   readonly value?: KeptValue;
   /** From then on the value has to be read again. */
@@ -26,7 +26,7 @@ export interface Entry {
   readonly askedAt: number;
 }
 
-export interface ShelfBounds {
+export interface CacheBounds {
   readonly maxEntries: number;
   readonly maxBytes: number;
   readonly onEvicted: (entry: Entry, why: "entries" | "bytes") => void;
@@ -35,15 +35,15 @@ export interface ShelfBounds {
 /** The overhead counted for each entry besides its value: names, labels and indexes. */
 const entryBytes = 512;
 
-export class CacheShelf implements Disposable {
-  readonly #bounds: ShelfBounds;
+export class CacheStore implements Disposable {
+  readonly #bounds: CacheBounds;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
   /** Entry keys by requested secret ID, by name and by ARN. */
   readonly #keysByName = new Map<string, Set<string>>();
   #bytes = 0;
 
-  constructor(bounds: ShelfBounds) {
+  constructor(bounds: CacheBounds) {
     this.#bounds = bounds;
   }
 
@@ -60,10 +60,10 @@ export class CacheShelf implements Disposable {
   }
 
   /** Marks the entry as the most recently used, and returns it. */
-  touch(key: string, askedAt: number): Entry | undefined {
+  touch(key: string, requestedAt: number): Entry | undefined {
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
-    const touched = { ...entry, askedAt };
+    const touched = { ...entry, askedAt: requestedAt };
     this.#entries.delete(key);
     this.#entries.set(key, touched);
     return touched;

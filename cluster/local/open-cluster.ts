@@ -1,7 +1,7 @@
 // Opens or creates the local cluster in a state directory, unless that would lose or mix up data.
 import { readdirSync } from "node:fs";
 import { presentNodes, readClusterFile, shapeOf, type ClusterFile } from "./cluster-file.ts";
-import { forgetFleet, foundFleet, renewCertificates } from "./found-fleet.ts";
+import { forgetCluster, bootstrapCluster, renewCertificates } from "./bootstrap-cluster.ts";
 import { nodePlaces, placesOf, regionPlaces } from "./places.ts";
 import { giveRegionListeners } from "./region-listeners.ts";
 import {
@@ -23,15 +23,15 @@ class StartRefused extends Error {
 }
 
 /** Returns the cluster's layout, after issuing node certificates that are valid for 30 days. */
-export async function openFleet(orders: SupervisorOrders): Promise<ClusterFile> {
+export async function openCluster(orders: SupervisorOrders): Promise<ClusterFile> {
   const { home, shape, part } = orders;
   if (shape !== null) refuseIf(complaintAbout(shape));
-  const existing = orders.contents === "fresh" ? undefined : readFleet(home);
+  const existing = orders.contents === "fresh" ? undefined : readCluster(home);
   if (existing === undefined) {
     const chosen = shape ?? defaultShape;
     refuseIf(complaintAboutPart(part, nodesOfShape(chosen)));
-    forgetFleet(home);
-    const founded = await foundFleet(home, chosen);
+    forgetCluster(home);
+    const founded = await bootstrapCluster(home, chosen);
     await giveRegionListeners(home, founded);
     return founded;
   }
@@ -49,7 +49,7 @@ export async function openFleet(orders: SupervisorOrders): Promise<ClusterFile> 
 }
 
 /** Returns undefined if `home` has no cluster. Throws if it has data but no cluster.json. */
-function readFleet(home: string): ClusterFile | undefined {
+function readCluster(home: string): ClusterFile | undefined {
   const { clusterFile, regionsFolder } = placesOf(home);
   const file = readClusterFile(clusterFile);
   if (file === undefined && holdsData(home)) {

@@ -123,7 +123,7 @@ async function naming<Result>(location: string, read: () => Promise<Result>): Pr
   }
 }
 
-export function factsOf(checked: CheckedBackup): readonly Fact[] {
+export function detailsOf(checked: CheckedBackup): readonly Fact[] {
   const { header, secretCount, valueCount, rowCount, keyring } = checked;
   return [
     ["file", "Backup", checked.location],

@@ -21,11 +21,11 @@ export function onAppendResponse(
   const { role } = state;
   const known = role.kind === "leader" ? role.progress.get(from) : undefined;
   if (role.kind !== "leader" || known === undefined) return { state, effects: [] };
-  const heard = nextProgress(known, {
+  const received = nextProgress(known, {
     isActive: true,
     ackedRound: Math.max(known.ackedRound, response.readRound),
   });
-  const progress = afterAnswer(state, heard, response.answer);
+  const progress = afterResponse(state, received, response.answer);
   const released = releaseReads(withProgress(state, role, from, progress));
   const committed = advanceCommit(released.state);
   const more = replicateTo(committed.state, from);
@@ -55,27 +55,27 @@ export function onHeartbeatResponse(
   return { state: more.state, effects: [...released.effects, ...more.effects] };
 }
 
-function afterAnswer(
+function afterResponse(
   state: RaftState,
   progress: Progress,
-  answer: AppendResponse["answer"],
+  response: AppendResponse["answer"],
 ): Progress {
   // In snapshot mode, only a match at or after the start of the log resumes replication.
   const isWaiting = progress.mode === "snapshot";
-  if (isWaiting && (answer.kind !== "matched" || answer.index < state.log.start.index)) {
+  if (isWaiting && (response.kind !== "matched" || response.index < state.log.start.index)) {
     return progress;
   }
-  switch (answer.kind) {
+  switch (response.kind) {
     case "matched":
-      assert(answer.index <= state.log.lastIndex, "a follower matches what its leader has");
-      return matched(progress, answer.index);
+      assert(response.index <= state.log.lastIndex, "a follower matches what its leader has");
+      return matched(progress, response.index);
     case "mismatched": {
       // Ignore a mismatch for an outdated request.
-      if (isStaleMismatch(progress, answer.prevIndex)) return progress;
-      return probeFrom(progress, firstLacking(state.log, answer.hint));
+      if (isStaleMismatch(progress, response.prevIndex)) return progress;
+      return probeFrom(progress, firstLacking(state.log, response.hint));
     }
     default:
-      return unreachable(answer, "append answer");
+      return unreachable(response, "append answer");
   }
 }
 

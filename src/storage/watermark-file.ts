@@ -26,17 +26,17 @@ import { damagedFile, CorruptionError } from "./codecs/corruption.ts";
 
 const datasync = promisify(fdatasync);
 
-const floorLength = 1 + 8 + 4;
-const floorVersion = 1;
+const watermarkLength = 1 + 8 + 4;
+const watermarkVersion = 1;
 
 /** The durability watermark: the minimum number of batches that the database must hold. */
-export interface Floor extends Disposable {
+export interface Watermark extends Disposable {
   write(batch: number): void;
   /** Asynchronous, so that a slow disk does not block request handling. */
   sync(): Promise<void>;
 }
 
-export class FloorFile implements Floor {
+export class WatermarkFile implements Watermark {
   readonly #descriptor: number;
   #syncing: Promise<void> | undefined;
   #isClosed = false;
@@ -50,7 +50,7 @@ export class FloorFile implements Floor {
     if (!existsSync(path)) return undefined;
     const bytes = readFileSync(path);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    if (bytes.length !== floorLength || view.getUint8(0) !== floorVersion) {
+    if (bytes.length !== watermarkLength || view.getUint8(0) !== watermarkVersion) {
       throw damagedFile(path, "the floor file is malformed");
     }
     if (view.getUint32(9) !== crc32(bytes.subarray(0, 9))) {
@@ -65,7 +65,7 @@ export class FloorFile implements Floor {
    */
   static create(path: string): void {
     const unfinished = `${path}.new`;
-    const file = new FloorFile(openSync(unfinished, "w", 0o600));
+    const file = new WatermarkFile(openSync(unfinished, "w", 0o600));
     file.write(0);
     file[Symbol.dispose]();
     renameSync(unfinished, path);
@@ -75,8 +75,8 @@ export class FloorFile implements Floor {
   }
 
   /** Opens the file that `create` made, and durably records `batch` in it. */
-  static open(path: string, batch: number): FloorFile {
-    const file = new FloorFile(openSync(path, "r+"));
+  static open(path: string, batch: number): WatermarkFile {
+    const file = new WatermarkFile(openSync(path, "r+"));
     file.write(batch);
     fdatasyncSync(file.#descriptor);
     return file;
@@ -84,12 +84,12 @@ export class FloorFile implements Floor {
 
   /** The count survives a process crash immediately, and a power cut only after `sync`. */
   write(batch: number): void {
-    const bytes = new Uint8Array(floorLength);
+    const bytes = new Uint8Array(watermarkLength);
     const view = new DataView(bytes.buffer);
-    view.setUint8(0, floorVersion);
+    view.setUint8(0, watermarkVersion);
     view.setBigUint64(1, BigInt(batch));
     view.setUint32(9, crc32(bytes.subarray(0, 9)));
-    writeSync(this.#descriptor, bytes, 0, floorLength, 0);
+    writeSync(this.#descriptor, bytes, 0, watermarkLength, 0);
   }
 
   async sync(): Promise<void> {

@@ -3,28 +3,28 @@
 import type { PolicyCaller } from "./policy-principal.ts";
 import type { Claims, WebIdentity } from "./web-identity.ts";
 
-export interface AccessFacts {
-  readonly caller: CallerFacts;
-  readonly connection: ConnectionFacts;
-  readonly request: RequestFacts;
+export interface AccessAttributes {
+  readonly caller: CallerAttributes;
+  readonly connection: ConnectionAttributes;
+  readonly request: RequestContext;
   /**
    * Absent if the operation has no secret, or the secret does not exist. A secret that is about to
    * be created is described as it will be, with its tags.
    */
-  readonly secret?: SecretFacts | undefined;
+  readonly secret?: SecretAttributes | undefined;
 }
 
-export interface FactTag {
+export interface ContextTag {
   readonly key?: string | undefined;
   readonly value?: string | undefined;
 }
 
-export interface CallerFacts extends PolicyCaller {
+export interface CallerAttributes extends PolicyCaller {
   /** Only for an IAM user. */
   readonly userName?: string | undefined;
   /** For a session: the ARN of its role, including the path, if known. */
   readonly roleArn?: string | undefined;
-  readonly tags?: readonly FactTag[] | undefined;
+  readonly tags?: readonly ContextTag[] | undefined;
   /** When temporary credentials were issued, in epoch milliseconds; absent for long-term ones. */
   readonly tokenIssuedAt?: number | undefined;
   /** When the caller presented a second factor; absent without MFA. */
@@ -36,7 +36,7 @@ export interface CallerFacts extends PolicyCaller {
   readonly claims?: Claims | undefined;
 }
 
-export interface ConnectionFacts {
+export interface ConnectionAttributes {
   readonly region: string;
   /** Milliseconds since 1970. */
   readonly time: number;
@@ -47,14 +47,14 @@ export interface ConnectionFacts {
 }
 
 /** The request fields that policies can test. Most requests have few of these, and others too. */
-export interface RequestFacts {
+export interface RequestContext {
   readonly name?: string | undefined;
   readonly description?: string | undefined;
   readonly type?: string | undefined;
   readonly kmsKeyId?: string | undefined;
   /** The ARN that `kmsKeyId` resolves to. It is not a field of the request itself. */
   readonly kmsKeyArn?: string | undefined;
-  readonly tags?: readonly FactTag[] | undefined;
+  readonly tags?: readonly ContextTag[] | undefined;
   readonly tagKeys?: readonly string[] | undefined;
   /** For a request that can both add and remove tags. */
   readonly removeTags?: readonly string[] | undefined;
@@ -76,7 +76,7 @@ export interface RequestFacts {
   /** A value agreed with the role's owner that identifies on whose behalf the caller acts. */
   readonly externalId?: string | undefined;
   /** Only when a KMS key is used for a secret. Derived from the request, not sent by the caller. */
-  readonly keyUse?: KeyUseFacts | undefined;
+  readonly keyUse?: KeyUseAttributes | undefined;
   /** For a call on a KMS key. */
   readonly keyId?: string | undefined;
   readonly pendingWindowInDays?: number | undefined;
@@ -89,16 +89,16 @@ export interface RequestFacts {
 }
 
 /** What Secrets Manager passes to KMS in AWS when it uses a key on a caller's behalf. */
-export interface KeyUseFacts {
+export interface KeyUseAttributes {
   readonly viaService: string;
   readonly secretArn: string;
   readonly secretVersionId: string;
 }
 
 /** Also describes a KMS key, which has an ARN and tags too. */
-export interface SecretFacts {
+export interface SecretAttributes {
   readonly arn: string;
-  readonly tags?: readonly FactTag[] | undefined;
+  readonly tags?: readonly ContextTag[] | undefined;
   readonly type?: string | undefined;
   readonly rotationLambdaArn?: string | undefined;
   /** Only for a multi-region secret. */

@@ -9,7 +9,11 @@ import { after, before, describe, it } from "mocha";
 import type { ClusterFile } from "../../cluster/local/cluster-file.ts";
 import { readClusterFile } from "../../cluster/local/cluster-file.ts";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
-import { foundFleet, layOutNode, renewCertificates } from "../../cluster/local/found-fleet.ts";
+import {
+  bootstrapCluster,
+  layOutNode,
+  renewCertificates,
+} from "../../cluster/local/bootstrap-cluster.ts";
 import { nodePlaces, placesOf, regionPlaces } from "../../cluster/local/places.ts";
 import {
   loadAdministrator,
@@ -23,7 +27,7 @@ describe("foundFleet", () => {
 
   before(async () => {
     home = mkdtempSync(join(tmpdir(), "holdfast-founding-"));
-    file = await foundFleet(home, { regions: ["a", "b"], nodesPerRegion: 3 });
+    file = await bootstrapCluster(home, { regions: ["a", "b"], nodesPerRegion: 3 });
   });
 
   after(() => {

@@ -38,7 +38,7 @@ import { localAccount, nodeIdsOf, type FleetShape } from "./shape.ts";
 import { writeWholeFile } from "../../src/base/whole-file.ts";
 
 /** Deletes the local cluster in `home`, leaving other files there untouched. */
-export function forgetFleet(home: string): void {
+export function forgetCluster(home: string): void {
   const { clusterFile, envFolder, regionsFolder } = placesOf(home);
   for (const path of [clusterFile, envFolder, regionsFolder]) {
     rmSync(path, { recursive: true, force: true });
@@ -49,7 +49,7 @@ export function forgetFleet(home: string): void {
  * Creates everything a local cluster needs before its nodes can start.
  * cluster.json is written last: a directory without it holds no cluster.
  */
-export async function foundFleet(home: string, shape: FleetShape): Promise<ClusterFile> {
+export async function bootstrapCluster(home: string, shape: FleetShape): Promise<ClusterFile> {
   mkdirSync(join(placesOf(home).envFolder, "guest"), { recursive: true, mode: 0o700 });
   const ports = await findFreePorts(shape.regions.length * shape.nodesPerRegion * 3);
   const regions = shape.regions.map((name, position) => {

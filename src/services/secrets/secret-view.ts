@@ -18,9 +18,9 @@ export function describedMembers(
     type,
     description: description.description,
     kmsKeyId,
-    ...shownRotation(description.rotation),
+    ...rotationView(description.rotation),
     lastChangedDate: description.changedAt,
-    lastAccessedDate: shownDay(description.accessedDay),
+    lastAccessedDate: dayToTime(description.accessedDay),
     deletedDate: description.deletedAt,
     tags,
     owningService: owningServiceOf(description),
@@ -29,7 +29,7 @@ export function describedMembers(
 }
 
 /** For a cancelled rotation, AWS shows the function and the rules, but no next date. */
-function shownRotation(
+function rotationView(
   rotation: SecretRotation | undefined,
 ): Omit<ResponseOf<"DescribeSecret">, "versionIdsToStages" | "replicationStatus"> {
   if (rotation === undefined) return {};
@@ -46,7 +46,7 @@ function shownRotation(
 }
 
 /** AWS reports a day of access as the midnight UTC at which it began (AWS: LastAccessedDate). */
-export function shownDay(day: number | undefined): EpochMs | undefined {
+export function dayToTime(day: number | undefined): EpochMs | undefined {
   return day === undefined ? undefined : epochMs(day * dayMs);
 }
 
