@@ -112,7 +112,7 @@ function compileCondition(
     isNegation: isNegated(condition),
   };
   const whenMissing = holdsWhenMissing(condition);
-  const isWantedOfAll = isSentToAll(condition, effect);
+  const isWantedOfAll = mustAllMatch(condition, effect);
   return {
     condition,
     holds: (question) => {
@@ -161,7 +161,7 @@ function holdsWhenMissing(condition: PolicyCondition): boolean {
  * A request may have several values where a policy expects one. AWS does not specify this, so it is
  * decided against the caller: an Allow needs all of them to match, a Deny only one.
  */
-function isSentToAll({ quantifier }: PolicyCondition, effect: PolicyStatement["effect"]): boolean {
+function mustAllMatch({ quantifier }: PolicyCondition, effect: PolicyStatement["effect"]): boolean {
   if (quantifier === "one_value") return effect === "allow";
   return quantifier === "for_all_values";
 }

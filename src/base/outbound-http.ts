@@ -41,13 +41,11 @@ export interface OutboundResponse {
   readonly body: string;
 }
 
-const tunnelTimeoutMs = 30_000;
-
 /** Also for the AWS SDK, whose requests then go through the proxy too. */
 export class OutboundAgent extends Agent {
-  readonly #route: Partial<Route>;
+  readonly #route: Partial<Route> & { readonly timeoutMs?: number };
 
-  constructor(options: AgentOptions, route: Partial<Route> = {}) {
+  constructor(options: AgentOptions, route: Partial<Route> & { readonly timeoutMs?: number } = {}) {
     super(options);
     this.#route = route;
   }
@@ -59,7 +57,7 @@ export class OutboundAgent extends Agent {
     const target = { host: options.host ?? "", port: Number(options.port) };
     const proxy = proxyFor(target);
     if (proxy === undefined) return super.createConnection(options) ?? undefined;
-    const { addresses, signal = AbortSignal.timeout(tunnelTimeoutMs) } = this.#route;
+    const { addresses, timeoutMs = 30_000, signal = AbortSignal.timeout(timeoutMs) } = this.#route;
     tunnel(proxy, { ...target, addresses, signal })
       .then(
         (socket) => super.createConnection({ ...options, socket } as RequestOptions) ?? undefined,

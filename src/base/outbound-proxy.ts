@@ -5,6 +5,8 @@ import { once } from "node:events";
 import { request as plainRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import { request as tlsRequest } from "node:https";
 import { BlockList, connect, isIP, type LookupFunction, type Socket } from "node:net";
+import { unescape } from "node:querystring";
+import { errorCode, messageOf } from "./errors.ts";
 
 export interface Route {
   readonly host: string;
@@ -21,7 +23,7 @@ class ProxyError extends Error {
 
 const ownNames = ["localhost", "127.0.0.1", "::1"];
 
-/** For a request with TLS. Throws `ProxyError`. */
+/** For a request with TLS. If the setting is invalid, the result makes `tunnel` say so. */
 export function proxyFor(
   { host, port }: Pick<Route, "host" | "port">,
   environment = process.env,
@@ -41,8 +43,7 @@ export function proxyFor(
     return undefined;
   }
   const url = text.includes("://") ? text : `http://${text}`;
-  if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
-  throw new ProxyError("HTTPS_PROXY is not an http:// or https:// URL");
+  return new URL(URL.canParse(url) ? url : "invalid:");
 }
 
 /** Matches `*`, a domain with its subdomains, an address (each with optional port) or a subnet. */
@@ -55,6 +56,7 @@ function covers(entry: string, host: string, port: number): boolean {
 }
 
 function isInDomain(host: string, domain: string): boolean {
+  if (isIP(domain) === 6) return isInSubnet(host, domain, 128);
   return host === domain || (isIP(host) === 0 && host.endsWith(`.${domain}`));
 }
 
@@ -95,27 +97,41 @@ export async function tunnel(
   proxy: URL,
   { host, port, addresses, signal }: Route,
 ): Promise<Socket> {
+  if (!/^https?:$/.test(proxy.protocol)) {
+    throw new ProxyError(
+      "HTTPS_PROXY is not an http:// or https:// URL with a percent-encoded user name and password",
+    );
+  }
   // More proxies reach IPv4 than IPv6.
   const { address = host } =
     addresses?.toSorted((one, other) => one.family - other.family)[0] ?? {};
   const path = `${isIP(address) === 6 ? `[${address}]` : address}:${port}`;
   try {
     const request = connectRequest(proxy, path, signal);
-    const [{ statusCode }, socket] = (await once(request.end(), "connect")) as [
+    const [{ statusCode = 0 }, socket] = (await once(request.end(), "connect")) as [
       IncomingMessage,
       Socket,
     ];
     if (statusCode === 200) return socket;
     socket.destroy();
-    throw new Error(`it responded to CONNECT ${path} with HTTP ${statusCode ?? 0}`);
+    throw new Error(
+      `it responded to CONNECT ${path} with HTTP ${statusCode}${hints[statusCode] ?? ""}`,
+    );
   } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException;
-    throw new ProxyError(`the proxy ${proxy.origin} failed: ${code ?? message}`, { cause });
+    throw new ProxyError(`the proxy ${proxy.origin} failed: ${reasonOf(cause, signal)}`, { cause });
   }
 }
 
+const loginHint = " to the login in HTTPS_PROXY";
+const hints: Readonly<Record<number, string>> = { 401: loginHint, 407: loginHint };
+
+function reasonOf(error: unknown, signal: AbortSignal): string {
+  return signal.aborted ? "it did not respond in time" : (errorCode(error) ?? messageOf(error));
+}
+
 function connectRequest(proxy: URL, path: string, signal: AbortSignal): ClientRequest {
-  const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);
+  // Like curl, it takes a percent sign that starts no escape literally.
+  const login = unescape(`${proxy.username}:${proxy.password}`);
   const authorization = login !== ":" && {
     "proxy-authorization": `Basic ${Buffer.from(login).toString("base64")}`,
   };

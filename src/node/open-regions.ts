@@ -72,7 +72,7 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
   const service = regionService(deps);
   const linkDeps = { service, wire, later, onFatal };
   const troubleWith = (region: string): string | undefined => links.errorOf(region);
-  const protection = new RegionProtection({ ...linkDeps, troubleWith });
+  const protection = new RegionProtection({ ...linkDeps, troubleWith, jobs: deps.jobs });
   const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
   const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
     wire.ask(ticket, "join", request);

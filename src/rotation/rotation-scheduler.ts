@@ -82,9 +82,14 @@ export class RotationScheduler {
 
   async #round(): Promise<number> {
     const signal = this.#office?.signal;
-    if (signal === undefined || signal.aborted) return Infinity;
+    if (signal === undefined || signal.aborted) return this.#idle(Infinity);
     await this.#count();
     return this.#beginDue(signal);
+  }
+
+  #idle(nextMs: number): number {
+    this.#job.setOutcome("idle");
+    return nextMs;
   }
 
   async #count(): Promise<void> {
@@ -98,7 +103,9 @@ export class RotationScheduler {
   /** Returns the milliseconds until the next scan. */
   async #beginDue(signal: AbortSignal): Promise<number> {
     const { services } = this.#deps;
-    if (services.keys.keyring() === undefined || isOnHold(services.group.view)) return restMs;
+    if (services.keys.keyring() === undefined || isOnHold(services.group.view)) {
+      return this.#idle(restMs);
+    }
     const now = services.group.stateTime();
     let after = this.#goOnAfter;
     for (let pages = 0; pages < maxPages; pages += 1) {

@@ -59,6 +59,9 @@ export interface JobSpec {
   readonly maxRetryMs?: number;
 }
 
+/** `idle`: the round was not allowed to work, so it is neither a success nor a failure. */
+type RoundOutcome = "idle" | { readonly error: string };
+
 export interface JobStatus {
   readonly name: string;
   readonly lastSuccessAt?: EpochMs;
@@ -78,6 +81,7 @@ export class BackgroundJob {
   #isClosed = false;
   #couldRun = false;
   #isWoken = false;
+  #outcome: RoundOutcome | undefined;
   #failures = 0;
   /** Counts the calls of `runIn`. */
   #requests = 0;
@@ -109,6 +113,11 @@ export class BackgroundJob {
     const canRun = this.mayGoOn();
     if (canRun && !this.#couldRun) this.runIn(this.#spec.firstMs ?? minIntervalMs);
     this.#couldRun = canRun;
+  }
+
+  /** For a round that handles its own errors, or finds that it may not work. */
+  setOutcome(outcome: RoundOutcome): void {
+    this.#outcome = outcome;
   }
 
   /** Requests a round in `ms`. Further requests before it begins share that round. */
@@ -154,19 +163,31 @@ export class BackgroundJob {
   async #round(round: JobSpec["round"]): Promise<number> {
     try {
       const nextMs = await round();
-      this.#status = { ...this.#status, lastSuccessAt: systemClock.now() };
       this.#failures = 0;
       return nextMs;
     } catch (error) {
-      const lastError = error instanceof RefusedError ? error.refusal.code : "internal_error";
-      this.#status = { ...this.#status, lastFailureAt: systemClock.now(), lastError };
+      const code = error instanceof RefusedError ? error.refusal.code : "internal_error";
+      // Every node is sealed for a moment when it starts.
+      this.#outcome = code === "node_locked" ? "idle" : { error: code };
       if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
       this.#failures += 1;
       return Math.min(
         (this.#spec.retryMs ?? maxIntervalMs) * 2 ** (this.#failures - 1),
         this.#spec.maxRetryMs ?? maxIntervalMs,
       );
+    } finally {
+      this.#recordOutcome();
     }
+  }
+
+  #recordOutcome(): void {
+    const [outcome, now] = [this.#outcome, systemClock.now()];
+    this.#outcome = undefined;
+    if (outcome === "idle") return;
+    const last = outcome
+      ? { lastFailureAt: now, lastError: outcome.error }
+      : { lastSuccessAt: now };
+    this.#status = { ...this.#status, ...last };
   }
 }
 

@@ -93,6 +93,8 @@ export class WebhookDelivery {
 
   async #onTick(): Promise<void> {
     const { group } = this.#deps.services;
+    if (this.#term() === undefined) this.#job.setOutcome("idle");
+    else if (this.failing > 0) this.#job.setOutcome({ error: "delivery_failed" });
     if (this.#running.size === 0 && webhookNames(group.view).length === 0) return;
     // A sender that waits to retry would notice only minutes later.
     for (const { sender } of this.#running.values()) sender.stopIfObsolete();

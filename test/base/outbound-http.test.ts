@@ -123,11 +123,22 @@ describe("outbound requests behind a proxy", () => {
     useProxy("me:wrong-hunter");
     await assert.rejects(
       get(url),
-      /^ProxyError: the proxy http:\/\/127.0.0.1:\d+ failed: .* HTTP 40[17]$/,
+      /^ProxyError: the proxy http:\/\/127.0.0.1:\d+ failed: .* HTTP 40[17] to the login in HTTPS_PROXY$/,
     );
 
     process.env["NO_PROXY"] = "example.com, 127.0.0.0/8";
     assert.equal((await get(url)).status, 200);
+  });
+
+  it("say what is wrong with a proxy that is not an HTTP URL", async () => {
+    for (const setting of [`socks5://me:hunter2@${proxyHost}`, `http://me:hun#ter@${proxyHost}`]) {
+      process.env["HTTPS_PROXY"] = setting;
+      await assert.rejects(get(url), /^ProxyError: HTTPS_PROXY is not .* percent-encoded [a-z ]+$/);
+    }
+    assert.equal(
+      proxyFor({ host: "fd00::2", port: 1 }, { HTTPS_PROXY: "p", NO_PROXY: "fd00:0::2" }),
+      undefined,
+    );
   });
 
   it("verify the server, follow no redirect, and keep to the limits", async () => {

@@ -69,6 +69,34 @@ describe("a background job", () => {
     );
   });
 
+  it("counts a round as what it reports, and a sealed node's round as nothing", async () => {
+    const rounds = [
+      () => {
+        job.setOutcome("idle");
+      },
+      () => {
+        throw refuseCall("node_locked", {});
+      },
+      () => {
+        job.setOutcome({ error: "backup_failed" });
+      },
+    ];
+    const { job, fire } = started({ round: async () => (rounds.shift()?.(), 5) });
+
+    await fire();
+    await fire();
+    assert.deepEqual(job.status, { name: "test" });
+
+    await fire();
+    assert.deepEqual(
+      [job.status.lastError, job.status.lastSuccessAt],
+      ["backup_failed", undefined],
+    );
+
+    await fire();
+    assert.ok(job.status.lastSuccessAt);
+  });
+
   it("runs soon after its node has become the leader and has its keys", async () => {
     const node = { kind: "follower", keyring: undefined as object | undefined };
     const services = {

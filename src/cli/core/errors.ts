@@ -156,9 +156,14 @@ function hintFor({ code, decisionId }: HoldfastError, command: Command): string 
   if (code === "policy_malformed" && command.parent?.parent?.name() === "access") {
     return 'Run "holdfast access policy lint FILE" for details.';
   }
-  if (code !== "outcome_unknown") return hints[code] ?? helpHint(command);
-  return command.parent?.name() === "cluster"
-    ? `${members} the outcome.`
+  return code === "outcome_unknown" ? outcomeHint(command) : (hints[code] ?? helpHint(command));
+}
+
+function outcomeHint(command: Command): string {
+  const group = command.parent?.name() ?? "";
+  if (group === "cluster") return `${members} the outcome.`;
+  return ["webhook", "key", "access"].includes(group) || command.parent?.parent?.name() === "access"
+    ? "Check whether it took effect before you repeat it."
     : 'Run "holdfast secret describe ID" to see the outcome.';
 }
 

@@ -82,7 +82,10 @@ function clientConfig({ region, ca }: CredentialSources): {
   return {
     region,
     maxAttempts: 2,
-    requestHandler: { httpsAgent: new OutboundAgent({ ca }), ...timeouts },
+    requestHandler: {
+      httpsAgent: new OutboundAgent({ ca }, { timeoutMs: timeoutMs - 500 }),
+      ...timeouts,
+    },
   };
 }
 
@@ -92,14 +95,10 @@ async function fromProfile(sources: CredentialSources): Promise<AwsCredentials |
   const folder = join(variable("HOME") ?? homedir(), ".aws");
   const filepath = file ?? variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(folder, "credentials");
   const profile = variable("AWS_PROFILE") ?? "default";
-  const section = sectionOf(
-    file === undefined && !exists(filepath) ? "" : readSmallFile(filepath),
-    profile,
-  );
-  const keys = keysIn((name) => section.get(name));
+  const configFilepath = variable("AWS_CONFIG_FILE") ?? join(folder, "config");
+  const keys = profileKeys(profile, filepath, file === undefined ? configFilepath : undefined);
   if (keys !== undefined) return keys;
   const { fromIni } = await import("@aws-sdk/credential-provider-ini");
-  const configFilepath = variable("AWS_CONFIG_FILE") ?? join(folder, "config");
   const provider = fromIni({
     profile,
     filepath,
@@ -114,6 +113,15 @@ async function fromProfile(sources: CredentialSources): Promise<AwsCredentials |
     if ((file ?? variable("AWS_PROFILE")) === undefined) return undefined;
     throw new CredentialsError(`${filepath} has no access key for the profile "${profile}"`);
   });
+}
+
+/** None if the profile has a role: it then uses its keys only to assume that role. */
+function profileKeys(profile: string, path: string, config?: string): AwsCredentials | undefined {
+  const textOf = (each: string): string => (exists(each) ? readSmallFile(each) : "");
+  const section = sectionOf(config === undefined ? readSmallFile(path) : textOf(path), profile);
+  const heading = profile === "default" ? profile : `profile ${profile}`;
+  const hasRole = sectionOf(config === undefined ? "" : textOf(config), heading).has("ROLE_ARN");
+  return hasRole || section.has("ROLE_ARN") ? undefined : keysIn((name) => section.get(name));
 }
 
 function exists(path: string): boolean {

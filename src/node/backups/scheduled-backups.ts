@@ -98,13 +98,15 @@ export class ScheduledBackups {
     try {
       await services.group.readBarrier(jobCall(this.#deps).caller);
       const waitMs = dueInMs(this.#schedule(), durationMs(settings.every), services.clock.now());
-      if (waitMs > 0 && (await this.#isStillStored())) return Math.min(waitMs, maxIntervalMs);
-      await this.#attemptBackup();
-      return 0;
+      const isDue = waitMs <= 0 || !(await this.#isStillStored());
+      if (isDue) await this.#attemptBackup();
+      if (this.#schedule().failure?.consecutive) this.#job.setOutcome({ error: "backup_failed" });
+      return isDue ? 0 : Math.min(waitMs, maxIntervalMs);
     } catch (error) {
       // The outcome could not be recorded. The next round resumes from the stored progress.
-      if (error instanceof RefusedError) return minIntervalMs;
-      throw error;
+      if (!(error instanceof RefusedError)) throw error;
+      this.#job.setOutcome({ error: error.refusal.code });
+      return minIntervalMs;
     }
   }
 

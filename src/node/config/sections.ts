@@ -313,7 +313,10 @@ export function functionRules(
   return {
     ...rulesOf("functionHosts"),
     builtIn: builtInFunctionNames,
-    webhooks: rulesOf("webhookHosts"),
+    webhooks: {
+      ...(functionHosts === undefined && { setting: "outbound.webhookHosts" }),
+      ...rulesOf("webhookHosts"),
+    },
     identityProviders: rulesOf("identityProviderHosts"),
   };
 }

@@ -9,9 +9,10 @@ import { isLinkError } from "../region-wire.ts";
 import type { RegionLinksDeps } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";
 import { assessReadiness, reportFindings, type Readiness } from "./readiness.ts";
-import { BackgroundJob, jobCall } from "../../services/background-job.ts";
+import { BackgroundJob, jobCall, type JobDeps } from "../../services/background-job.ts";
 
-export interface RegionProtectionDeps extends Omit<RegionLinksDeps, "onRound"> {
+export interface RegionProtectionDeps
+  extends Omit<RegionLinksDeps, "onRound">, Pick<JobDeps, "jobs"> {
   /** The last error of the link to a region. */
   readonly troubleWith: (region: string) => string | undefined;
 }
@@ -124,8 +125,8 @@ export class RegionProtection {
     const target: Target = {
       applier: new RuleApplier(this.#deps.wire, () => this.#ownCall()),
       jobs: [
-        this.#job(region, (to) => this.applyRules(to)),
-        this.#job(region, (to) => this.#assessIfDue(to)),
+        this.#job("protection", region, (to) => this.applyRules(to)),
+        this.#job("readiness", region, (to) => this.#assessIfDue(to)),
       ],
       assessment: undefined,
     };
@@ -134,18 +135,23 @@ export class RegionProtection {
   }
 
   /** After a link error, such as lost leadership or an outage, the link's next round retries. */
-  #job(region: string, work: (to: KnownRegion) => Promise<void>): BackgroundJob {
-    const { service, later } = this.#deps;
+  #job(kind: string, region: string, work: (to: KnownRegion) => Promise<void>): BackgroundJob {
     const round = async (): Promise<number> => {
-      const to = readRecord(service.services.group.view, recordTables.region, region);
-      if (to !== undefined) await work(to);
+      try {
+        const to = readRecord(this.#deps.service.services.group.view, recordTables.region, region);
+        if (to !== undefined) await work(to);
+      } catch (error) {
+        if (!isLinkError(error)) throw error;
+        job.setOutcome({ error: "link_failed" });
+      }
       return Infinity;
     };
-    const onFatal = (error: unknown): void => {
-      if (!isLinkError(error)) this.#deps.onFatal(error);
-    };
-    const pace = { firstMs: Infinity, retryMs: Infinity, maxRetryMs: Infinity };
-    return new BackgroundJob({ later, onFatal }, { name: "protection", round, ...pace });
+    const job = new BackgroundJob(this.#deps, {
+      name: `${kind}/${region}`,
+      round,
+      firstMs: Infinity,
+    });
+    return job;
   }
 
   #ownCall(): OperationCall {

@@ -31,7 +31,7 @@ export class WatchFeed {
   /** Events up to this index are in the watchers' queues. `#notifiedWaiters` wait for it. */
   #head = logIndex(0);
   #recent: { readonly after: LogIndex; readonly events: readonly EventView[] } | undefined;
-  /** Events up to this index are in the watchers' queues. `#notifiedWaiters` wait for it to advance. */
+  /** Events up to this index are in the watchers' queues. `#notifiedWaiters` wait for it. */
   #notifiedUpTo = logIndex(0);
   #notifiedWaiters: { readonly index: LogIndex; readonly resolve: () => void }[] = [];
   #isDirty = false;

@@ -25,6 +25,7 @@ import { SetTimers } from "../../support/set-timers.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { until } from "../../system/test-region.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
+import type { BackgroundJob } from "../../../src/services/background-job.ts";
 
 const hour = 3_600_000;
 
@@ -79,7 +80,9 @@ describe("scheduled backups", function () {
       onCorruption: (error) => fatal.push(error),
     });
     const ignore = (): void => undefined;
+    const jobs: BackgroundJob[] = [];
     const schedule = new ScheduledBackups({
+      jobs,
       settings: settings(),
       identity,
       services: parts,
@@ -98,7 +101,7 @@ describe("scheduled backups", function () {
       await timers.run(0);
       await until("the round ends", () => timers.waits.length > 0);
     };
-    return { schedule, round };
+    return { schedule, round, jobs };
   }
 
   it("are one for each interval, whichever node leads, and the newest are kept", async () => {
@@ -158,7 +161,7 @@ describe("scheduled backups", function () {
   }
 
   it("remove nothing while new ones do not read back, and report it until one does", async () => {
-    const { round } = scheduleOn(first);
+    const { round, jobs } = scheduleOn(first);
     await round();
     await round(hour);
     const [good, verifiedAt] = [files(), status()?.lastVerifiedAt];
@@ -175,6 +178,7 @@ describe("scheduled backups", function () {
     assert.deepEqual([files().slice(0, 2), sequences()], [good, [1, 2, 5]]);
     assert.deepEqual([status()?.failing, status()?.lastVerifiedAt], [true, verifiedAt]);
     assert.match(status()?.lastFailure ?? "", /^Cannot store a verified backup in .*truncated/);
+    assert.equal(jobs[0]?.status.lastError, "backup_failed");
 
     faults = () => ({});
     await round(20_000);

@@ -225,6 +225,24 @@ describe("the key programs of the installed package", function () {
       for (const source of sources) await assertRoundTrip(program, { ...endpoint, ...source });
     });
 
+    it("uses the keys of a profile that has a role only to assume it", async () => {
+      const { accessKeyId, secretAccessKey } = awsKey;
+      const keys = `[self]\naws_access_key_id=${accessKeyId}\naws_secret_access_key=${secretAccessKey}`;
+      const role = "[profile self]\nrole_arn=arn:aws:iam::1:role/node\nsource_profile=self";
+      const profile = {
+        AWS_SHARED_CREDENTIALS_FILE: file("credentials", keys),
+        AWS_CONFIG_FILE: file("config", role),
+        AWS_PROFILE: "self",
+        AWS_ENDPOINT_URL_STS: aws.url,
+      };
+
+      // The keys alone would work, and the mock lets nobody assume a role.
+      await assert.rejects(
+        run([...program, "wrap"], key, { ...endpoint, ...profile }),
+        /Cannot get AWS credentials/,
+      );
+    });
+
     it("reads an instance role by IMDSv2", async () => {
       const metadata = {
         AWS_EC2_METADATA_DISABLED: "false",
