@@ -58,6 +58,7 @@ describe("the commands that change many secrets", function () {
   async function holdfast(line: string, options: RunOptions = {}) {
     const environment = {
       ...near.environment,
+      ...options.environment,
       HOLDFAST_OTHER_REGIONS: join(near.whole.folder, "far.env"),
     };
     const run = await runHoldfast(line.split(" "), { ...options, environment });
@@ -251,6 +252,58 @@ describe("the commands that change many secrets", function () {
       (await holdfast("copy c/ elsewhere:d/ --yes")).printed,
       /Unknown region "elsewhere"/,
     );
+  });
+
+  it("copy chosen keys with rights on the two secrets alone, and keep the other keys", async () => {
+    await create("k/from", { secretString: '{"A":"s3cret","B":1.10,"C":"s3cret"}' });
+    await create("k/to", { secretString: '{ "A": "old", "Z": 12345678901234567890 }' });
+    const principal = "user/promoter";
+    const allow = (name: string, ...more: string[]) => ({
+      Effect: "Allow",
+      Action: ["DescribeSecret", "GetSecretValue", ...more].map((each) => `secretsmanager:${each}`),
+      Resource: `arn:aws:secretsmanager:*:*:secret:${name}-*`,
+    });
+    const Statement = [allow("k/from"), allow("k/to", "PutSecretValue")];
+    const policyDocument = JSON.stringify({ Version: "2012-10-17", Statement });
+    await client.createPrincipal({ principal });
+    await client.putPolicy({ policyName: "promote", policyDocument });
+    await client.attachPolicy({ policyName: "promote", holder: principal });
+    const { token = "" } = await client.createToken({ principal });
+    const promote = (flags: string) =>
+      holdfast(`copy k/from k/to --yes ${flags}`, { environment: { HOLDFAST_TOKEN: token } });
+
+    const missing = await promote("--key C nope --overwrite");
+    const differing = await promote("--key A C");
+    const added = await promote("--key B");
+    const changed = await promote("--key A --key B --overwrite");
+
+    assert.match(missing.printed, /Nothing was changed: k\/from has no key "nope"/);
+    assert.match(differing.printed, /cannot k\/to it has another value for A; use --overwrite/);
+    assert.match(changed.printed, /update k\/to from k\/from: A\n/);
+    assert.deepEqual(
+      [missing, differing, added, changed].map((run) => run.exitCode),
+      [1, 1, 0, 0],
+    );
+    assert.equal(await valueOf("k/to"), '{ "A": "s3cret", "Z": 12345678901234567890, "B": 1.10 }');
+    assert.match((await promote("--key A B")).printed, /Nothing to change/);
+  });
+
+  it("copy chosen keys between folders: whole secrets, and keys of JSON secrets", async () => {
+    for (const name of ["f1/WHOLE", "f1/LEFT", "f2/text"]) await create(name);
+    for (const name of ["f1/new", "f1/text", "f1/empty"]) {
+      await create(name, { secretString: '{"A":"s3cret","B":"s3cret"}' });
+    }
+    await client.createSecret({ name: "f2/empty" });
+
+    const { printed, exitCode } = await holdfast("copy f1/ f2/ --key WHOLE A --overwrite --yes");
+
+    assert.match(printed, /cannot f2\/text its value is not a JSON object/);
+    assert.equal(exitCode, 1);
+    assert.deepEqual(
+      await Promise.all(["WHOLE", "text", "new", "empty"].map((name) => valueOf(`f2/${name}`))),
+      ["s3cret old", "s3cret old", '{"A":"s3cret"}', '{"A":"s3cret"}'],
+    );
+    await assert.rejects(valueOf("f2/LEFT"), { code: "secret_not_found" });
   });
 
   it("warn when a copy still refers to the prefix that it came from", async () => {

@@ -1,6 +1,12 @@
 // `holdfast diff` and `holdfast copy`: both pair the secrets of two locations by name.
 import type { Command } from "commander";
-import { canonicalJson, compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
+import {
+  canonicalJson,
+  compactJson,
+  jsonFields,
+  jsonObject,
+  plainValue,
+} from "../../base/json-object.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment } from "../../client/environment.ts";
 import { secretIdsIn } from "../../client/references.ts";
@@ -8,6 +14,7 @@ import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
 import { readProfiles } from "../core/profiles.ts";
+import { withChosenKeys, withFields, type Fields } from "./chosen-keys.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
 import {
   forEachSecret,
@@ -27,6 +34,7 @@ export interface DiffOptions {
 }
 
 export interface CopyOptions extends ApplyPlanOptions {
+  readonly key?: readonly string[];
   readonly overwrite?: true;
   readonly withTags?: true;
   readonly kmsKey?: string;
@@ -240,11 +248,18 @@ export async function copy(
     left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);
-  const items = await forEachSecret(pairs, async ({ suffix, left, right }) => {
+  const chosen: readonly (Pair & { left: ListedSecret; fields?: Fields })[] =
+    options.key === undefined
+      ? pairs
+      : await withChosenKeys(pairs, options.key, {
+          name: texts[0],
+          read: ({ left }) => valueOf(from, left),
+        });
+  const items = await forEachSecret(chosen, async ({ suffix, left, right, fields }) => {
     const name = to.name + suffix;
-    const route = { from, to, name, options };
+    const route = { from, to, name, fields, options };
     return planCopy(route, left, right).catch((error: unknown): PlanItem[] => [
-      { name, action: "cannot", detail: readProblem(error) },
+      cannot(name, readProblem(error)),
     ]);
   });
   return await applyPlan(to.client, items.flat(), options, self);
@@ -255,6 +270,8 @@ interface Route {
   readonly to: Location;
   /** At the destination. */
   readonly name: string;
+  /** With --key: the part of the source's value to copy. */
+  readonly fields: Fields | undefined;
   readonly options: CopyOptions;
 }
 
@@ -263,19 +280,52 @@ async function planCopy(
   source: ListedSecret,
   target: ListedSecret | undefined,
 ): Promise<PlanItem[]> {
-  const { from, to, name, options } = route;
-  const cannot = (detail: string): PlanItem[] => [{ name, action: "cannot", detail }];
-  if (target?.deletedDate !== undefined) return cannot("it is scheduled for deletion");
-  const value = await valueOf(from, source);
-  const warned = (item: PlanItem): PlanItem[] => [
-    { ...item, warning: item.warning ?? sourceReference(route, value) },
-  ];
-  if (target === undefined) return warned(creation(route, source, value));
-  const changed = differences(value, await valueOf(to, target));
-  if (changed.length === 0 || currentOf(source) === undefined) return [];
-  if ((target.primaryRegion ?? to.region) !== to.region) return cannot("it is a replica");
-  if (options.overwrite !== true) return cannot("it exists with another value; use --overwrite");
-  return warned(overwriting(route, { source, target, value }, changed));
+  const { from, name, fields } = route;
+  if (target?.deletedDate !== undefined) return [cannot(name, "it is scheduled for deletion")];
+  const value =
+    fields === undefined ? await valueOf(from, source) : { secretString: jsonObject(fields) };
+  const item =
+    target === undefined
+      ? creation(route, source, value)
+      : await update(route, { source, target, value });
+  if (item?.change === undefined) return item === undefined ? [] : [item];
+  return [{ ...item, warning: item.warning ?? sourceReference(route, value) }];
+}
+
+function cannot(name: string, detail: string): PlanItem {
+  return { name, action: "cannot", detail };
+}
+
+type Update = Record<"source" | "target", ListedSecret> & { readonly value: Value };
+
+/** Undefined if there is nothing to change. */
+async function update(route: Route, whole: Update): Promise<PlanItem | undefined> {
+  const { to, name, fields } = route;
+  const { source, target } = whole;
+  const isEmpty = fields !== undefined && currentOf(target) === undefined;
+  const before = isEmpty ? { secretString: "{}" } : await valueOf(to, target);
+  const value = fields === undefined ? whole.value : withFields(before, fields);
+  if (value === undefined) return cannot(name, "its value is not a JSON object, so it has no keys");
+  const changed = differences(value, before);
+  if (changed.length === 0 || currentOf(source) === undefined) return undefined;
+  const obstacle = obstacleTo(route, target, changed);
+  return obstacle === undefined
+    ? overwriting(route, { source, target, value }, changed)
+    : cannot(name, obstacle);
+}
+
+function obstacleTo(
+  { to, fields, options }: Route,
+  target: ListedSecret,
+  changed: readonly Difference[],
+): string | undefined {
+  if ((target.primaryRegion ?? to.region) !== to.region) return "it is a replica";
+  if (options.overwrite === true) return undefined;
+  if (fields === undefined) return "it exists with another value; use --overwrite";
+  const keys = changed.filter((each) => each.Difference === "changed").map(({ Key }) => Key);
+  return keys.length === 0
+    ? undefined
+    : `it has another value for ${keys.join(", ")}; use --overwrite`;
 }
 
 /** References are copied as they are, so the copy would go on reading the source's secrets. */
@@ -291,18 +341,14 @@ function sourceReference(
 }
 
 function creation(
-  { from, to, name, options }: Route,
+  { from, to, name, fields, options }: Route,
   source: ListedSecret,
   value: Value,
 ): PlanItem {
   const isLocal = from.clusterId === to.clusterId && from.region === to.region;
   // The default key is open to everyone who may read the secret, so it is never chosen silently.
   if (source.kmsKeyId !== undefined && options.kmsKey === undefined && !isLocal) {
-    return {
-      name,
-      action: "cannot",
-      detail: "the source has its own key; choose one with --kms-key",
-    };
+    return cannot(name, "the source has its own key; choose one with --kms-key");
   }
   const change = {
     name,
@@ -312,12 +358,13 @@ function creation(
     tags: options.withTags && userTags(source.tags),
     versions: currentOf(source) === undefined ? [] : [value],
   };
-  return { name, action: "create", detail: `from ${source.name}`, change };
+  const keys = fields === undefined ? "" : `: ${[...fields.keys()].join(", ")}`;
+  return { name, action: "create", detail: `from ${source.name}${keys}`, change };
 }
 
 function overwriting(
   { name, options }: Route,
-  { source, target, value }: Record<"source" | "target", ListedSecret> & { readonly value: Value },
+  { source, target, value }: Update,
   changed: readonly Difference[],
 ): PlanItem {
   const keys = changed.flatMap(({ Key, Difference }) =>

@@ -1,5 +1,5 @@
 // `holdfast audit`: searches a running region's audit logs, or reads the files of any node.
-import { InvalidArgumentError, Option, type Command } from "commander";
+import { Option, type Command } from "commander";
 import {
   auditOutcomes,
   eventLine,
@@ -12,6 +12,7 @@ import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError, UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
 import { printWarning, reply, showProgress, type Output } from "../core/output.ts";
+import { time, timeExamples } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 
 const logs = "/var/lib/holdfast/audit";
@@ -21,7 +22,7 @@ export const commands = [
   command(
     "audit search",
     "find records by principal, secret, action and time",
-    "--secret prod/db --action GetSecretValue",
+    "--secret prod/db --action GetSecretValue --since 7d",
     `${logs} --outcome denied`,
   )
     .argument("[path...]", "audit directories or files; without any, all nodes of the region")
@@ -33,7 +34,7 @@ export const commands = [
     .option("--secret-name <name>", "the secret's whole name")
     .option("--action <name>", "the operation, such as GetSecretValue")
     .addOption(new Option("--outcome <outcome>", "how the request ended").choices(auditOutcomes))
-    .option("--since <time>", "start time, such as 2026-01-31 or 2026-01-31T12:00:00Z", isoTime)
+    .option("--since <time>", `start time, ${timeExamples}`, isoTime)
     .option("--until <time>", "end time, exclusive", isoTime)
     .option("--limit <count>", "show the newest this many", wholeNumber, 1_000)
     .run(async (paths: string[], options: SearchOptions, self: Command) => {
@@ -79,8 +80,8 @@ interface SearchOptions extends AuditFilter {
 async function searchRegion({ limit, ...filter }: SearchOptions, self: Command): Promise<Output> {
   using client = await connect(clientOptionsOf(self));
   using progress = showProgress("Searching records", limit);
-  const [since, until] = [filter.since, filter.until].map((time) =>
-    time === undefined ? undefined : Math.max(0, Date.parse(time)),
+  const [since, until] = [filter.since, filter.until].map((text) =>
+    text === undefined ? undefined : Math.max(0, Date.parse(text)),
   );
   const records: SearchedEvent[] = [];
   let page: Awaited<ReturnType<typeof client.searchAudit>> | undefined;
@@ -106,11 +107,7 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
 }
 
 function isoTime(text: string): string {
-  const time = /^\d{4}-\d\d-\d\d(T.+)?$/.test(text) ? new Date(text) : undefined;
-  if (time === undefined || Number.isNaN(time.getTime())) {
-    throw new InvalidArgumentError("Expected a time such as 2026-01-31 or 2026-01-31T12:00:00Z.");
-  }
-  return time.toISOString();
+  return new Date(time(text)).toISOString();
 }
 
 interface KnownHeads {

@@ -1,12 +1,13 @@
 // `holdfast apply`, `copy`, `diff` and `restore`, and `secret history` and `rollback`. The work is
 // in ../changes, which loads only when one of them runs.
-import { InvalidArgumentError, Option, type Command } from "commander";
+import { Option, type Command } from "commander";
 import type { CopyOptions, DiffOptions } from "../changes/compare.ts";
 import type { ApplyPlanOptions } from "../changes/plan.ts";
 import type { RestoreOptions, RollbackOptions } from "../changes/undo.ts";
 import { command, secretArgument } from "../core/command.ts";
 import { planOptions } from "../core/input.ts";
 import { clientOptionsOf } from "../core/connection.ts";
+import { pastTime, timeExamples } from "../core/time.ts";
 
 const batchOptions = [
   ...planOptions,
@@ -17,7 +18,6 @@ const batchOptions = [
 ];
 /** A plan and its batch must come from the same region. */
 const oneRegion = { deadlineMs: 30_000, otherRegions: [] };
-const times = "such as 2026-01-31T12:00:00Z, or 15m, 2h or 3d for that long ago";
 const locations = `A location is [REGION:]NAME. It is a prefix if it ends with / or *, or if NAME is empty.
 REGION is the name of a profile, or a region in HOLDFAST_OTHER_REGIONS.`;
 
@@ -40,9 +40,11 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     "copy secrets to another prefix or region",
     "staging/ prod/",
     "prod/ eu:prod/ --overwrite",
+    "staging/app prod/app --key API_URL TIMEOUT --overwrite",
   )
     .argument("<source>", "the location to read")
     .argument("<destination>", "the location to write")
+    .option("--key <key...>", "only these keys of JSON secrets, or these names after the prefix")
     .option("--overwrite", "add a version to existing secrets whose value differs")
     .option("--with-tags", "copy tags too; access policies may depend on them")
     .option("--kms-key <id>", "the key of new secrets; the source's by default")
@@ -76,7 +78,7 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     "--prefix prod/ --at 2026-01-31T12:00:00Z",
   )
     .requiredOption("--prefix <name>", "the secrets whose names start with this; * for all")
-    .requiredOption("--at <time>", times, pastTime)
+    .requiredOption("--at <time>", timeExamples, pastTime)
     .option("--skip-rotated", "leave secrets that are rotated as they are")
     .option("--delete-new", "schedule the deletion of secrets that did not exist then")
     .addOptions(batchOptions)
@@ -108,7 +110,7 @@ export const historyCommands = [
         "a version ID; by default the last value that differs",
       ).conflicts("at"),
     )
-    .option("--at <time>", `the value at a time, ${times}`, pastTime)
+    .option("--at <time>", `the value at a time, ${timeExamples}`, pastTime)
     .addOptions(planOptions)
     .details("Prompts for a secret that is rotated, and on a terminal before it undoes a rollback.")
     .call(async (client, secretId: string, options: RollbackOptions, self: Command) => {
@@ -116,17 +118,3 @@ export const historyCommands = [
       return rollback(client, secretId, options, self);
     }, oneRegion),
 ];
-
-const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 };
-
-/** A time of day needs its zone: a guess could restore the wrong hour. */
-function pastTime(text: string): number {
-  const [, count, unit = ""] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
-  const [, day = ""] = /^(\d{4}-\d\d-\d\d)(?:[T ][\d:.]+(?:Z|[+-]\d\d:?\d\d))?$/.exec(text) ?? [];
-  // `Date.parse` turns 30 February into 2 March.
-  const isDay = (new Date(day).toJSON() as string | null)?.startsWith(day) === true;
-  const time = isDay ? Date.parse(text) : Date.now() - Number(count) * (unitMs[unit] ?? NaN);
-  if (!(time >= 0)) throw new InvalidArgumentError(`Expected a time with its zone, ${times}.`);
-  if (time > Date.now()) throw new InvalidArgumentError("Expected a time in the past.");
-  return time;
-}

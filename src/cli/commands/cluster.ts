@@ -13,11 +13,12 @@ import type {
   InviteMemberResponse,
   ResumeClusterResponse,
 } from "../../generated/public-contract.ts";
-import { collect, command, wholeNumber } from "../core/command.ts";
+import { collect, command } from "../core/command.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 import { confirm, confirmPlan, planOptions, yesOption, type PlanOptions } from "../core/input.ts";
 import { isoDate, reply, type Output } from "../core/output.ts";
+import { seconds } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 import type { MemberSurvey, RegionSurvey } from "../../contract/health/status-checks.ts";
 import { surveyRegion } from "./doctor-region.ts";
@@ -49,7 +50,7 @@ export const commands = [
   ),
 
   command("cluster wait", "wait until every member is up, unsealed and caught up", "--timeout 300")
-    .option("--timeout <seconds>", "exit with 1 after this long", wholeNumber, 120)
+    .option("--timeout <seconds>", "exit with 1 after this long", seconds, 120)
     .run(async ({ timeout }: { timeout: number }, self: Command) => {
       const waiting = await waitUntilReady(clientOptionsOf(self), timeout * 1_000);
       const isFailure = waiting.length > 0;
@@ -61,7 +62,7 @@ export const commands = [
   command("cluster add", "create a join token and print the command for the new node", "")
     .argument("[node-id]", "an ID that was never used; the next free one by default")
     .option("--learner", "keep it a learner until it is promoted or replaces a member")
-    .option("--valid <seconds>", "how long the join token is valid; 900 by default", wholeNumber)
+    .option("--valid <seconds>", "how long the join token is valid; 900 by default", seconds)
     .call(
       async (client, nodeId: string | undefined, options: { learner?: true; valid?: number }) => {
         const { learner, valid: lifetimeSeconds } = options;
@@ -84,7 +85,7 @@ export const commands = [
   )
     .argument("<old-id>", "the member to remove; its ID cannot be reused")
     .argument("<new-id>", "the new node, which has already joined")
-    .option("--wait <seconds>", "how long to wait for it to catch up", wholeNumber, 120)
+    .option("--wait <seconds>", "how long to wait for it to catch up", seconds, 120)
     .call(async (client, nodeId: string, replacementId: string, { wait }: { wait: number }) => {
       const request = { nodeId, replacementId };
       const message = await onceCaughtUp(() => client.replaceMember(request), wait * 1_000);

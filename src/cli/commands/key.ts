@@ -5,6 +5,7 @@ import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { policyOptions, readPolicy, warnOfPolicy, type PolicyOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
+import { days } from "../core/time.ts";
 
 interface KeyOptions {
   readonly description?: string;
@@ -81,7 +82,7 @@ export const commands = [
   )
     .argument(...keyArgument)
     .option("--destroy-retired", "destroy the old key material once it encrypts nothing")
-    .option("--every <days>", "instead, rotate automatically every 90 to 2,560 days", wholeNumber)
+    .option("--every <days>", "instead, rotate automatically every 90 to 2,560 days", days)
     .option("--never", "instead, turn automatic rotation off")
     .call(
       async (
@@ -119,7 +120,7 @@ export const commands = [
 
   command("key schedule-deletion", "disable a key and destroy it after a waiting period", example)
     .argument(...keyArgument)
-    .option("--window <days>", "the waiting period, 7 to 30 days; 30 by default", wholeNumber)
+    .option("--window <days>", "the waiting period, 7 to 30 days; 30 by default", days)
     .option("--force", "even if it encrypts secrets, whose values are then lost")
     .call(async (client, keyId: string, { window, force }: { window?: number; force?: true }) => {
       const request = { keyId, pendingWindowInDays: window, force };

@@ -14,11 +14,12 @@ import type {
   FailOverResponse,
   SwitchOverResponse,
 } from "../../generated/public-contract.ts";
-import { command, wholeNumber } from "../core/command.ts";
+import { command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, UsageError, CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
+import { seconds } from "../core/time.ts";
 import { findingsText } from "./region-protection.ts";
 
 interface MoveFlags extends PlanOptions {
@@ -38,7 +39,7 @@ const moveOptions = [
   new Option("--secret <name>", "only this secret").conflicts("prefix"),
   ...planOptions,
   new Option("--wait <seconds>", "how long to wait for completion")
-    .argParser(wholeNumber)
+    .argParser(seconds)
     .default(defaultMoveWaitSeconds),
 ];
 

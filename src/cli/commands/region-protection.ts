@@ -4,10 +4,11 @@ import { Option } from "commander";
 import { printable, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { CheckReadinessResponse, ReadinessFinding } from "../../generated/public-contract.ts";
-import { collectTag, command, group, wholeNumber, type KeyValue } from "../core/command.ts";
+import { collectTag, command, group, type KeyValue } from "../core/command.ts";
 import { isCallError } from "../core/errors.ts";
 import { confirm, yesOption, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
+import { seconds } from "../core/time.ts";
 
 interface RuleFlags {
   readonly to: string;
@@ -32,7 +33,7 @@ export const protectionCommands = [
     ruleExample,
   )
     .addOptions(ruleOptions)
-    .option("--wait <seconds>", "how long to wait for replicas; 0 to not wait", wholeNumber, 300)
+    .option("--wait <seconds>", "how long to wait for replicas; 0 to not wait", seconds, 300)
     .call(protect, scanTimeout),
 
   command("region unprotect", "remove a rule, and the replicas that only it requires", ruleExample)
@@ -63,7 +64,7 @@ export const protectionCommands = [
     "--to eu-west-1",
   )
     .requiredOption("--to <region>", "the region that would take over")
-    .option("--max-lag <seconds>", "replication lag to tolerate; 5 by default", wholeNumber)
+    .option("--max-lag <seconds>", "replication lag to tolerate; 5 by default", seconds)
     .call(async (client, { to, maxLag }: { to: string; maxLag?: number }) => {
       const message = await client.checkReadiness({ to, maxLagSeconds: maxLag });
       const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { command, group, wholeNumber } from "../core/command.ts";
+import { command, group } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 import {
@@ -14,6 +14,7 @@ import {
   type PlanOptions,
 } from "../core/input.ts";
 import { isStructured, reply } from "../core/output.ts";
+import { seconds } from "../core/time.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { protectionCommands } from "./region-protection.ts";
 
@@ -30,7 +31,7 @@ export const commands = [
   ),
 
   command("region invite", "create a peering token with which one region can link to this one", "")
-    .option("--valid <seconds>", "how long the token is valid; 3600 by default", wholeNumber)
+    .option("--valid <seconds>", "how long the token is valid; 3600 by default", seconds)
     .call(async (client, { valid }: { valid?: number }) => {
       const message = await client.inviteRegion({ lifetimeSeconds: valid });
       return reply("InviteRegionResponse", message, message.ticket ?? "");

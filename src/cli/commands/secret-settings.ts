@@ -1,17 +1,11 @@
 // `holdfast secret`: a secret's tags, resource policy, rotation schedule and replicas.
 import { InvalidArgumentError, Option } from "commander";
 import type { ReplicaRegion, RotationRules } from "../../generated/public-contract.ts";
-import {
-  collectTag,
-  command,
-  group,
-  secretArgument,
-  wholeNumber,
-  type KeyValue,
-} from "../core/command.ts";
+import { collectTag, command, group, secretArgument, type KeyValue } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import { policyOptions, readPolicy, warnOfPolicy, type PolicyOptions } from "../core/input.ts";
 import { reply } from "../core/output.ts";
+import { days } from "../core/time.ts";
 import { cancelRotationCommand } from "./rotation.ts";
 
 interface RotateOptions {
@@ -114,7 +108,7 @@ export const settingsCommands = [
   )
     .argument(...secretArgument)
     .option("--function <name>", "the rotation function's name or ARN")
-    .option("--every <days>", "the interval, 1 to 1000 days", wholeNumber)
+    .option("--every <days>", "the interval, 1 to 1000 days", days)
     .option("--schedule <expression>", "a UTC schedule: 'rate(10 days)', 'cron(0 8 1 * ? *)'")
     .option("--duration <hours>", "the length of the rotation window, such as 3h")
     .option("--later", "do not rotate now; wait for the schedule")

@@ -17,6 +17,7 @@ import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
 import { isStructured, reply, type Output } from "../core/output.ts";
+import { days } from "../core/time.ts";
 import { editCommands } from "./secret-edit.ts";
 import { historyCommands } from "./changes.ts";
 import { searchCommands } from "./secret-search.ts";
@@ -205,7 +206,7 @@ export const commands = [
     "prod/db --window 7",
   )
     .argument(...secretArgument)
-    .option("--window <days>", "the recovery window, 7 to 30 days; 30 by default", wholeNumber)
+    .option("--window <days>", "the recovery window, 7 to 30 days; 30 by default", days)
     .option("--force", "delete immediately and permanently")
     .call(
       async (client, secretId: string, { window, force }: { window?: number; force?: true }) => {

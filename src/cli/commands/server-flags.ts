@@ -10,6 +10,7 @@ import {
   type NodeFlags,
 } from "../../contract/local/launch-order.ts";
 import { wholeNumber } from "../core/command.ts";
+import { fixedTime, seconds } from "../core/time.ts";
 
 export function flag(flags: string, description: string): Option {
   const option = new Option(flags, description);
@@ -110,19 +111,14 @@ export function autoFlags(): Option[] {
     flag(
       "--bootstrap-until <time>",
       "create no region after this time, even if every member is empty",
-    ).argParser(time),
+    ).argParser(fixedTime),
     flag("--restore-from <backup>", "if every member is empty, restore this backup").argParser(
       location,
     ),
     flag("--stop-wait <seconds>", "how long SIGTERM may wait while the quorum needs this node")
-      .argParser(wholeNumber)
+      .argParser(seconds)
       .default(0),
   ];
-}
-
-function time(text: string): string {
-  if (/^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text))) return text;
-  throw new InvalidArgumentError("Expected a time such as 2027-01-31T12:00:00Z.");
 }
 
 /** A path is made absolute; a URL and `-` stay as they are. */

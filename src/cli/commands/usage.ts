@@ -7,10 +7,11 @@ import {
   usageGroupings,
   type UsageGrouping,
 } from "../../contract/usage-csv.ts";
-import { command, wholeNumber } from "../core/command.ts";
+import { command } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { formatOf, isStructured, printWarning, reply, type Output } from "../core/output.ts";
+import { daysAgo, time, timeExamples } from "../core/time.ts";
 
 interface UsageOptions {
   readonly by?: UsageGrouping;
@@ -30,11 +31,15 @@ export const commands = [
     .addOption(
       new Option("--by <grouping>", "a row for each (default: month)").choices(usageGroupings),
     )
-    .option("--month <month>", "a month in UTC, such as 2026-01; default: the current one", month)
+    .option(
+      "--month <month>",
+      "a month in UTC, such as 2026-01, or a time in it; default: now",
+      month,
+    )
     .addOption(
-      new Option("--unused [days]", "list the secrets not read for this many days")
+      new Option("--unused [days]", "list the secrets not read for this many days, or since a time")
         .preset("90")
-        .argParser(wholeNumber)
+        .argParser(daysAgo)
         .conflicts(["by", "month"]),
     )
     .option("--csv", "print CSV")
@@ -48,7 +53,11 @@ export const commands = [
 
 function month(text: string): string {
   if (/^\d{4}-(0[1-9]|1[0-2])$/.test(text)) return text;
-  throw new InvalidArgumentError("Expected a month such as 2026-01.");
+  try {
+    return new Date(time(text)).toISOString().slice(0, 7);
+  } catch {
+    throw new InvalidArgumentError(`Expected a month such as 2026-01, or a time ${timeExamples}.`);
+  }
 }
 
 async function usage(

@@ -1,0 +1,74 @@
+// The values of options that take a time or a duration.
+import { InvalidArgumentError } from "commander";
+
+const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 };
+const dayMs = 86_400e3;
+
+export const timeExamples = "such as 2026-01-31T12:00:00Z, or 30m, 12h or 7d for that long ago";
+
+/** Of `90s`, `30m`, `12h` or `7d`. NaN for any other string. */
+function durationMs(text: string): number {
+  const [, count, unit = ""] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
+  return Number(count) * (unitMs[unit] ?? NaN);
+}
+
+/** A day is in UTC, and a time of day without a zone is local. NaN for any other string. */
+function dateMs(text: string): number {
+  const [, day = ""] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d.*)?$/.exec(text) ?? [];
+  // `Date.parse` turns 30 February into 2 March.
+  const isDay = (new Date(day).toJSON() as string | null)?.startsWith(day) === true;
+  return isDay ? Date.parse(text) : NaN;
+}
+
+function lacksZone(text: string): boolean {
+  return /[T ]/.test(text) && !/(?:Z|[+-]\d\d:?\d\d)$/.test(text);
+}
+
+/** A date, or a duration for that long ago, in milliseconds since 1970. */
+export function time(text: string): number {
+  const ago = durationMs(text);
+  const ms = Number.isNaN(ago) ? dateMs(text) : Date.now() - ago;
+  if (Number.isNaN(ms)) throw new InvalidArgumentError(`Expected a time ${timeExamples}.`);
+  return ms;
+}
+
+/** A time of day needs its zone: a guess could restore the wrong hour. */
+export function pastTime(text: string): number {
+  const ms = time(text);
+  if (lacksZone(text) || ms < 0) {
+    throw new InvalidArgumentError(`Expected a time with its zone, ${timeExamples}.`);
+  }
+  if (ms > Date.now()) throw new InvalidArgumentError("Expected a time in the past.");
+  return ms;
+}
+
+/** For a deadline that must be the same at every start, and on every node. */
+export function fixedTime(text: string): string {
+  if (!Number.isNaN(dateMs(text)) && !lacksZone(text)) return text;
+  const reason = Number.isNaN(durationMs(text)) ? "" : ": a duration would restart with the node";
+  throw new InvalidArgumentError(`Expected a time such as 2027-01-31T12:00:00Z${reason}.`);
+}
+
+/** A number of seconds, or a duration. */
+export function seconds(text: string): number {
+  return countOf(text, 1_000, "seconds, or a duration such as 30m, 12h or 7d");
+}
+
+/** A number of days, or a duration of whole days. */
+export function days(text: string): number {
+  return countOf(text, dayMs, "days, such as 7 or 7d");
+}
+
+/** A number of days, or the days since a time, rounded up. */
+export function daysAgo(text: string): number {
+  if (/^\d+$/.test(text)) return days(text);
+  // The clock is read before `time` reads it, so that 7d is never more than seven days.
+  const now = Date.now();
+  return Math.max(0, Math.ceil((now - pastTime(text)) / dayMs));
+}
+
+function countOf(text: string, ms: number, expected: string): number {
+  const count = /^\d{1,9}$/.test(text) ? Number(text) : durationMs(text) / ms;
+  if (Number.isInteger(count) && count < 1e9) return count;
+  throw new InvalidArgumentError(`Expected a whole number of ${expected}.`);
+}
