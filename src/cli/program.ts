@@ -33,6 +33,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
   },
   "Give secrets to programs:": {
     run: ["run a program with secrets in its environment", run],
+    project: ["name a project's secrets in a file", () => import("./commands/project.ts")],
     inject: ["render a template that refers to secrets", run],
     agent: ["serve cached secrets to local programs", run],
   },

@@ -5,7 +5,7 @@ import { parseDotenv } from "../../base/dotenv.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { Template } from "../../client/references.ts";
-import { collect, command, keyValue, wholeNumber, type KeyValue } from "../core/command.ts";
+import { collect, command, keyValue, type KeyValue } from "../core/command.ts";
 import { clientOptionsOf, connect, profileOfChildren } from "../core/connection.ts";
 import {
   inFile,
@@ -21,14 +21,18 @@ import type { HoldfastClient } from "../../client/client.ts";
 import type { ModeAndOwner } from "../../base/file-settings.ts";
 import { dialects, type Dialect } from "../../base/dotenv-dialects.ts";
 import { UsageError } from "../core/errors.ts";
+import { seconds } from "../core/time.ts";
 import type { Sources } from "../run/environment.ts";
+import type { ProjectChoice } from "../run/project.ts";
 
-interface RunOptions {
+interface RunOptions extends ProjectChoice {
   readonly from?: readonly string[];
   readonly fromPrefix?: readonly string[];
   readonly env?: readonly KeyValue[];
   readonly envFile?: readonly string[];
   readonly fromFile?: readonly string[];
+  readonly set?: readonly string[];
+  readonly overrides?: readonly string[];
   readonly dialect?: Dialect;
   readonly upcase?: true;
   readonly mask: boolean;
@@ -47,12 +51,17 @@ export const commands = [
   command(
     "run",
     "run a program with secrets in its environment",
+    "-- npm start",
+    "--environment staging --set PORT=3001 -- npm start",
     "--from prod/app -- node server.js",
     "--env PGPASSWORD=prod/db#password -- psql",
     "--from-prefix prod/app/ --watch -- ./server",
   )
     .usage("[options] -- <command...>")
     .argument("<command...>", "the program and its arguments, after --")
+    .option("--environment <name>", "use this environment of holdfast.yaml instead of its default")
+    .option("--project <file>", "use this file instead of the nearest holdfast.yaml")
+    .option("--no-project", "do not look for holdfast.yaml")
     .option("--from <id>", "set a variable for each key of a JSON secret; repeatable", collect)
     .option("--from-prefix <prefix>", "the same for each secret with a prefix; repeatable", collect)
     .option("--env <variable=reference>", "set one variable; repeatable", collectVariable)
@@ -62,19 +71,22 @@ export const commands = [
       "the same, also for a pipe; Node.js itself reads --env-file first",
       collect,
     )
+    .option("--set <variable=value>", "a plain value that wins over all else; repeatable", collect)
+    .option("--overrides <file>", "a .env file that wins over every source; repeatable", collect)
     .addOption(
       new Option(
         "--dialect <name>",
-        "how to read lines of --env-file on which readers differ",
+        "how to read lines of a .env file on which readers differ",
       ).choices(dialects),
     )
     .option("--upcase", "convert the names from --from and --from-prefix to upper case")
     .option("--no-mask", "do not mask values in output that goes to a pipe or a file")
     .option("--watch", "restart the program when one of its values changes")
-    .option("--poll-interval <seconds>", "with --watch: also check this often", seconds, 10)
-    .option("--stop-timeout <seconds>", "with --watch: from SIGTERM to SIGKILL", seconds, 10)
+    .option("--poll-interval <seconds>", "with --watch: also check this often", interval, 10)
+    .option("--stop-timeout <seconds>", "with --watch: from SIGTERM to SIGKILL", interval, 10)
     .details(
-      `${references}\n\nYour shell expands $VARIABLE before the program starts. To use a secret in an ` +
+      `A command that names no secret uses the holdfast.yaml in this folder or above it.\n\n` +
+        `${references}\n\nYour shell expands $VARIABLE before the program starts. To use a secret in an ` +
         `argument:\n  holdfast run --from prod/app -- sh -c 'program "$VARIABLE"'`,
     )
     .run(run),
@@ -151,11 +163,15 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
   if (process.features.inspector) (await import("node:inspector")).close();
   const { inheritedDescriptors } = await import("../run/inheritance.ts");
   const inherited = inheritedDescriptors(argv);
-  const { from = [], fromPrefix: prefixes = [], env: explicit = [] } = options;
+  const secrets = await namedSecrets(options);
+  const values = (options.set ?? []).map(plainVariable);
   const clientOptions = clientOptionsOf(self);
   const tokens = [clientOptions, ...(clientOptions.otherRegions ?? [])].map(({ token }) => token);
   const files = await readEnvFiles(options, tokens);
-  const upcase = options.upcase === true;
+  const overrides = await readEnvFiles(
+    { ...options, envFile: [], fromFile: options.overrides ?? [] },
+    tokens,
+  );
   const environment = { ...process.env, ...profileOfChildren(self) };
   const { supervise } = await import("../run/supervisor.ts");
   using client = await connect(clientOptions);
@@ -166,10 +182,9 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
       warn: warnOnce(),
       inherited: environment,
       files,
-      from,
-      prefixes,
-      explicit,
-      upcase,
+      ...secrets,
+      overrides,
+      values,
       tokens,
     },
     mask: options.mask,
@@ -178,6 +193,36 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
       stopTimeoutMs: options.stopTimeout * 1_000,
     },
   });
+}
+
+/** Those of the options, after those of the project file. */
+async function namedSecrets(
+  options: RunOptions,
+): Promise<Pick<Sources, "from" | "prefixes" | "explicit" | "upcase" | "hasProject">> {
+  const { projectEnvironment } = await import("../run/project.ts");
+  const { from, fromPrefix, env, envFile, fromFile } = options;
+  const project = await projectEnvironment(
+    options,
+    joined<unknown>(from, fromPrefix, env, envFile, fromFile),
+  );
+  const variables = Object.entries(project?.env ?? {}).map(([key, value]) => ({ key, value }));
+  return {
+    from: joined(project?.from, from),
+    prefixes: joined(project?.fromPrefix, fromPrefix),
+    explicit: joined(variables, env),
+    upcase: (options.upcase ?? project?.upcase) === true,
+    hasProject: project !== undefined,
+  };
+}
+
+function joined<Item>(...lists: readonly (readonly Item[] | undefined)[]): Item[] {
+  return lists.flatMap((list) => list ?? []);
+}
+
+/** Not an option's parser, whose error would quote the value. */
+function plainVariable(text: string): KeyValue {
+  if (text.indexOf("=") < 1) throw new UsageError("--set takes VARIABLE=VALUE, such as PORT=3001");
+  return keyValue(text, "VARIABLE=VALUE");
 }
 
 /** With --watch, the environment is built again and again. */
@@ -256,8 +301,8 @@ function collectVariable(text: string, before: readonly KeyValue[] = []): readon
   return [...before, keyValue(text, "VARIABLE=REFERENCE, such as PGPASSWORD=prod/db#password")];
 }
 
-function seconds(text: string): number {
-  const value = wholeNumber(text);
+function interval(text: string): number {
+  const value = seconds(text);
   if (value < 1 || value > 86_400) throw new InvalidArgumentError("Expected 1 to 86400 seconds.");
   return value;
 }

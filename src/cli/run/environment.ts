@@ -24,6 +24,12 @@ export interface Sources {
   readonly prefixes: readonly string[];
   readonly explicit: readonly KeyValue[];
   readonly upcase: boolean;
+  /** Whether a project file chose some of the secrets. */
+  readonly hasProject: boolean;
+  /** These win over all of the above, and a later one over an earlier one. */
+  readonly overrides: Sources["files"];
+  /** Literal text, which wins over `overrides`. */
+  readonly values: readonly KeyValue[];
   readonly warn: (warning: string) => void;
   /** The wrapper's own tokens, under whatever name they were inherited. */
   readonly tokens: readonly string[];
@@ -58,37 +64,91 @@ const loaderVariable = new RegExp(
   ].join("|")})$`,
 );
 
+/** With one of these, a project file could send the user's credentials to another server. */
+const connectionVariable = new RegExp(
+  `^(?:${[
+    "HOLDFAST_.*|XDG_CONFIG_HOME|(?:HTTPS?|ALL|GRPC|NO)_PROXY|NPM_CONFIG_.*",
+    "AWS_(?:ENDPOINT_URL.*|CONFIG_FILE|SHARED_CREDENTIALS_FILE)|(?:AWS|CURL|REQUESTS)_CA_BUNDLE",
+    "SSL_CERT_(?:FILE|DIR)|SSLKEYLOGFILE|NODE_(?:EXTRA_CA_CERTS|TLS_REJECT_UNAUTHORIZED)",
+  ].join("|")})$`,
+  "i",
+);
+
+export function isReservedInProject(name: string): boolean {
+  return loaderVariable.test(name) || connectionVariable.test(name);
+}
+
 /** Rejects as the resolver does. */
 export async function buildEnvironment(
   sources: Sources,
   lister: Lister,
   resolver: Resolver,
 ): Promise<Variables> {
-  const named = [
-    ...sources.files.flatMap(({ file, variables }) =>
-      Object.entries(variables).map((entry) => embedded(entry, `"${file}"`)),
-    ),
-    ...sources.explicit.map(explicit),
-  ];
+  const overrides = new Map(
+    [
+      ...variablesIn(sources.overrides),
+      ...sources.values.map(({ key, value }) => ({
+        name: key,
+        template: [value],
+        origin: "--set",
+      })),
+    ].map((variable) => [variable.name, variable]),
+  );
+  const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)];
   const imported = await importedVariables(sources, lister, resolver);
   const chosen = new Map<string, Variable>();
   for (const variable of named) choose(chosen, variable);
   for (const variable of imported) {
     const { name, origin } = variable;
-    if (loaderVariable.test(name) && !chosen.has(name)) {
-      throw new ResolveError(
-        `${origin} would set ${name}, which controls the code that a program loads. ` +
-          `To allow that, add --env '${name}=${origin}'`,
-      );
-    }
+    if (!chosen.has(name) && !overrides.has(name)) requireHarmless(variable, sources);
     // The same key may already be there with a filter.
     if (chosen.get(name)?.origin !== origin) choose(chosen, variable);
   }
+  // What an override replaces is never rendered, so its secret need not be readable.
+  for (const [name, variable] of overrides) chosen.set(name, variable);
   for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
     if (!chosen.has(entry[0])) choose(chosen, embedded(entry, "the environment"));
   }
-  await requireSecrets(sources.explicit, resolver);
+  await requireSecrets(
+    sources.explicit.filter(({ key }) => !overrides.has(key)),
+    resolver,
+  );
   return render([...chosen.values()], resolver);
+}
+
+function variablesIn(files: Sources["files"]): Variable[] {
+  return files.flatMap(({ file, variables }) =>
+    Object.entries(variables).map((entry) => embedded(entry, `"${file}"`)),
+  );
+}
+
+function requireHarmless({ name, origin }: Variable, { hasProject }: Sources): void {
+  if (!(hasProject ? isReservedInProject(name) : loaderVariable.test(name))) return;
+  const what = loaderVariable.test(name)
+    ? "the code that a program loads"
+    : "where a program connects";
+  throw new ResolveError(
+    `${origin} would set ${name}, which controls ${what}. ` +
+      `To allow that, ${hasProject ? "name the --environment and " : ""}add --env '${name}=${origin}'`,
+  );
+}
+
+/** The first inherited variable that refers to a secret, or tries to. */
+export function inheritedReference(inherited: NodeJS.ProcessEnv): string | undefined {
+  return Object.entries(withoutOwnCredentials(inherited, [])).find((entry) => {
+    try {
+      return embedded(entry, "").template.some((part) => typeof part !== "string");
+    } catch (error) {
+      if (error instanceof ResolveError) return true;
+      throw error;
+    }
+  })?.[0];
+}
+
+/** What `--env` reads in `text`, if that is one reference and no more. Throws `ResolveError`. */
+export function soleReference(text: string): Reference | undefined {
+  const [first, ...rest] = explicit({ key: "", value: text }).template;
+  return rest.length === 0 && typeof first === "object" ? first : undefined;
 }
 
 /** Docker's `--env` takes a value, and here that reads as the name of a secret. */
@@ -96,7 +156,7 @@ async function requireSecrets(flags: readonly KeyValue[], resolver: Resolver): P
   for (const { name, template } of flags.map(explicit)) {
     await resolver.render(template).catch((error: unknown) => {
       if (!(error instanceof HoldfastError) || error.code !== "secret_not_found") throw error;
-      const advice = `--env takes a reference, not a value: set a plain ${name} in the environment.`;
+      const advice = `--env takes a reference, not a value: give ${name} a plain value with --set.`;
       throw new HoldfastError(`${error.message} ${advice}`, error, { cause: error });
     });
   }
@@ -170,7 +230,10 @@ async function importedVariables(
     const names = await namesWithPrefix(lister, prefix, resolver);
     secrets.push(...names.map((secretId) => ({ reference: { secretId }, prefix })));
   }
-  resolver.prefetch(secrets.map(({ reference }) => reference));
+  // A named key is read only if its variable is rendered.
+  resolver.prefetch(
+    secrets.map(({ reference }) => reference).filter(({ key }) => key === undefined),
+  );
   const variables: Variable[] = [];
   const add = (word: string, reference: Reference): void => {
     const name = word.replace(/\W/gu, "_").replace(/^(?=\d|$)/, "_");
