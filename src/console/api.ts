@@ -47,7 +47,10 @@ export class ApiError extends Error {
   }
 }
 
-/** Dispatches `ended`, whose `detail` names the notice that the sign-in page shows. */
+/**
+ * Dispatches `ended`, whose `detail` names the notice that the sign-in page shows. When the server
+ * rejects the session, `rejected` comes first, and a listener that cancels it keeps the page.
+ */
 export const sessionEvents = new EventTarget();
 
 /** Rejects with an `ApiError`, or with the signal's reason. Never retries. */
@@ -145,9 +148,15 @@ async function send(
   throw new ApiError({ ...fallback, ...fields });
 }
 
+/** Drops everything in memory, and loads the page again. */
+export function leaveSession(): void {
+  sessionEvents.dispatchEvent(new CustomEvent("ended", { detail: "ended" }));
+}
+
 function noticeSessionEnd(error: unknown): never {
-  if (error instanceof ApiError && error.status === 401) {
-    sessionEvents.dispatchEvent(new CustomEvent("ended", { detail: "ended" }));
+  const isRejected = error instanceof ApiError && error.status === 401;
+  if (isRejected && sessionEvents.dispatchEvent(new Event("rejected", { cancelable: true }))) {
+    leaveSession();
   }
   throw error;
 }

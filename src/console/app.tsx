@@ -8,6 +8,7 @@ import { createBrowserRouter, useRouteError, type RouteObject } from "react-rout
 import { RouterProvider } from "react-router/dom";
 import "./frame/frame.css";
 import { Frame } from "./frame/frame.tsx";
+import { KeptEdits } from "./frame/kept-edits.tsx";
 import { screens } from "./frame/screens.ts";
 import { queryClient } from "./ui/calls.ts";
 import { basename, href } from "./ui/links.ts";
@@ -57,7 +58,9 @@ export function App(): ReactNode {
   return (
     <I18nProvider locale="en" messages={[english]}>
       <QueryClientProvider client={queryClient}>
-        <RouterProvider router={router} />
+        <KeptEdits>
+          <RouterProvider router={router} />
+        </KeptEdits>
       </QueryClientProvider>
     </I18nProvider>
   );

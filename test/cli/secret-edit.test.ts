@@ -75,6 +75,16 @@ describe("secret set and secret edit", function () {
     assert.equal(await stored(`${name}/empty`), '{"ids":[1e400]}');
   });
 
+  it("warns before it creates a secret with the name of a folder", async () => {
+    await node.client.createSecret({ name: `${name}/dev/KEY`, secretString: "old" });
+    const line = `secret set ${name}/dev --from-file KEY=-`;
+
+    const [first, second] = [await holdfast(line, "new"), await holdfast(line, "newer")];
+
+    assert.match(first.stderr, /^Warning: \S+\/dev\/ is a folder/);
+    assert.deepEqual([second.stderr, await stored(`${name}/dev`)], ["", '{"KEY":"newer"}']);
+  });
+
   it("keeps the keys of all concurrent writers, also while the secret is created", async () => {
     const keys = ["a", "b", "c", "d", "e"];
 

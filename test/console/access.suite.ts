@@ -82,8 +82,12 @@ describeConsole("the access and key screens", (harness) => {
     assert.ok(await button(page, "Create policy").isDisabled());
   });
 
-  it("shows a user only what they may do, and links a denial to its explanation", async () => {
-    const Action = ["holdfast:ListPrincipals", "holdfast:DescribePrincipal"];
+  it("shows a user only what they may do, and lets them pass a denial on", async () => {
+    const Action = [
+      "holdfast:ListPrincipals",
+      "holdfast:DescribePrincipal",
+      "holdfast:ListMembers",
+    ];
     const token = await harness.createUser("viewer", [{ Effect: "Allow", Action, Resource: "*" }]);
     const page = await harness.open("/access", { token });
     await page.getByRole("link", { name: "user/viewer" }).waitFor();
@@ -95,8 +99,12 @@ describeConsole("the access and key screens", (harness) => {
     await shown(page, "Not checked: you lack the permission holdfast:ListRotations.");
     await shown(page, "7 checks could not run.");
 
-    await page.goto(await harness.url("/keys"));
-    await page.getByRole("link", { name: "Why was this denied?" }).click();
+    const denial = await harness
+      .clientFor({ token })
+      .listKeys({})
+      .then(() => "", String);
+    const [, decisionId = ""] = /\(decision (\S+)\)/.exec(denial) ?? [];
+    await page.goto(await harness.url(`/access/decisions/${encodeURIComponent(decisionId)}`));
     await shown(page, "Ask an administrator");
     const administrator = await harness.open(page.url().replace(/^.*\/console/, ""));
     await shown(administrator, /user\/viewer may not call kms:ListKeys/);

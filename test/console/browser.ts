@@ -354,7 +354,7 @@ export async function checkAccessibility(page: Page): Promise<void> {
 }
 
 /**
- * Writes `<name>-<width>-<light|dark>.png` at 1280 and 1920 pixels into the folder that
+ * Writes `<name>-<width>-<light|dark>.png` at 700, 1280 and 1920 pixels into the folder that
  * HOLDFAST_SCREENSHOTS names. Does nothing without it.
  */
 export async function screenshot(page: Page, name: string): Promise<void> {
@@ -364,6 +364,7 @@ export async function screenshot(page: Page, name: string): Promise<void> {
   for (const colorScheme of ["dark", "light"] as const) {
     await page.emulateMedia({ colorScheme });
     for (const size of [
+      { width: 700, height: 800 },
       { width: 1920, height: 1080 },
       { width: 1280, height: 800 },
     ]) {

@@ -21,7 +21,8 @@ describeConsole("the console's frame", (harness) => {
     const page = await harness.open("/secrets/deleted");
     const choose = async (typed: string): Promise<void> => {
       await page.keyboard.press("Control+k");
-      await page.getByRole("combobox").fill(typed);
+      await page.locator("[role=combobox]:focus").waitFor();
+      await page.keyboard.type(typed);
       await page.keyboard.press("Enter");
       await page.getByRole("dialog").waitFor({ state: "detached" });
     };
@@ -32,7 +33,8 @@ describeConsole("the console's frame", (harness) => {
     await choose("light and dark");
     await page.locator("body.awsui-dark-mode").waitFor();
     await page.keyboard.press("Control+k");
-    await page.getByRole("combobox").fill("e");
+    await page.locator("[role=combobox]:focus").waitFor();
+    await page.keyboard.type("e");
     await page.keyboard.press("ArrowDown");
     await page.locator("#command-1[aria-selected=true]").waitFor();
     await checkAccessibility(page);
@@ -44,7 +46,7 @@ describeConsole("the console's frame", (harness) => {
     assert.equal(loads.length, 1, "the page was loaded once");
   });
 
-  it("shows a restricted user only what they may do, and links a denial to its reasons", async () => {
+  it("shows a restricted user only what they may do", async () => {
     await harness.client.createSecret({ name: "narrow/open", secretString: "for-the-reader" });
     await harness.client.createSecret({ name: "narrow/closed", secretString: "x" });
     const Action = ["secretsmanager:GetSecretValue", "secretsmanager:DescribeSecret"];
@@ -67,9 +69,6 @@ describeConsole("the console's frame", (harness) => {
     assert.deepEqual(tabs, ["Value", "Rotation", "Replicas", "Tags", "Code"]);
 
     await page.goto(await harness.url("/secret/narrow/closed"));
-    const target = (await link(page, "Why was this denied?").getAttribute("href")) ?? "";
-    const decisionId = decodeURIComponent(target.replace("/console/access/decisions/", ""));
-    const { reasons } = await harness.client.explainDecision({ decisionId });
-    assert.match(reasons.join(), /narrow\/closed/);
+    await page.getByText("You may not see this secret").waitFor();
   });
 });

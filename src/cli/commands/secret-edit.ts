@@ -80,6 +80,14 @@ async function setKeys(
   }
   const values = await readValues(assignments, options);
   const base = await readOrAbsent(client, secretId, values.size);
+  if (base.versionId === undefined && (await isFolder(client, secretId))) {
+    const folder = folderNamed(secretId);
+    const advice = `To change one of those, run "holdfast secret put ${folder}NAME".`;
+    printWarning(
+      `${folder} is a folder. This creates a separate secret, and changes none of the folder's. ${advice}`,
+      self,
+    );
+  }
   const fields = requireFields(base);
   const changes = new Map<string, string | undefined>();
   for (const [key, value] of values) changes.set(key, jsonOf(key, value, fields.get(key), options));
@@ -88,6 +96,25 @@ async function setKeys(
     changes.set(key, undefined);
   }
   return await store(client, base, withChanges(base.text, changes), changes);
+}
+
+function folderNamed(name: string): string {
+  return name.replace(/\/?$/, "/");
+}
+
+/** A folder of one secret for each key is easily mistaken for one secret with all the keys. */
+async function isFolder(client: HoldfastClient, name: string): Promise<boolean> {
+  try {
+    // The caller needs no permission to list, and a denied call would be audited.
+    const checks = [{ action: "holdfast:ListFolder" }];
+    if ((await client.checkPermissions({ checks })).allowed[0] !== true) return false;
+    const { folders, secretList } = await client.listFolder({ prefix: folderNamed(name) });
+    return folders.length + secretList.length > 0;
+  } catch (error) {
+    // It only decides a warning, so it must not fail the command.
+    if (isCallError(error)) return false;
+    throw error;
+  }
 }
 
 /** No message quotes an argument, which may be a value. */

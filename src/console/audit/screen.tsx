@@ -7,30 +7,46 @@ import Modal from "@cloudscape-design/components/modal";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useMemo, useState, type ReactNode } from "react";
-import { useLocation } from "react-router";
+import { Navigate, useLocation } from "react-router";
 import { secretNameIn } from "../../contract/audit-search.ts";
 import { csvText } from "../../contract/csv.ts";
 import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
 import { read, usePaged } from "../ui/calls.ts";
+import { useCan } from "../ui/can.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
-import { decisionPath, href, secretPath } from "../ui/links.ts";
+import { href, secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
-import { Page } from "../ui/page.tsx";
+import { Page, PermittedPage } from "../ui/page.tsx";
 import { PagedTable } from "../ui/paged-table.tsx";
 import { useDebounced } from "../ui/search.ts";
-import { Empty } from "../ui/states.tsx";
+import { Empty, WhyLink } from "../ui/states.tsx";
 import { formatTime, plural } from "../ui/time.tsx";
 import "./audit.css";
-import { Filters, outcomeLabels, requestOf } from "./filters.tsx";
+import { Filters, outcomeLabels, requestOf, withoutPeriod } from "./filters.tsx";
+import { useRoutineFilter } from "./routine.tsx";
 
 export function Screen(): ReactNode {
+  const { search } = useLocation();
+  const maySearch = useCan("SearchAudit");
+  if (new URLSearchParams(search).has("time")) {
+    return <Navigate replace to={withoutPeriod(search)} />;
+  }
+  return (
+    <PermittedPage title="Audit" if={maySearch} to="search the audit log">
+      <Records />
+    </PermittedPage>
+  );
+}
+
+function Records(): ReactNode {
   // Every search is audited and scans files, so it waits for a pause in typing.
   const search = useDebounced(useLocation().search, 400);
   const [refreshedAt, setRefreshedAt] = useState(0);
   const request = useMemo(() => requestOf(search, Date.now()), [search, refreshedAt]);
+  const { maxResults, visible, toggle } = useRoutineFilter(request);
   // An empty page is shown too: it says how far back the search has come.
-  const pages = usePaged("SearchAudit", { ...request, maxResults: 50 }, (page) => [page]);
+  const pages = usePaged("SearchAudit", { ...request, maxResults }, (page) => [page]);
   const page = pages.error === null ? pages.items[0] : undefined;
   const [shown, show] = useState<AuditRecord>();
   const refresh = (): void => {
@@ -55,10 +71,11 @@ export function Screen(): ReactNode {
         </Alert>
       )}
       <PagedTable
-        paged={{ ...pages, items: page?.records ?? [] }}
+        paged={{ ...pages, items: visible(page?.records) }}
         label="audit records"
         trackBy={({ eventId = "" }) => eventId}
         header={<Filters />}
+        filter={toggle(page?.records)}
         contentDensity="compact"
         wrapLines
         columnDefinitions={columnsOf(show)}
@@ -189,15 +206,7 @@ function outcomeCell({ outcome, errorCode = "", decisionId }: AuditRecord): Reac
       <StatusIndicator type={isDenied ? "error" : "warning"} wrapText={false}>
         {isDenied ? outcomeLabels.denied : errorCode.replace(/Exception$/, "")}
       </StatusIndicator>
-      {decisionId !== undefined && (
-        <Link
-          variant="primary"
-          ariaLabel="Why was this denied?"
-          href={href(decisionPath(decisionId))}
-        >
-          Why?
-        </Link>
-      )}
+      {decisionId !== undefined && <WhyLink decisionId={decisionId}>Why?</WhyLink>}
     </span>
   );
 }

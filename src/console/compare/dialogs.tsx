@@ -3,14 +3,16 @@ import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import FormField from "@cloudscape-design/components/form-field";
 import { useState, type ReactNode } from "react";
+import { useMayDelete } from "../secrets/bulk.tsx";
 import { codeOf } from "../ui/calls.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Actions } from "../ui/page.tsx";
 import { plural } from "../ui/time.tsx";
+import { useUnsaved } from "../ui/unsaved.tsx";
 import { ValueArea } from "../values/editor.tsx";
 import { useTask } from "../values/reveal.ts";
-import { RotationWarning, ValueDiff } from "../values/view.tsx";
+import { JsonWarning, RotationWarning, ValueDiff } from "../values/view.tsx";
 import {
   planOf,
   rebasedOn,
@@ -33,7 +35,10 @@ interface CellDialogProps {
 
 export function CellDialog({ grid, row, cell, onStage, onDismiss }: CellDialogProps): ReactNode {
   const { name, key } = cell;
-  const [text, setText] = useState(cell.text ?? "");
+  const stored = cell.text ?? "";
+  const [text, setText] = useState(stored);
+  const mayRemove = useMayDelete(key === undefined ? [name] : []);
+  useUnsaved(text === stored ? "none" : "unsaved");
   // A new key takes the JSON type that its neighbours have.
   const typed = cell.json === undefined ? row.cells.find(({ json }) => json) : cell;
   const stager =
@@ -53,16 +58,16 @@ export function CellDialog({ grid, row, cell, onStage, onDismiss }: CellDialogPr
     <Dialog
       title={key === undefined ? name : `${key} in ${name}`}
       action="Stage change"
-      disabled={text === (cell.text ?? "") || (text === "" && key === undefined)}
+      disabled={text === stored || (text === "" && key === undefined)}
       onConfirm={stager(text)}
       onDismiss={onDismiss}
     >
       <FormField label="Value" stretch>
-        <ValueArea autoFocus minRows={2} value={text} onChange={setText} />
+        <ValueArea minRows={2} value={text} onChange={setText} />
       </FormField>
       <Actions>
         {row.cells.map(copier)}
-        {cell.state !== "missing" && (
+        {cell.state !== "missing" && mayRemove && (
           <Button formAction="none" onClick={stager(undefined)}>
             {key === undefined ? "Delete the secret" : "Remove the key"}
           </Button>
@@ -134,7 +139,10 @@ function Planned({ change, before, after, isRotated }: PlannedChange): ReactNode
       {action === "delete" ? (
         "It can be restored for 30 days."
       ) : (
-        <ValueDiff before={before} after={after} />
+        <>
+          <JsonWarning before={before} after={after} />
+          <ValueDiff before={before} after={after} />
+        </>
       )}
       {isRotated && <RotationWarning />}
     </div>

@@ -1,8 +1,9 @@
 // The grid of a comparison: a column for each prefix, a row for each secret and for each of its
 // keys, and the batch that its staged edits amount to.
 import { canonicalJson, plainValue, withField } from "../../base/json-object.ts";
+import { isSameValue } from "../../contract/undo/values.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
-import { fieldsOf, fingerprint, isSameValue, jsonOf, rebased } from "../values/draft.ts";
+import { fieldsOf, fingerprint, jsonOf, rebased } from "../values/draft.ts";
 import type { Value } from "../values/reveal.ts";
 import { textOf } from "../values/view.tsx";
 

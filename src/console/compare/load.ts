@@ -1,7 +1,8 @@
 // Loads what a comparison shows: the names immediately, and the values on request.
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { codeOf, read } from "../ui/calls.ts";
-import { readValue, type Value } from "../values/reveal.ts";
+import { allowedAmong, can } from "../ui/can.ts";
+import { describeIfFound, readValue, type Value } from "../values/reveal.ts";
 import { isUnder, type Column, type Listed, type Values } from "./grid.ts";
 
 export const maxPrefixes = 5;
@@ -11,10 +12,7 @@ const concurrency = 4;
 
 async function columnOf(prefix: string, signal: AbortSignal): Promise<Column> {
   const filters = [{ key: "name", values: [`${prefix}/`] }];
-  const own = await read("DescribeSecret", { secretId: prefix }, signal).catch((error: unknown) => {
-    if (["secret_not_found", "access_denied"].includes(codeOf(error) ?? "")) return undefined;
-    throw error;
-  });
+  const own = (await can("DescribeSecret", prefix)) ? await describeIfFound(prefix) : undefined;
   const found: Listed[] = own === undefined || own.deletedDate !== undefined ? [] : [own];
   let nextToken: string | undefined;
   do {
@@ -40,12 +38,22 @@ export function useColumns(prefixes: readonly string[]): UseQueryResult<Column[]
   });
 }
 
+export function namesIn(columns: readonly Column[]): string[] {
+  return [...new Set(columns.flatMap(({ secrets }) => [...secrets.keys()]))];
+}
+
 export async function readValues(columns: readonly Column[]): Promise<Values> {
-  const names = [...new Set(columns.flatMap(({ secrets }) => [...secrets.keys()]))];
+  const names = namesIn(columns);
+  const readable = await allowedAmong("GetSecretValue", names);
   const values = new Map<string, Value | Error>();
   const work = async (): Promise<void> => {
     for (let name = names.pop(); name !== undefined; name = names.pop()) {
-      values.set(name, await readValue(name).catch(failureOf));
+      values.set(
+        name,
+        readable.has(name)
+          ? await readValue(name).catch(failureOf)
+          : new Error("You may not read this value."),
+      );
     }
   };
   await Promise.all(Array.from({ length: concurrency }, work));

@@ -10,7 +10,7 @@ import type { ReactNode } from "react";
 import type { ResponseOf } from "../api.ts";
 import { replicaStatus } from "../secrets/replica-status.tsx";
 import { read, useCall, usePaged } from "../ui/calls.ts";
-import { useCan } from "../ui/can.ts";
+import { useCan, useChecks } from "../ui/can.ts";
 import { TextInput } from "../ui/fields.tsx";
 import { href, secretPath, withQuery } from "../ui/links.ts";
 import { PagedTable } from "../ui/paged-table.tsx";
@@ -21,7 +21,7 @@ type Described = UseQueryResult<ResponseOf<"DescribeSecret">>;
 
 function statusIn(region: string, here: string, query: Described | undefined): ReactNode {
   const secret = query?.data;
-  if (secret === undefined) return query?.isError ? "Unknown" : "…";
+  if (secret === undefined) return query?.isFetching ? "…" : "Unknown";
   const { primaryRegion = here, replicationStatus } = secret;
   if (region === primaryRegion) return <Box variant="strong">Primary</Box>;
   if (primaryRegion !== here) return region === here ? "Replica" : "Unknown";
@@ -41,9 +41,11 @@ export function Regions(): ReactNode {
   const paged = usePaged("ListSecrets", { filters, sortBy: "name", maxResults: 25 }, (page) =>
     page.secretList.map(({ name = "" }) => name),
   );
+  const mayDescribe = useChecks(paged.items.map((name) => ["DescribeSecret", name]));
   // A listing has no replication status.
   const described = useQueries({
-    queries: paged.items.map((secretId) => ({
+    queries: paged.items.map((secretId, at) => ({
+      enabled: mayDescribe[at] === true,
       queryKey: ["DescribeSecret", { secretId }],
       queryFn: () => read("DescribeSecret", { secretId }),
       refetchInterval: 30_000,

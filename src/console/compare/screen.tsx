@@ -2,12 +2,21 @@
 import SegmentedControl from "@cloudscape-design/components/segmented-control";
 import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
-import { Page } from "../ui/page.tsx";
+import { useCan } from "../ui/can.ts";
+import { Page, PermittedPage } from "../ui/page.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Prefixes } from "./prefixes.tsx";
 import { Regions } from "./regions.tsx";
 
 export function Screen(): ReactNode {
+  return (
+    <PermittedPage title="Compare" if={useCan("ListSecrets")} to="list secrets">
+      <Compare />
+    </PermittedPage>
+  );
+}
+
+function Compare(): ReactNode {
   const [by] = useParameter("by");
   const [, setParameters] = useSearchParams();
   const isByRegion = by === "regions";

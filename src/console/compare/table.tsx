@@ -10,7 +10,8 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table from "@cloudscape-design/components/table";
 import Toggle from "@cloudscape-design/components/toggle";
 import { useMemo, useState, type Dispatch, type ReactNode } from "react";
-import { useCan } from "../ui/can.ts";
+import { nameProblem } from "../../base/import-plan.ts";
+import { useChecks } from "../ui/can.ts";
 import { href, secretPath } from "../ui/links.ts";
 import { Actions } from "../ui/page.tsx";
 import { Empty, ErrorDetails } from "../ui/states.tsx";
@@ -29,7 +30,7 @@ import {
   type Staged,
   type Values,
 } from "./grid.ts";
-import { readValues } from "./load.ts";
+import { namesIn, readValues } from "./load.ts";
 
 const nothing = new Map<never, never>();
 /** Values that were read are dropped after this time, unless edits are staged. */
@@ -108,7 +109,9 @@ function GridActions({
   onReview,
 }: GridActionsProps): ReactNode {
   const task = useTask();
-  const mayRead = useCan("GetSecretValue");
+  const mayRead = useChecks(namesIn(grid.columns).map((name) => ["GetSecretValue", name])).includes(
+    true,
+  );
   const { size } = grid.staged;
   if (grid.values.size === 0) {
     const start = (): void => {
@@ -148,16 +151,27 @@ interface GridTableProps {
   readonly onEdit: (editing: Editing) => void;
 }
 
+/** The names of the secrets that the user may change or, if they are missing, create. */
+function useWritable({ columns }: Grid, rows: readonly GridRow[]): ReadonlySet<string> {
+  const existing = new Set(namesIn(columns));
+  const all = new Set(rows.flatMap(({ cells }) => cells.map(({ name }) => name)));
+  const names = [...all].filter((name) => nameProblem(name) === undefined);
+  const outcomes = useChecks(
+    names.map((name) => [existing.has(name) ? "PutSecretValue" : "CreateSecret", name]),
+  );
+  return new Set(names.filter((_, at) => outcomes[at]));
+}
+
 function GridTable({ grid, isShown, actions, onEdit }: GridTableProps): ReactNode {
   const [isFiltered, setFiltered] = useState(false);
   const rows = useMemo(() => rowsOf(grid), [grid]);
   const isRead = grid.values.size > 0;
-  const mayEdit = [useCan("PutSecretValue"), useCan("CreateSecret")].some(Boolean) && isRead;
+  const writable = useWritable(grid, isRead ? rows : []);
   const isNotable = (row: GridRow): boolean =>
     ["missing", "differs"].includes(verdictOf(row)) || row.cells.some(({ edit }) => edit);
   const cellAt = (at: number) => (row: GridRow) => {
     const cell = row.cells[at];
-    const edit = mayEdit ? onEdit : undefined;
+    const edit = writable.has(cell?.name ?? "") ? onEdit : undefined;
     return cell && <CellView row={row} cell={cell} isShown={isShown} onEdit={edit} />;
   };
   const description = isRead

@@ -29,6 +29,8 @@ export function Frame(): ReactNode {
   const messages = [...useRegionBanner(), ...notifications.use()];
   const mayWatch = useCan("ListSecrets");
   useLiveChanges(mayWatch === undefined ? undefined : mayWatch ? "watch" : "poll");
+  // In half a laptop screen, the content needs the room.
+  const [isNavigationOpen, setNavigationOpen] = useState(innerWidth >= 900);
   useInternalLinks();
   useShortcuts(setPaletteOpen);
   return (
@@ -42,6 +44,10 @@ export function Frame(): ReactNode {
         headerSelector="#top-bar"
         toolsHide
         stickyNotifications
+        navigationOpen={isNavigationOpen}
+        onNavigationChange={({ detail }) => {
+          setNavigationOpen(detail.open);
+        }}
         navigationWidth={216}
         maxContentWidth={1500}
         ariaLabels={{ navigation: "Screens" }}

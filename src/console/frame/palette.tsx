@@ -8,6 +8,7 @@ import { useNavigate } from "react-router";
 import { signOut } from "../api.ts";
 import { usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
+import { FocusFirstField } from "../ui/dialog.tsx";
 import { secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
 import { useDebounced, wordFilters } from "../ui/search.ts";
@@ -98,30 +99,31 @@ export function Palette({ offered, onClose }: PaletteProps): ReactNode {
   });
   return (
     <Modal visible header="Go to" position="top" onDismiss={onClose}>
-      <Input
-        autoFocus
-        type="search"
-        ariaLabel="Search secrets, screens and actions"
-        placeholder="Search secrets, screens and actions"
-        value={typed}
-        nativeInputAttributes={{
-          role: "combobox",
-          "aria-expanded": commands.length > 0,
-          "aria-controls": "commands",
-          "aria-activedescendant": at < 0 ? undefined : `command-${at}`,
-        }}
-        onChange={({ detail }) => {
-          setTyped(detail.value);
-          setPosition(0);
-        }}
-        onKeyDown={(event) => {
-          const step = { ArrowDown: 1, ArrowUp: commands.length - 1 }[event.detail.key];
-          if (event.detail.key === "Enter") setEntered(true);
-          if (step === undefined) return;
-          event.preventDefault();
-          setPosition((at + step) % commands.length || 0);
-        }}
-      />
+      <FocusFirstField>
+        <Input
+          type="search"
+          ariaLabel="Search secrets, screens and actions"
+          placeholder="Search secrets, screens and actions"
+          value={typed}
+          nativeInputAttributes={{
+            role: "combobox",
+            "aria-expanded": commands.length > 0,
+            "aria-controls": "commands",
+            "aria-activedescendant": at < 0 ? undefined : `command-${at}`,
+          }}
+          onChange={({ detail }) => {
+            setTyped(detail.value);
+            setPosition(0);
+          }}
+          onKeyDown={(event) => {
+            const step = { ArrowDown: 1, ArrowUp: commands.length - 1 }[event.detail.key];
+            if (event.detail.key === "Enter") setEntered(true);
+            if (step === undefined) return;
+            event.preventDefault();
+            setPosition((at + step) % commands.length || 0);
+          }}
+        />
+      </FocusFirstField>
       <CommandList commands={commands} at={at} onRun={run} />
       <ErrorAlert error={secrets.error} />
       {commands.length === 0 && (

@@ -15,7 +15,7 @@ export interface ScreenRow {
 // prettier-ignore
 export const screens: readonly ScreenRow[] = [
   // Home
-  { path: "/", title: "Overview", load: () => import("../overview/screen.tsx") },
+  { path: "/", title: "Overview", needs: ["ListMembers"], load: () => import("../overview/screen.tsx") },
 
   // Secrets
   { path: "/secrets/*", title: "Secrets", load: () => import("../secrets/screen.tsx") },

@@ -12,7 +12,7 @@ import { useCan } from "../ui/can.ts";
 import { ChangeButton, Copyable } from "../ui/change-button.tsx";
 import { Page } from "../ui/page.tsx";
 import { Properties, ListPanel, Panel } from "../ui/panels.tsx";
-import { Loaded } from "../ui/states.tsx";
+import { Loaded, Permitted } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 
 export const aliasField = { label: "Alias", placeholder: "alias/payments" };
@@ -55,7 +55,9 @@ function isChangeable({ keyManager, keyState }: KeyMetadata): boolean {
 
 export function KeyPage(): ReactNode {
   const named = useParams()["*"] ?? "";
-  const query = useCall("DescribeKey", { keyId: named }, { refetchMs: 15_000 });
+  const mayDescribe = useCan("DescribeKey", named);
+  const options = { enabled: mayDescribe === true, refetchMs: 15_000 };
+  const query = useCall("DescribeKey", { keyId: named }, options);
   const key = query.data?.keyMetadata;
   const props = key && { keyId: key.keyId ?? named, of: key };
   return (
@@ -65,7 +67,9 @@ export function KeyPage(): ReactNode {
       parents={[{ text: "Keys", path: "/keys" }]}
       actions={props && isChangeable(props.of) && <StateActions {...props} />}
     >
-      <Loaded query={query}>{() => props && <Details {...props} />}</Loaded>
+      <Permitted if={mayDescribe} to="see this key">
+        <Loaded query={query}>{() => props && <Details {...props} />}</Loaded>
+      </Permitted>
     </Page>
   );
 }

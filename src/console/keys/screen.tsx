@@ -1,10 +1,11 @@
 // The region's encryption keys.
 import type { ReactNode } from "react";
 import { Route, Routes, useNavigate } from "react-router";
+import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { Page } from "../ui/page.tsx";
 import { ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
-import { Loaded } from "../ui/states.tsx";
+import { Loaded, Permitted } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { aliasField, aliasOf, KeyPage, nameOf, rotationOf, stateOf } from "./key-page.tsx";
@@ -37,34 +38,40 @@ function Keys(): ReactNode {
       onSuccess={({ keyMetadata }) => void navigate(`/keys/${keyMetadata?.keyId ?? ""}`)}
     />
   );
+  const mayList = useCan("ListKeys");
+  const query = useWholeList("ListKeys", { enabled: mayList === true });
   return (
     <Page
       title="Keys"
       actions={create}
       description="The KMS keys that encrypt this region's secrets. Key material never leaves the region."
     >
-      <Loaded query={useWholeList("ListKeys")}>
-        {(list) => (
-          <ListPanel
-            {...list}
-            title="Keys"
-            empty="There are no keys."
-            textOf={({ keyId, aliases, description }) => [keyId, ...aliases, description].join(" ")}
-            columns={{
-              Key: (key) => (
-                <>
-                  <PageLink to={`/keys/${key.keyId ?? ""}`}>{nameOf(key)}</PageLink>
-                  <Secondary>{key.description}</Secondary>
-                </>
-              ),
-              ID: ({ keyId }) => <span className="mono">{keyId}</span>,
-              State: stateOf,
-              Rotation: (key) => <span className="unbroken">{rotationOf(key)}</span>,
-              Created: ({ creationDate }) => <Time at={creationDate} />,
-            }}
-          />
-        )}
-      </Loaded>
+      <Permitted if={mayList} to="list keys">
+        <Loaded query={query}>
+          {(list) => (
+            <ListPanel
+              {...list}
+              title="Keys"
+              empty="There are no keys."
+              textOf={({ keyId, aliases, description }) =>
+                [keyId, ...aliases, description].join(" ")
+              }
+              columns={{
+                Key: (key) => (
+                  <>
+                    <PageLink to={`/keys/${key.keyId ?? ""}`}>{nameOf(key)}</PageLink>
+                    <Secondary>{key.description}</Secondary>
+                  </>
+                ),
+                ID: ({ keyId }) => <span className="mono">{keyId}</span>,
+                State: stateOf,
+                Rotation: (key) => <span className="unbroken">{rotationOf(key)}</span>,
+                Created: ({ creationDate }) => <Time at={creationDate} />,
+              }}
+            />
+          )}
+        </Loaded>
+      </Permitted>
     </Page>
   );
 }

@@ -7,10 +7,15 @@ import Grid from "@cloudscape-design/components/grid";
 import List from "@cloudscape-design/components/list";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
+import { Navigate } from "react-router";
 import type { ListRotationsResponse, RotationSummary } from "../../generated/public-contract.ts";
 import { RotationLink } from "../rotation/summary.tsx";
+import { FirstSecrets } from "../secrets/first-secrets.tsx";
+import { useCall } from "../ui/calls.ts";
+import { useCan, useCanAll } from "../ui/can.ts";
 import { Page } from "../ui/page.tsx";
 import { PageLink, Panel, Secondary } from "../ui/panels.tsx";
+import { Loading } from "../ui/states.tsx";
 import { formatDuration, plural, Time } from "../ui/time.tsx";
 import { useHealth, type Check, type Health } from "./checks.ts";
 
@@ -22,8 +27,19 @@ const looks = {
   ok: ["success", "Passed"],
 } as const;
 
+/** A user who does not look after the region starts with the secrets. */
 export function Screen(): ReactNode {
+  const isOperator = useCan("ListMembers");
+  const status = useCall("Status", {}).data;
+  if (isOperator === false) return <Navigate to="/secrets" replace />;
+  // Without a leader, the check fails only after its timeout.
+  const isLeaderless = status !== undefined && status.leader === undefined;
+  return isOperator || isLeaderless ? <Overview /> : <Loading />;
+}
+
+function Overview(): ReactNode {
   const health = useHealth();
+  const isEmpty = useIsEmpty();
   const { status, upcoming } = health;
   const withStatus = (...wanted: readonly Check["status"][]): Check[] =>
     wanted.flatMap((each) => health.checks.filter((check) => check.status === each));
@@ -35,6 +51,11 @@ export function Screen(): ReactNode {
       title="Overview"
       description={status && `Region ${status.region ?? ""}, as seen from ${status.nodeId ?? ""}`}
     >
+      {isEmpty && (
+        <Container>
+          <FirstSecrets />
+        </Container>
+      )}
       <div role="status">
         <Verdict checks={health.checks} />
       </div>
@@ -52,6 +73,12 @@ export function Screen(): ReactNode {
       </Grid>
     </Page>
   );
+}
+
+function useIsEmpty(): boolean {
+  const enabled = useCanAll([["ListSecrets"], ["CreateSecret"]]) === true;
+  const page = useCall("ListSecrets", { maxResults: 1 }, { enabled }).data;
+  return page?.secretList.length === 0 && page.nextToken === undefined;
 }
 
 function Verdict({ checks }: { readonly checks: readonly Check[] }): ReactNode {

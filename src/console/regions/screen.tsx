@@ -6,7 +6,7 @@ import { Navigate, Route, Routes } from "react-router";
 import { useCall } from "../ui/calls.ts";
 import { useCan, useCanEach } from "../ui/can.ts";
 import { href } from "../ui/links.ts";
-import { Page } from "../ui/page.tsx";
+import { Page, PermittedPage } from "../ui/page.tsx";
 import { PermittedTabs } from "../ui/permitted-tabs.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { MovePage } from "./move-wizard.tsx";
@@ -25,11 +25,24 @@ const tabs = [
 ] as const;
 
 export function Screen(): ReactNode {
+  const can = useCanEach(moves.map(({ operation }) => operation));
   return (
     <Routes>
       <Route index element={<Regions />} />
       {moves.map((move) => (
-        <Route key={move.id} path={move.id} element={<MovePage key={move.id} move={move} />} />
+        <Route
+          key={move.id}
+          path={move.id}
+          element={
+            <PermittedPage
+              title={move.title}
+              if={can(move.operation)}
+              to="change the primary region"
+            >
+              <MovePage key={move.id} move={move} />
+            </PermittedPage>
+          }
+        />
       ))}
       <Route path="*" element={<Navigate to="/regions" replace />} />
     </Routes>

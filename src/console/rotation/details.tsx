@@ -12,8 +12,9 @@ import { useChange } from "../ui/change.ts";
 import { href, secretPath, useSecretName } from "../ui/links.ts";
 import { Actions, Page } from "../ui/page.tsx";
 import { Properties, PageLink, Panel } from "../ui/panels.tsx";
-import { Empty, Loaded } from "../ui/states.tsx";
+import { Empty, Loaded, Permitted } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
+import { usePermittedFunctions } from "./permitted-functions.ts";
 import {
   CheckResult,
   Deadline,
@@ -28,7 +29,12 @@ const risk = "The target may already have the new value, and then rejects the cu
 
 export function DetailsPage(): ReactNode {
   const secretId = useSecretName();
-  const query = useCall("DescribeRotation", { secretId }, { refetchMs: 10_000 });
+  const mayDescribe = useCan("DescribeRotation", secretId);
+  const query = useCall(
+    "DescribeRotation",
+    { secretId },
+    { enabled: mayDescribe === true, refetchMs: 10_000 },
+  );
   const { rotation, rotationLambdaArn } = query.data ?? {};
   // Steps change no value, so Watch does not report them.
   useCall(
@@ -36,7 +42,7 @@ export function DetailsPage(): ReactNode {
     { secretId },
     { enabled: rotation?.state === "running", refetchMs: 1000 },
   );
-  const configure = useCan("RotateSecret", secretId) === true && (
+  const configure = usePermittedFunctions(secretId).mayConfigure && (
     <Button href={href(secretPath(secretId, "/rotation/configure"))}>
       {rotationLambdaArn === undefined ? "Set up rotation" : "Edit"}
     </Button>
@@ -54,17 +60,19 @@ export function DetailsPage(): ReactNode {
       parents={[{ text: "Rotation", path: "/rotation" }]}
       actions={actions}
     >
-      <Loaded query={query}>
-        {(response) =>
-          rotationLambdaArn === undefined ? (
-            <Container>
-              <Empty title="This secret is not rotated" action={configure} />
-            </Container>
-          ) : (
-            <Details secretId={secretId} response={response} />
-          )
-        }
-      </Loaded>
+      <Permitted if={mayDescribe} to="see this rotation">
+        <Loaded query={query}>
+          {(response) =>
+            rotationLambdaArn === undefined ? (
+              <Container>
+                <Empty title="This secret is not rotated" action={configure} />
+              </Container>
+            ) : (
+              <Details secretId={secretId} response={response} />
+            )
+          }
+        </Loaded>
+      </Permitted>
     </Page>
   );
 }

@@ -4,7 +4,6 @@ import SegmentedControl from "@cloudscape-design/components/segmented-control";
 import { useState, type ReactNode } from "react";
 import { Navigate, Route, Routes, useNavigate } from "react-router";
 import { useCall, usePaged } from "../ui/calls.ts";
-import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { unlessEmpty, useForm } from "../ui/form.tsx";
@@ -19,6 +18,7 @@ import { Empty, Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import type { RotationSummary } from "../../generated/public-contract.ts";
 import { DetailsPage } from "./details.tsx";
+import { useMayRotate } from "./permitted-functions.ts";
 import { Deadline, purposeOf, RotationLink, RotationState } from "./summary.tsx";
 import { WizardPage } from "./wizard.tsx";
 
@@ -51,7 +51,7 @@ function SetUp(): ReactNode {
   const navigate = useNavigate();
   const [isOpen, setOpen] = useState(false);
   const form = useForm({ name: { label: "Secret", input: SecretInput } });
-  if (useCan("RotateSecret") !== true) return null;
+  if (useMayRotate() !== true) return null;
   return (
     <>
       <Button

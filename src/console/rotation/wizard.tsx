@@ -19,8 +19,9 @@ import { GuardedWizard } from "../ui/guarded-wizard.tsx";
 import { secretPath, useSecretName } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
 import { Properties, PageLink, Panel } from "../ui/panels.tsx";
-import { ErrorAlert, Loaded, Loading } from "../ui/states.tsx";
+import { ErrorAlert, Loaded, Loading, Permitted } from "../ui/states.tsx";
 import { markSaved, useUnsaved } from "../ui/unsaved.tsx";
+import { usePermittedFunctions } from "./permitted-functions.ts";
 import { NextDates, useSchedule, type Schedule } from "./schedule-step.tsx";
 import { CheckResult, functionName, purposeOf, scheduleOf } from "./summary.tsx";
 
@@ -31,34 +32,35 @@ export function WizardPage(): ReactNode {
     { text: "Rotation", path: "/rotation" },
     { text: secretId, path: details },
   ];
+  const { mayConfigure } = usePermittedFunctions(secretId);
+  const query = useCall("DescribeRotation", { secretId }, { enabled: mayConfigure === true });
   return (
     <Page key={secretId} title={`Rotation of ${secretId}`} crumb="Configure" parents={parents}>
-      <Loaded query={useCall("DescribeRotation", { secretId })}>
-        {(stored) => (
-          <SpaceBetween size="l">
-            {["running", "failed"].includes(stored.rotation?.state ?? "") && (
-              <Alert type="warning" header="The latest run is unfinished">
-                New settings may be rejected until you{" "}
-                <PageLink to={details}>retry or abandon it</PageLink>.
-              </Alert>
-            )}
-            <Steps key="steps" secretId={secretId} stored={stored} />
-          </SpaceBetween>
-        )}
-      </Loaded>
+      <Permitted if={mayConfigure} to="configure this rotation">
+        <Loaded query={query}>
+          {(stored) => (
+            <SpaceBetween size="l">
+              {["running", "failed"].includes(stored.rotation?.state ?? "") && (
+                <Alert type="warning" header="The latest run is unfinished">
+                  New settings may be rejected until you{" "}
+                  <PageLink to={details}>retry or abandon it</PageLink>.
+                </Alert>
+              )}
+              <Steps key="steps" secretId={secretId} stored={stored} />
+            </SpaceBetween>
+          )}
+        </Loaded>
+      </Permitted>
     </Page>
   );
 }
 
 /** A user who may not list the functions types a name. */
-function useFunctionForm({ rotationLambdaArn = "" }: DescribeRotationResponse): Form<"name"> {
-  const canList = useCan("ListRotationFunctions");
-  const { data: list, isError } = useCall(
-    "ListRotationFunctions",
-    {},
-    { enabled: canList === true },
-  );
-  const choices = (list?.functions ?? []).map((each) => ({
+function useFunctionForm(
+  secretId: string,
+  { rotationLambdaArn = "" }: DescribeRotationResponse,
+): Form<"name"> {
+  const choices = usePermittedFunctions(secretId).functions?.map((each) => ({
     value: each.name ?? "",
     label: each.name ?? "",
     description: purposeOf(each),
@@ -70,10 +72,7 @@ function useFunctionForm({ rotationLambdaArn = "" }: DescribeRotationResponse): 
     initial: functionName(rotationLambdaArn),
   };
   return useForm({
-    name:
-      canList === false || isError
-        ? field
-        : { ...field, choices, placeholder: "Choose a function" },
+    name: choices === undefined ? field : { ...field, choices, placeholder: "Choose a function" },
   });
 }
 
@@ -83,7 +82,9 @@ const checkStep = 2;
 function useCheck(
   request: CheckRotationRequest | undefined,
 ): UseQueryResult<CheckRotationResponse> {
+  const mayCheck = useCan("CheckRotation", request?.secretId);
   return useQuery({
+    enabled: mayCheck === true,
     queryKey: ["wizard", request],
     queryFn:
       request === undefined ? skipToken : ({ signal }) => read("CheckRotation", request, signal),
@@ -100,7 +101,7 @@ interface StepsProps {
 function Steps({ secretId, stored }: StepsProps): ReactNode {
   const navigate = useNavigate();
   const [step, setStep] = useState(0);
-  const chosen = useFunctionForm(stored);
+  const chosen = useFunctionForm(secretId, stored);
   const schedule = useSchedule(secretId, stored.rotationRules);
   const target = { secretId, rotationLambdaArn: chosen.values.name };
   const check = useCheck(step >= checkStep ? target : undefined);
@@ -136,7 +137,7 @@ function Steps({ secretId, stored }: StepsProps): ReactNode {
     },
     {
       title: "Check",
-      content: <Check query={check} override={override.inputs} />,
+      content: <Check secretId={secretId} query={check} override={override.inputs} />,
       obstacle: !isChecked && "The check has not passed.",
     },
     {
@@ -166,12 +167,17 @@ function Steps({ secretId, stored }: StepsProps): ReactNode {
 }
 
 function Check({
+  secretId,
   query,
   override,
 }: {
+  readonly secretId: string;
   readonly query: UseQueryResult<CheckRotationResponse>;
   readonly override: ReactNode;
 }): ReactNode {
+  if (useCan("CheckRotation", secretId) === false) {
+    return <Panel title="You may not run the check">{override}</Panel>;
+  }
   const again = (
     <Button
       formAction="none"

@@ -1,110 +1,85 @@
 // Who changed a secret, and who read it lately.
 import Alert from "@cloudscape-design/components/alert";
-import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Header from "@cloudscape-design/components/header";
-import Link from "@cloudscape-design/components/link";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
+import { ChangedKeys, changeOf, principalOf, shortId } from "../activity/entry.tsx";
 import type { ResponseOf } from "../api.ts";
 import { useCall } from "../ui/calls.ts";
-import { useCan } from "../ui/can.ts";
-import { decisionPath, href } from "../ui/links.ts";
-import { Empty, Loaded } from "../ui/states.tsx";
+import { Empty, Loaded, WhyLink } from "../ui/states.tsx";
 import { formatTime, Time } from "../ui/time.tsx";
 import type { SecretProps } from "./secret.ts";
-import { RollbackDialog, shortId } from "./versions.tsx";
+import { RollbackDialog, useMayRollBack } from "./versions.tsx";
 
-type Entry = ResponseOf<"GetSecretHistory">["entries"][number];
-
-const changeNames: Readonly<Record<string, string>> = {
-  created: "Created",
-  value: "New value",
-  labels: "Labels moved",
-  tags: "Tags changed",
-  policy: "Policy changed",
-  description: "Description changed",
-  type: "Type changed",
-  key: "Key changed",
-  rotation: "Rotation configured",
-  rotated: "Rotated",
-  deleted: "Deleted",
-  undeleted: "Restored",
-};
-
-function changeOf({ changes, labels, tagKeys }: Entry): ReactNode {
-  const implied = changes.includes("created") ? changes.filter((each) => each !== "created") : [];
-  const names = changes.filter(
-    (each) => !implied.includes(each) && (each !== "labels" || !changes.includes("value")),
-  );
-  const moves = labels.map(
-    ({ label = "", toVersionId: to }) => `${label} ${to ? `→ ${shortId(to)}` : "removed"}`,
-  );
+function Rollback({ secret, versionId }: SecretProps & { readonly versionId: string }): ReactNode {
+  const [isOpen, setOpen] = useState(false);
+  const toggle = (): void => {
+    setOpen(!isOpen);
+  };
   return (
     <>
-      {names.map((each) => changeNames[each] ?? each).join(", ")}
-      <Box variant="small" display="block">
-        {[...moves, ...tagKeys.map((key) => `tag ${key}`)].join(", ")}
-      </Box>
+      {useMayRollBack(secret, versionId) && (
+        <Button
+          variant="inline-link"
+          wrapText={false}
+          ariaLabel={`Roll back to ${shortId(versionId)}`}
+          onClick={toggle}
+        >
+          Roll back
+        </Button>
+      )}
+      {isOpen && (
+        <RollbackDialog
+          secret={secret}
+          versionId={versionId}
+          onClose={() => {
+            setOpen(false);
+          }}
+        />
+      )}
     </>
   );
 }
 
-/** Such as user/alice. */
-function principalOf({
-  principal = "Unknown",
-  person,
-}: {
-  readonly principal?: string;
-  readonly person?: string;
-}): ReactNode {
-  const name = principal.slice(principal.lastIndexOf(":") + 1);
-  return <span title={principal}>{person === undefined ? name : `${person} as ${name}`}</span>;
-}
-
 export function HistoryTab({ secret }: SecretProps): ReactNode {
   const query = useCall("GetSecretHistory", { secretId: secret.name });
-  const mayRollBack = useCan("UpdateSecretVersionStage", secret.name) && secret.isWritable;
-  const [target, setTarget] = useState<string>();
-  const opener = (versionId: string | undefined) => () => {
-    setTarget(versionId);
-  };
-  const rollback = ({ versionIds: [id] }: Entry): ReactNode => {
-    if (id === undefined || id === secret.currentVersionId) return null;
-    if (query.data?.versionIds.includes(id) !== true || !mayRollBack) return null;
-    return (
-      <Button variant="inline-link" ariaLabel={`Roll back to ${shortId(id)}`} onClick={opener(id)}>
-        Roll back
-      </Button>
-    );
-  };
   return (
     <Loaded query={query}>
-      {({ entries, completeSince: since }) => (
-        <>
-          <Table
-            wrapLines
-            ariaLabels={{ tableLabel: "History" }}
-            header={
-              <Header description={since && `Changes before ${formatTime(since)} may be missing.`}>
-                History
-              </Header>
-            }
-            items={entries}
-            empty={<Empty title="No recorded changes" />}
-            columnDefinitions={[
-              { header: "When", cell: ({ date }) => <Time at={date} format="exact" /> },
-              { header: "Change", cell: changeOf },
-              { header: "By", cell: principalOf },
-              { header: "Actions", cell: rollback },
-            ]}
-          />
-          {target && (
-            <RollbackDialog secret={secret} versionId={target} onClose={opener(undefined)} />
-          )}
-        </>
+      {(history) => (
+        <Table
+          wrapLines
+          ariaLabels={{ tableLabel: "History" }}
+          header={
+            <Header
+              description={
+                history.completeSince &&
+                `Changes before ${formatTime(history.completeSince)} may be missing.`
+              }
+            >
+              History
+            </Header>
+          }
+          items={history.entries}
+          trackBy={(entry) => JSON.stringify(entry)}
+          empty={<Empty title="No recorded changes" />}
+          columnDefinitions={[
+            { header: "When", cell: ({ date }) => <Time at={date} format="exact" /> },
+            { header: "Change", cell: changeOf },
+            {
+              header: "Keys",
+              cell: (entry) =>
+                secret.deletedDate === undefined && <ChangedKeys history={history} entry={entry} />,
+            },
+            { header: "By", cell: principalOf },
+            {
+              header: "Actions",
+              cell: ({ versionIds: [id] }) => id && <Rollback secret={secret} versionId={id} />,
+            },
+          ]}
+        />
       )}
     </Loaded>
   );
@@ -117,12 +92,7 @@ function outcomeOf({ outcome, errorCode, decisionId }: Read): ReactNode {
   if (outcome !== "denied") return <StatusIndicator type="warning">{errorCode}</StatusIndicator>;
   return (
     <StatusIndicator type="error">
-      Denied{" "}
-      {decisionId && (
-        <Link variant="primary" href={href(decisionPath(decisionId))}>
-          Why?
-        </Link>
-      )}
+      Denied {decisionId && <WhyLink decisionId={decisionId}>Why?</WhyLink>}
     </StatusIndicator>
   );
 }

@@ -53,6 +53,8 @@ function Editor({ name, stored, onClose }: EditorProps): ReactNode {
     setReviewing(!isReviewing);
   };
   useUnsaved(text === stored ? "none" : "unsaved");
+  const mayRemove = useCan("DeleteResourcePolicy", name);
+  const isDenied = text.trim() === "" && stored !== "" && mayRemove === false;
   const success = "Saved the resource policy.";
   const save = useChange("ChangeSecrets", { success, onSuccess: onClose, errors: "inline" });
   const policy =
@@ -64,13 +66,13 @@ function Editor({ name, stored, onClose }: EditorProps): ReactNode {
       <Button variant="link" onClick={onClose}>
         Cancel
       </Button>
-      <Button variant="primary" disabled={text === stored} onClick={toggleReview}>
+      <Button variant="primary" disabled={text === stored || isDenied} onClick={toggleReview}>
         Review changes
       </Button>
     </Actions>
   );
   return (
-    <Form actions={actions}>
+    <Form actions={actions} errorText={isDenied && "You may not remove the policy."}>
       <SpaceBetween size="m">
         <PolicyEditor kind="resource" value={text} onChange={setText} />
         <Checkbox

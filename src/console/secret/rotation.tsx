@@ -6,6 +6,7 @@ import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
 import type { RotationSummary } from "../../generated/public-contract.ts";
+import { usePermittedFunctions } from "../rotation/permitted-functions.ts";
 import { RotationState } from "../rotation/summary.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
@@ -20,7 +21,7 @@ export function RotationTab({ secret }: SecretProps): ReactNode {
   const { name, rotationEnabled } = secret;
   const isConfigured = rotationEnabled !== undefined;
   const mayDescribe = useCan("DescribeRotation", name) && isConfigured;
-  const mayConfigure = useCan("RotateSecret", name) && secret.isWritable;
+  const mayConfigure = usePermittedFunctions(name).mayConfigure && secret.isWritable;
   const latest = useCall("DescribeRotation", { secretId: name }, { enabled: mayDescribe === true });
   const actions = (
     <Actions>

@@ -7,11 +7,11 @@ import Tabs from "@cloudscape-design/components/tabs";
 import { lazy, Suspense, useState, type ComponentType, type ReactNode } from "react";
 import { useNavigate } from "react-router";
 import type { Operation } from "../api.ts";
-import { DeleteDialog } from "../secrets/bulk.tsx";
+import { DeleteDialog, useMayDelete } from "../secrets/bulk.tsx";
 import { RestoreButton } from "../secrets/deleted.tsx";
 import { crumbsAbove, folderOf, folderPath } from "../secrets/folders.ts";
 import { KeyField } from "../secrets/key-field.tsx";
-import { codeOf, usePaged } from "../ui/calls.ts";
+import { usePaged } from "../ui/calls.ts";
 import { useCan, useCanEach } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -19,7 +19,7 @@ import { TextField } from "../ui/fields.tsx";
 import { useSecretName } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
 import { useParameter } from "../ui/search.ts";
-import { Loaded, Loading } from "../ui/states.tsx";
+import { Loaded, Loading, Permitted } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { markSaved } from "../ui/unsaved.tsx";
 import { HistoryTab, ReadsTab } from "./history.tsx";
@@ -53,9 +53,8 @@ export function Screen(): ReactNode {
 }
 
 function SecretPage({ name }: { readonly name: string }): ReactNode {
-  const { query, secret } = useSecret(name);
-  const isDenied = query.data === undefined && codeOf(query.error) === "access_denied";
-  const mayOnlyRead = useCan("GetSecretValue", name) === true && isDenied;
+  const [mayDescribe, mayRead] = [useCan("DescribeSecret", name), useCan("GetSecretValue", name)];
+  const { query, secret } = useSecret(name, { enabled: mayDescribe === true });
   return (
     <Page
       title={name}
@@ -70,9 +69,14 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
           Only that service can change or delete this secret.
         </Alert>
       )}
-      <Loaded query={query}>{() => <Summary secret={secret} />}</Loaded>
+      {mayDescribe === false && query.data === undefined ? (
+        <Permitted if={mayRead} to="see this secret">
+          <ValueTab secret={secret} />
+        </Permitted>
+      ) : (
+        <Loaded query={query}>{() => <Summary secret={secret} />}</Loaded>
+      )}
       {query.data && <SecretTabs secret={secret} />}
-      {mayOnlyRead && <ValueTab secret={secret} />}
     </Page>
   );
 }
@@ -85,13 +89,13 @@ function SecretTabs({ secret }: SecretProps): ReactNode {
   );
   const offered = tabs
     .map(([label, Tab, needs]) => ({ id: label.toLowerCase(), label, Tab, needs }))
-    .filter(({ id, needs }) => needs === undefined || id === chosen || can(needs))
-    .map(({ id, label, Tab }) => ({
+    .filter(({ id, needs }) => needs === undefined || (can(needs) ?? id === chosen))
+    .map(({ id, label, Tab, needs }) => ({
       id,
       label,
       content: (
         <Suspense fallback={<Loading />}>
-          <Tab secret={secret} />
+          {(needs === undefined || can(needs)) && <Tab secret={secret} />}
         </Suspense>
       ),
     }));
@@ -158,7 +162,7 @@ function SecretActions({ secret }: SecretProps): ReactNode {
   const opener = (dialog: typeof open) => () => {
     setOpen(dialog);
   };
-  const [mayUpdate, mayDelete] = [useCan("UpdateSecret", name), useCan("DeleteSecret", name)];
+  const [mayUpdate, mayDelete] = [useCan("UpdateSecret", name), useMayDelete([name])];
   const isOurs = !secret.isReplica && secret.owningService === undefined;
   const onDeleted = (): void => {
     markSaved();

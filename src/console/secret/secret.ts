@@ -1,7 +1,7 @@
 // A secret's metadata, as the tabs of its page get it.
 import type { UseQueryResult } from "@tanstack/react-query";
 import type { ResponseOf } from "../api.ts";
-import { useCall } from "../ui/calls.ts";
+import { useCall, type CallOptions } from "../ui/calls.ts";
 import { currentVersionIn } from "../values/reveal.ts";
 
 type Described = ResponseOf<"DescribeSecret">;
@@ -21,8 +21,11 @@ export interface SecretProps {
   readonly secret: Secret;
 }
 
-export function useSecret(name: string): { query: UseQueryResult<Described>; secret: Secret } {
-  const query = useCall("DescribeSecret", { secretId: name });
+export function useSecret(
+  name: string,
+  options: CallOptions,
+): { query: UseQueryResult<Described>; secret: Secret } {
+  const query = useCall("DescribeSecret", { secretId: name }, options);
   const described = query.data;
   const {
     arn = "",

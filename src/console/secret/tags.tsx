@@ -56,6 +56,11 @@ function TagEditor({ name, initial, onClose }: TagEditorProps): ReactNode {
     .filter((key) => !rows.some((row) => row.key === key));
   const isEdited = tags.length + removeTagKeys.length > 0;
   useUnsaved(isEdited ? "unsaved" : "none");
+  const [mayTag, mayUntag] = [useCan("TagResource", name), useCan("UntagResource", name)];
+  const denial = [
+    tags.length > 0 && mayTag === false && "You may only remove tags.",
+    removeTagKeys.length > 0 && mayUntag === false && "You may not remove tags.",
+  ].find(Boolean);
   const save = useChange("ChangeSecrets", { success: "Saved the tags.", onSuccess: onClose });
   const actions = (
     <Actions>
@@ -64,7 +69,7 @@ function TagEditor({ name, initial, onClose }: TagEditorProps): ReactNode {
       </Button>
       <Button
         variant="primary"
-        disabled={!isEdited || rows.some((_, at) => keyProblem(rows, at))}
+        disabled={!isEdited || denial !== undefined || rows.some((_, at) => keyProblem(rows, at))}
         loading={save.isPending}
         onClick={() =>
           void save.run({ changes: [{ name, action: "update", tags, removeTagKeys }] })
@@ -76,7 +81,7 @@ function TagEditor({ name, initial, onClose }: TagEditorProps): ReactNode {
   );
   return (
     <Container header={<Header description="Tags can decide who has access.">Edit tags</Header>}>
-      <Form actions={actions}>
+      <Form actions={actions} errorText={denial}>
         <RowsEditor noun="tag" rows={rows} onChange={setRows} />
       </Form>
     </Container>

@@ -7,6 +7,7 @@ import Form from "@cloudscape-design/components/form";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
+import { isSameValue } from "../../contract/undo/values.ts";
 import { codeOf, queryClient } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
@@ -14,7 +15,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { Actions } from "../ui/page.tsx";
 import { Empty, ErrorAlert } from "../ui/states.tsx";
 import { useUnsaved } from "../ui/unsaved.tsx";
-import { draftOf, draftProblem, isSameValue, rebased, valueOf } from "../values/draft.ts";
+import { draftOf, draftProblem, rebased, valueOf } from "../values/draft.ts";
 import { ValueEditor } from "../values/editor.tsx";
 import {
   copyValue,
@@ -25,7 +26,7 @@ import {
   type Task,
   type Value,
 } from "../values/reveal.ts";
-import { Code, mask, RotationWarning, ValueDiff, ValueView } from "../values/view.tsx";
+import { Code, JsonWarning, mask, RotationWarning, ValueDiff, ValueView } from "../values/view.tsx";
 import type { Secret, SecretProps } from "./secret.ts";
 
 export function ValueTab({ secret }: SecretProps): ReactNode {
@@ -267,6 +268,7 @@ function Review({ secret, base, edited, onSaved, onDismiss, children }: ReviewPr
       onConfirm={() => void save.run({ changes })}
       onDismiss={onDismiss}
     >
+      <JsonWarning before={base} after={edited} />
       <div>
         {children}
         <ValueDiff before={base} after={edited} />

@@ -5,8 +5,9 @@ import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
 import Header from "@cloudscape-design/components/header";
 import Modal from "@cloudscape-design/components/modal";
 import { useState, type ReactNode } from "react";
+import { shortId } from "../activity/entry.tsx";
 import type { ResponseOf } from "../api.ts";
-import { usePaged } from "../ui/calls.ts";
+import { useCall, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -17,14 +18,9 @@ import { Empty } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { currentLabel, readValue, useAutoHide, type Value } from "../values/reveal.ts";
 import { RotationWarning, ValueDiff, ValueView } from "../values/view.tsx";
-import type { SecretProps } from "./secret.ts";
+import type { Secret, SecretProps } from "./secret.ts";
 
 type Version = ResponseOf<"ListSecretVersionIds">["versions"][number];
-
-/** Generated IDs differ in their first characters. One that a caller chose may not. */
-export function shortId(versionId: string): string {
-  return /^(?!0{8})[\da-f]{8}-/.test(versionId) ? versionId.slice(0, 8) : versionId;
-}
 
 function labelsOf({ versionStages }: Version): ReactNode {
   return (
@@ -80,8 +76,9 @@ function VersionActions({
   const close = (): void => {
     setOpen(undefined);
   };
-  const mayRead = useCan("GetSecretValue", name) && secret.deletedDate === undefined;
+  const mayRead = useCan("GetSecretValue", name, { versionId }) && secret.deletedDate === undefined;
   const mayLabel = useCan("UpdateSecretVersionStage", name) && secret.isWritable;
+  const mayRollBack = useMayRollBack(secret, versionId);
   const unlabel = useChange("UpdateSecretVersionStage", { success: "Removed the label." });
   const isOld = !versionStages.includes(currentLabel);
   const reveal =
@@ -96,7 +93,7 @@ function VersionActions({
   const actions = [
     [mayRead, "Reveal", reveal(versionId)] as const,
     [mayRead && isOld, "Reveal the difference from current", reveal(versionId, undefined)] as const,
-    [mayLabel && isOld, "Roll back to this version", opener("rollback")] as const,
+    [mayRollBack, "Roll back to this version", opener("rollback")] as const,
     [mayLabel, "Attach a label", opener("label")] as const,
     ...versionStages.map(
       (label) => [mayLabel && label !== currentLabel, `Remove ${label}`, remover(label)] as const,
@@ -135,6 +132,21 @@ function Revealed(props: VersionDialogProps & { readonly values: readonly Value[
       {current ? <ValueDiff before={value} after={current} /> : <ValueView value={value} />}
     </Modal>
   );
+}
+
+/** A pending version that never became current is of a rotation that failed or is unfinished. */
+export function useMayRollBack(secret: Secret, versionId: string): boolean {
+  const { name, isWritable, currentVersionId } = secret;
+  const request = { versionStage: currentLabel, moveToVersionId: versionId };
+  const isAllowed = useCan("UpdateSecretVersionStage", name, request) === true && isWritable;
+  const history = useCall("GetSecretHistory", { secretId: name }, { enabled: isAllowed }).data;
+  if (!isAllowed || history === undefined || versionId === currentVersionId) return false;
+  const labels = history.entries
+    .flatMap((entry) => entry.labels)
+    .filter((move) => [move.fromVersionId, move.toVersionId].includes(versionId))
+    .map(({ label }) => label);
+  const isOnlyPending = labels.includes("AWSPENDING") && !labels.includes(currentLabel);
+  return history.versionIds.includes(versionId) && !isOnlyPending;
 }
 
 /** Moves the label, so that no value passes through the browser. */
@@ -178,7 +190,6 @@ function LabelDialog({ secret: { name }, versionId, onClose }: VersionDialogProp
       onDismiss={onClose}
     >
       <TextField
-        autoFocus
         label="Label"
         constraintText="If another version has it, it moves from there."
         value={label}

@@ -3,7 +3,7 @@ import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
-import { useCan } from "../ui/can.ts";
+import { useCanAll, type Permission } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/fields.tsx";
@@ -19,11 +19,21 @@ interface BulkProps {
 
 type DialogProps = BulkProps & { readonly onDismiss: () => void };
 
+const defaultDays = 30;
+const forced = { forceDeleteWithoutRecovery: true };
+
+export function useMayDelete(
+  names: readonly string[],
+  how: object = { recoveryWindowInDays: defaultDays },
+): Permission {
+  return useCanAll(names.map((name) => ["DeleteSecret", name, how]));
+}
+
 export function BulkActions({ names, onDone }: BulkProps): ReactNode {
   const [Open, setOpen] = useState<(props: DialogProps) => ReactNode>();
   const offered = [
-    ["Tag", TagDialog, useCan("TagResource")],
-    ["Delete", DeleteDialog, useCan("DeleteSecret")],
+    ["Tag", TagDialog, useCanAll(names.map((name) => ["TagResource", name]))],
+    ["Delete", DeleteDialog, useMayDelete(names)],
   ] as const;
   return (
     <Actions>
@@ -40,6 +50,9 @@ export function BulkActions({ names, onDone }: BulkProps): ReactNode {
               {label}
             </Button>
           ),
+      )}
+      {offered.every(([, , isAllowed]) => isAllowed === false) && (
+        <Box>You may not tag or delete this selection.</Box>
       )}
       <Button variant="link" onClick={onDone}>
         Clear selection
@@ -64,6 +77,7 @@ function subjectOf(names: readonly string[]): string {
 function TagDialog({ names, onDone, onDismiss }: DialogProps): ReactNode {
   const [rows, setRows] = useState<readonly Row[]>([{ key: "", value: "" }]);
   const [removed, setRemoved] = useState("");
+  const mayUntag = useCanAll(names.map((name) => ["UntagResource", name]));
   const success = `Changed the tags of ${subjectOf(names)}.`;
   const change = useChange("ChangeSecrets", { success, onSuccess: onDone, errors: "inline" });
   const tags = rows.filter(({ key }) => key !== "");
@@ -82,18 +96,21 @@ function TagDialog({ names, onDone, onDismiss }: DialogProps): ReactNode {
       onDismiss={onDismiss}
     >
       <RowsEditor noun="tag" rows={rows} onChange={setRows} />
-      <TextField
-        label="Tags to remove"
-        constraintText="Their keys, separated by commas."
-        value={removed}
-        onChange={setRemoved}
-      />
+      {mayUntag && (
+        <TextField
+          label="Tags to remove"
+          constraintText="Their keys, separated by commas."
+          value={removed}
+          onChange={setRemoved}
+        />
+      )}
     </Dialog>
   );
 }
 
 export function DeleteDialog({ names, onDone, onDismiss }: DialogProps): ReactNode {
-  const [days, setDays] = useState("30");
+  const [days, setDays] = useState(String(defaultDays));
+  const mayForce = useMayDelete(names, forced);
   const [isForced, setForced] = useState(false);
   const subject = subjectOf(names);
   const change = useChange("ChangeSecrets", {
@@ -104,9 +121,7 @@ export function DeleteDialog({ names, onDone, onDismiss }: DialogProps): ReactNo
     errors: "inline",
   });
   const isValid = isForced || /^(?:[7-9]|[12]\d|30)$/.test(days);
-  const how = isForced
-    ? { forceDeleteWithoutRecovery: true }
-    : { recoveryWindowInDays: Number(days) };
+  const how = isForced ? forced : { recoveryWindowInDays: Number(days) };
   const changes = names.map((name) => ({ name, action: "delete", ...how }));
   return (
     <Dialog
@@ -130,15 +145,17 @@ export function DeleteDialog({ names, onDone, onDismiss }: DialogProps): ReactNo
         value={days}
         onChange={setDays}
       />
-      <Checkbox
-        checked={isForced}
-        description="Only a backup can bring it back."
-        onChange={({ detail }) => {
-          setForced(detail.checked);
-        }}
-      >
-        Delete permanently now
-      </Checkbox>
+      {mayForce && (
+        <Checkbox
+          checked={isForced}
+          description="Only a backup can bring it back."
+          onChange={({ detail }) => {
+            setForced(detail.checked);
+          }}
+        >
+          Delete permanently now
+        </Checkbox>
+      )}
     </Dialog>
   );
 }

@@ -9,11 +9,12 @@ import Tiles from "@cloudscape-design/components/tiles";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { nameProblem } from "../../base/import-plan.ts";
+import { useCanAll } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { TextField } from "../ui/fields.tsx";
 import { href, secretPath } from "../ui/links.ts";
 import { Actions, Page } from "../ui/page.tsx";
-import { useParameter } from "../ui/search.ts";
+import { useDebounced, useParameter } from "../ui/search.ts";
 import { ErrorAlert } from "../ui/states.tsx";
 import { markSaved, useUnsaved } from "../ui/unsaved.tsx";
 import {
@@ -26,6 +27,7 @@ import {
 } from "../values/draft.ts";
 import { DraftEditor, RowsEditor } from "../values/editor.tsx";
 import type { Value } from "../values/reveal.ts";
+import { JsonWarning } from "../values/view.tsx";
 import { DatabaseForm, databaseJson, databaseProblem, emptyDatabase } from "./database-form.tsx";
 import { crumbsAbove, folderPath } from "./folders.ts";
 import { KeyField } from "./key-field.tsx";
@@ -78,6 +80,7 @@ function useValuePart(): Part<Value> {
             }}
           />
         )}
+        {kind === "text" && <JsonWarning before={{}} after={valueOf(drafts.text)} />}
       </SpaceBetween>
     </Container>
   );
@@ -87,7 +90,12 @@ function useValuePart(): Part<Value> {
   return { result, problem, isEdited: drafts !== emptyDrafts || database !== emptyDatabase, form };
 }
 
-function useSettingsPart(): Part<{ kmsKeyId: string | undefined; tags: readonly Row[] }> {
+interface Settings {
+  readonly kmsKeyId: string | undefined;
+  readonly tags: readonly Row[];
+}
+
+function useSettingsPart(): Part<Settings> {
   const [key, setKey] = useState("");
   const [rows, setRows] = useState<readonly Row[]>([]);
   return {
@@ -103,6 +111,17 @@ function useSettingsPart(): Part<{ kmsKeyId: string | undefined; tags: readonly 
       </Container>
     ),
   };
+}
+
+/** Policies may depend on the key and the tags as well as on the name. */
+function useDenial(name: string, settings: Settings): string | undefined {
+  const typed = JSON.stringify([name, settings]);
+  const settled = useDebounced(typed, 300);
+  const [resource, request] = JSON.parse(settled) as [string, Settings];
+  const isComplete = nameProblem(resource) === undefined && !resource.endsWith("/");
+  const isAllowed = useCanAll(isComplete ? [["CreateSecret", resource, request]] : []);
+  if (isAllowed !== false || settled !== typed) return undefined;
+  return "You may not create a secret with this name, key and tags.";
 }
 
 export function CreateSecret(): ReactNode {
@@ -122,13 +141,14 @@ export function CreateSecret(): ReactNode {
     },
   });
   const badName = name === folder ? "Enter a name." : nameProblem(name)?.replace(/^a(.*)/, "A$1.");
-  const problem = [badName, value.problem, settings.problem].find(Boolean);
+  const denial = useDenial(name, settings.result);
+  const problem = [badName, denial, value.problem, settings.problem].find(Boolean);
   const actions = (
     <Actions>
       <Button variant="link" href={href(folderPath(folder))}>
         Cancel
       </Button>
-      <Button variant="primary" loading={create.isPending}>
+      <Button variant="primary" disabled={denial !== undefined} loading={create.isPending}>
         Create secret
       </Button>
     </Actions>
@@ -152,7 +172,7 @@ export function CreateSecret(): ReactNode {
                   autoFocus
                   label="Name"
                   constraintText="Slashes make folders, as in shop/prod/db."
-                  errorText={isSubmitted && badName}
+                  errorText={denial ?? (isSubmitted && badName)}
                   value={name}
                   onChange={setName}
                 />

@@ -6,6 +6,8 @@ import type { ReactNode } from "react";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Choice, TextField, TextInput } from "../ui/fields.tsx";
+import { SecretInput } from "../ui/name-inputs.tsx";
+import { ValueArea } from "../values/editor.tsx";
 
 const engines = {
   postgres: "PostgreSQL",
@@ -29,10 +31,13 @@ const ports: Readonly<Record<keyof typeof engines, number>> = {
   redis: 6379,
 };
 
+const tlsModes = { verified: "Required, with a verified certificate", off: "Off" };
+
 export type Database = Readonly<
-  Record<"host" | "port" | "dbname" | "username" | "password", string>
+  Record<"host" | "port" | "dbname" | "username" | "password" | "sslrootcert" | "masterarn", string>
 > & {
   readonly engine: keyof typeof engines;
+  readonly tls: keyof typeof tlsModes;
 };
 
 export const emptyDatabase: Database = {
@@ -42,11 +47,24 @@ export const emptyDatabase: Database = {
   dbname: "",
   username: "",
   password: "",
+  tls: "verified",
+  sslrootcert: "",
+  masterarn: "",
 };
 
-export function databaseJson({ engine, host, port, dbname, username, password }: Database): string {
+export function databaseJson(database: Database): string {
+  const { engine, host, port, dbname, username, password, tls, sslrootcert } = database;
+  const masterarn = database.masterarn.trim();
   const where = { host: host.trim(), port: Number(port) || ports[engine] };
-  return JSON.stringify({ engine, ...where, ...(dbname && { dbname }), username, password });
+  return JSON.stringify({
+    engine,
+    ...where,
+    ...(dbname && { dbname }),
+    username,
+    password,
+    ...(tls === "off" ? { ssl: false } : sslrootcert.trim() && { sslrootcert }),
+    ...(masterarn && { masterarn }),
+  });
 }
 
 export function databaseProblem({ host, port, username, password }: Database): string | undefined {
@@ -100,6 +118,23 @@ export function DatabaseForm({ value, onChange }: DatabaseFormProps): ReactNode 
           )}
         </div>
       </FormField>
+      <FormField label="TLS">
+        <Choice options={tlsModes} {...field("tls")} />
+      </FormField>
+      <FormField
+        label="Superuser's secret (optional)"
+        constraintText="Its name or ARN. Rotation with alternating users needs it."
+      >
+        <SecretInput {...field("masterarn")} />
+      </FormField>
+      {value.tls === "verified" && (
+        <FormField
+          label="CA certificates (optional)"
+          constraintText="In PEM. Empty for the system's."
+        >
+          <ValueArea minRows={2} {...field("sslrootcert")} />
+        </FormField>
+      )}
     </ColumnLayout>
   );
 }

@@ -1,10 +1,10 @@
 // What importing a .env file would do. It reads no stored value, so it cannot tell whether a secret
 // that exists already has the value in the file.
-import { envFields, limitProblem, type Entry } from "../../base/import-plan.ts";
+import { envFields, limitProblem, nameProblem, type Entry } from "../../base/import-plan.ts";
 import { jsonObject, plainValue } from "../../base/json-object.ts";
-import { call, type RequestOf } from "../api.ts";
-import { codeOf } from "../ui/calls.ts";
-import { currentVersionIn } from "../values/reveal.ts";
+import type { RequestOf } from "../api.ts";
+import { allowedAmong } from "../ui/can.ts";
+import { currentVersionIn, describeIfFound } from "../values/reveal.ts";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
 
 export interface ImportOptions {
@@ -39,30 +39,40 @@ export async function planImport(options: ImportOptions): Promise<readonly Step[
       `it has over ${maxSecrets} keys; use "holdfast import", which has no such limit`,
     );
   }
+  const names = secrets.map(({ name }) => name).filter((name) => nameProblem(name) === undefined);
+  const [describe, create, update] = await Promise.all([
+    allowedAmong("DescribeSecret", names),
+    allowedAmong("CreateSecret", names),
+    allowedAmong("PutSecretValue", names),
+  ]);
+  const permitted = (step: Step): Step =>
+    step.change === undefined || (step.action === "create" ? create : update).has(step.name)
+      ? step
+      : { name: step.name, action: "invalid", detail: `you may not ${step.action} it` };
   const steps: Step[] = [];
   for (let at = 0; at < secrets.length; at += 4) {
     const some = secrets.slice(at, at + 4);
     steps.push(
-      ...(await Promise.all(some.map(({ name, value }) => stepFor(name, value, options)))),
+      ...(await Promise.all(
+        some.map(({ name, value }) => stepFor(name, value, options, describe)),
+      )),
     );
   }
-  return [...steps, ...entries];
+  return [...steps.map(permitted), ...entries];
 }
 
 async function stepFor(
   name: string,
   value: string,
   { existing, layout }: ImportOptions,
+  describable: ReadonlySet<string>,
 ): Promise<Step> {
   if (value === "") return { name, action: "skip", detail: "a secret cannot be empty" };
   const detail = limitProblem({ name, versions: [{ value, labels: ["AWSCURRENT"] }] });
   if (detail !== undefined) return { name, action: "invalid", detail };
   const versions = [{ secretString: value }];
-  const found = await call("DescribeSecret", { secretId: name }).catch((error: unknown) => {
-    // Creating fails if it exists after all.
-    if (["secret_not_found", "access_denied"].includes(codeOf(error) ?? "")) return undefined;
-    throw error;
-  });
+  // Creating fails if it exists after all.
+  const found = describable.has(name) ? await describeIfFound(name) : undefined;
   if (found === undefined) {
     return { name, action: "create", change: { name, action: "create", versions } };
   }

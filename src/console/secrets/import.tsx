@@ -6,10 +6,6 @@ import FileInput from "@cloudscape-design/components/file-input";
 import Form from "@cloudscape-design/components/form";
 import FormField from "@cloudscape-design/components/form-field";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import StatusIndicator, {
-  type StatusIndicatorProps,
-} from "@cloudscape-design/components/status-indicator";
-import Table from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { decodeText, maxFileBytes } from "../../base/text.ts";
@@ -27,6 +23,7 @@ import { ValueArea } from "../values/editor.tsx";
 import { useTask } from "../values/reveal.ts";
 import { crumbsAbove, folderOf, folderPath } from "./folders.ts";
 import { planImport, type ImportOptions, type Step } from "./import-plan.ts";
+import { PlanTable } from "./plan-table.tsx";
 
 const dialects: Readonly<Record<ImportOptions["dialect"], string>> = {
   "": "Any, if they all agree",
@@ -159,13 +156,6 @@ function ImportFields({ field, onFile }: ImportFieldsProps): ReactNode {
   );
 }
 
-const indicators: Partial<Record<Step["action"], StatusIndicatorProps.Type>> = {
-  create: "success",
-  update: "warning",
-  skip: "stopped",
-  invalid: "error",
-};
-
 interface PlanDialogProps {
   readonly plan: readonly Step[];
   readonly folder: string;
@@ -194,23 +184,7 @@ function PlanDialog({ plan, folder, onDismiss }: PlanDialogProps): ReactNode {
       onDismiss={onDismiss}
     >
       <span>All are written in one batch, or none is. Skipped and invalid lines are left out.</span>
-      <Table
-        variant="embedded"
-        wrapLines
-        ariaLabels={{ tableLabel: "Plan" }}
-        items={plan}
-        columnDefinitions={[
-          {
-            header: "Action",
-            minWidth: 110,
-            cell: ({ action }) => (
-              <StatusIndicator type={indicators[action] ?? "info"}>{action}</StatusIndicator>
-            ),
-          },
-          { header: "Name", isRowHeader: true, cell: ({ name }) => name },
-          { header: "Detail", cell: ({ detail }) => detail },
-        ]}
-      />
+      <PlanTable items={plan} />
     </Dialog>
   );
 }

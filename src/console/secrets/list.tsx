@@ -4,19 +4,22 @@ import Button from "@cloudscape-design/components/button";
 import Icon from "@cloudscape-design/components/icon";
 import Link from "@cloudscape-design/components/link";
 import type { TableProps } from "@cloudscape-design/components/table";
-import { useState, type ReactNode } from "react";
+import { lazy, useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
+import { nameProblem } from "../../base/import-plan.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
 import { usePaged, type Paged } from "../ui/calls.ts";
-import { useCan } from "../ui/can.ts";
+import { useCan, type Permission } from "../ui/can.ts";
 import { Choice, TextInput } from "../ui/fields.tsx";
 import { href, secretPath, withQuery } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
 import { PagedTable } from "../ui/paged-table.tsx";
+import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
 import { useParameter, useTypedParameter, wordFilters } from "../ui/search.ts";
-import { Empty, ErrorAlert } from "../ui/states.tsx";
+import { Empty } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { BulkActions } from "./bulk.tsx";
+import { FirstSecrets } from "./first-secrets.tsx";
 import { crumbsAbove, folderPath } from "./folders.ts";
 import { Tags } from "./tags.tsx";
 
@@ -156,6 +159,7 @@ function columnsIn(folder: string): TableProps.ColumnDefinition<Entry>[] {
     {
       header: "Name",
       width: "32%",
+      minWidth: 220,
       isRowHeader: true,
       cell: (entry) => <NameCell entry={entry} folder={folder} />,
     },
@@ -166,10 +170,36 @@ function columnsIn(folder: string): TableProps.ColumnDefinition<Entry>[] {
   ];
 }
 
+const Activity = lazy(async () => ({ default: (await import("../activity/tab.tsx")).ActivityTab }));
+
+// prettier-ignore
+function tabsOf(folder: string): readonly Tab[] {
+  return [
+    { id: "secrets", label: "Secrets", needs: "ListSecrets", content: <EntryTable folder={folder} /> },
+    { id: "activity", label: "Activity", needs: "ListSecretVersionIds", content: <Activity folder={folder} /> },
+  ];
+}
+
+/** At the top level: anywhere. In a folder: with a name that no policy is likely to single out. */
+function useMayCreateIn(folder: string): Permission {
+  const name = `${folder}new-secret`;
+  return useCan("CreateSecret", folder === "" || nameProblem(name) ? undefined : name);
+}
+
+function NoSecrets({ folder }: { readonly folder: string }): ReactNode {
+  if (useMayCreateIn(folder) !== true) {
+    return (
+      <Empty title="No secrets here">If you expected some, ask an administrator for access.</Empty>
+    );
+  }
+  if (folder === "") return <FirstSecrets />;
+  return <Empty title="No secrets here">Create one, or import a .env file.</Empty>;
+}
+
 export function SecretList(): ReactNode {
   const [folder] = useParameter("folder");
   const mayList = useCan("ListSecrets");
-  const mayCreate = useCan("CreateSecret");
+  const mayCreate = useMayCreateIn(folder);
   const to = (path: string): string => href(withQuery(path, { folder }));
   const crumbs = crumbsAbove(folder);
   const create = mayCreate && (
@@ -192,7 +222,7 @@ export function SecretList(): ReactNode {
       crumb={crumbs.at(-1)?.text ?? ""}
       actions={actions}
     >
-      <EntryTable key={folder} folder={folder} />
+      {mayList === false ? <OpenByName /> : <PermittedTabs key={folder} tabs={tabsOf(folder)} />}
     </Page>
   );
 }
@@ -204,7 +234,7 @@ function EntryTable({ folder }: { readonly folder: string }): ReactNode {
   const [chosen, setChosen] = useState<readonly Entry[]>([]);
   // Only what is on screen can be selected, so that nothing out of sight is changed.
   const selected = paged.items.filter(({ name }) => chosen.some((each) => each.name === name));
-  if (useCan("ListSecrets") === false) return <OpenByName error={paged.error} />;
+  const isReader = [useCan("TagResource"), useCan("DeleteSecret")].every((may) => may === false);
   return (
     <PagedTable
       label="secrets"
@@ -212,7 +242,7 @@ function EntryTable({ folder }: { readonly folder: string }): ReactNode {
       trackBy={({ name, secret }) => (secret ? name : `folder ${name}`)}
       columnDefinitions={columnsIn(folder)}
       wrapLines
-      selectionType="multi"
+      {...(!isReader && { selectionType: "multi" })}
       selectedItems={selected}
       isItemDisabled={({ secret }) => secret === undefined}
       onSelectionChange={({ detail }) => {
@@ -238,7 +268,7 @@ function EntryTable({ folder }: { readonly folder: string }): ReactNode {
         isSearch ? (
           <Empty title="No matches">A search matches the beginnings of words.</Empty>
         ) : (
-          <Empty title="No secrets here">Create one, or import a .env file.</Empty>
+          <NoSecrets folder={folder} />
         )
       }
     />
@@ -246,23 +276,29 @@ function EntryTable({ folder }: { readonly folder: string }): ReactNode {
 }
 
 /** For a user who may use some secrets, but not list them. */
-function OpenByName({ error }: { readonly error: unknown }): ReactNode {
+function OpenByName(): ReactNode {
   const navigate = useNavigate();
   const [name, setName] = useState("");
+  const form = (
+    <form
+      className="row"
+      onSubmit={(event) => {
+        event.preventDefault();
+        void navigate(secretPath(name.trim()));
+      }}
+    >
+      <TextInput
+        ariaLabel="Name of a secret"
+        placeholder="shop/dev/db"
+        value={name}
+        onChange={setName}
+      />
+      <Button disabled={name.trim() === ""}>Open</Button>
+    </form>
+  );
   return (
-    <>
-      <ErrorAlert error={error} />
-      <form
-        className="row"
-        onSubmit={(event) => {
-          event.preventDefault();
-          void navigate(secretPath(name.trim()));
-        }}
-      >
-        <Box padding={{ vertical: "l" }}>You can still open a secret by its name:</Box>
-        <TextInput ariaLabel="Name of a secret" value={name} onChange={setName} />
-        <Button disabled={name.trim() === ""}>Open</Button>
-      </form>
-    </>
+    <Empty title="You may not list secrets" action={form}>
+      Ask an administrator for access to a folder. If you may use a secret, open it by its name.
+    </Empty>
   );
 }

@@ -1,6 +1,8 @@
 // The routes below /secrets.
 import { lazy, type ReactNode } from "react";
 import { Route, Routes } from "react-router";
+import { useCan } from "../ui/can.ts";
+import { PermittedPage } from "../ui/page.tsx";
 import { DeletedSecrets } from "./deleted.tsx";
 import { SecretList } from "./list.tsx";
 
@@ -8,11 +10,38 @@ const Create = lazy(async () => ({ default: (await import("./create.tsx")).Creat
 const Import = lazy(async () => ({ default: (await import("./import.tsx")).ImportSecrets }));
 
 export function Screen(): ReactNode {
+  const [mayCreate, mayPut] = [useCan("CreateSecret"), useCan("PutSecretValue")];
+  const mayList = useCan("ListDeletedSecrets");
   return (
     <Routes>
-      <Route path="create" element={<Create />} />
-      <Route path="import" element={<Import />} />
-      <Route path="deleted" element={<DeletedSecrets />} />
+      <Route
+        path="create"
+        element={
+          <PermittedPage title="Create secret" if={mayCreate} to="create secrets">
+            <Create />
+          </PermittedPage>
+        }
+      />
+      <Route
+        path="import"
+        element={
+          <PermittedPage
+            title="Import a .env file"
+            if={mayCreate === false ? mayPut : mayCreate}
+            to="write secrets"
+          >
+            <Import />
+          </PermittedPage>
+        }
+      />
+      <Route
+        path="deleted"
+        element={
+          <PermittedPage title="Deleted secrets" if={mayList} to="list secrets">
+            <DeletedSecrets />
+          </PermittedPage>
+        }
+      />
       <Route path="*" element={<SecretList />} />
     </Routes>
   );

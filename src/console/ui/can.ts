@@ -7,11 +7,25 @@ import {
   type UseQueryResult,
 } from "@tanstack/react-query";
 import { operations } from "../../contract/operations.ts";
-import type { Operation } from "../api.ts";
-import { read } from "./calls.ts";
+import type { Operation, RequestOf } from "../api.ts";
+import { queryClient, read } from "./calls.ts";
+
+/** Choosing a rotation function needs the second, which has no operation. */
+type Action = Operation | "lambda:InvokeFunction";
+
+/**
+ * `resource` is a secret's name, a key's ID or a principal such as `user/alice`. Without it:
+ * whether the user may do this to anything at all. `request` has further fields that a policy may
+ * depend on, and never a value.
+ */
+export type Check = readonly [
+  action: Action,
+  resource?: string | undefined,
+  request?: object | undefined,
+];
 
 interface Batch {
-  readonly checks: { action: string; resource: string | undefined }[];
+  readonly checks: NonNullable<RequestOf<"CheckPermissions">["checks"]>[number][];
   readonly response: Promise<{ readonly allowed?: readonly boolean[] | undefined }>;
 }
 
@@ -27,17 +41,20 @@ function openBatch(): Batch {
   return { checks, response };
 }
 
-async function check(operation: Operation, resource: string | undefined): Promise<boolean> {
-  if (operations[operation].on === "anyone") return true;
+async function check([name, resource, fields]: Check): Promise<boolean> {
+  const isOperation = name !== "lambda:InvokeFunction";
+  if (isOperation && operations[name].on === "anyone") return true;
   if (open === undefined || open.checks.length === maxChecks) open = openBatch();
-  const at = open.checks.push({ action: `holdfast:${operation}`, resource }) - 1;
+  const action = isOperation ? `holdfast:${name}` : name;
+  const at = open.checks.push({ action, resource, request: fields && JSON.stringify(fields) }) - 1;
   return (await open.response).allowed?.[at] === true;
 }
 
-function queryOf(operation: Operation, resource?: string): UseQueryOptions<boolean> {
+function queryOf(each: Check): UseQueryOptions<boolean> {
+  const [action, resource, request] = each;
   return {
-    queryKey: ["CheckPermissions", operation, resource],
-    queryFn: () => check(operation, resource),
+    queryKey: ["CheckPermissions", action, resource, request],
+    queryFn: () => check(each),
     staleTime: 30_000,
   };
 }
@@ -50,22 +67,39 @@ function outcomeOf(query: UseQueryResult<boolean>): Permission {
 /** Undefined until it is known. */
 export type Permission = boolean | undefined;
 
-/**
- * `resource` is a secret's name, a key's ID or a principal such as `user/alice`. Without it:
- * whether the user may do this to anything at all.
- */
-export function useCan(operation: Operation, resource?: string): Permission {
-  return outcomeOf(useQuery(queryOf(operation, resource)));
+export function useCan(...each: Check): Permission {
+  return outcomeOf(useQuery(queryOf(each)));
 }
 
-/** The same for several operations. */
+/** One outcome for each check. */
+export function useChecks(checks: readonly Check[]): readonly Permission[] {
+  return useQueries({ queries: checks.map(queryOf) }).map(outcomeOf);
+}
+
+export function useCanAll(checks: readonly Check[]): Permission {
+  const outcomes = useChecks(checks);
+  return outcomes.includes(undefined) ? undefined : outcomes.every(Boolean);
+}
+
+/** For several operations on one resource. */
 export function useCanEach(
   list: readonly Operation[],
   resource?: string,
 ): (operation: Operation) => Permission {
   const distinct = [...new Set(list)];
-  const outcomes = useQueries({ queries: distinct.map((each) => queryOf(each, resource)) }).map(
-    outcomeOf,
-  );
+  const outcomes = useChecks(distinct.map((each) => [each, resource]));
   return (operation) => outcomes[distinct.indexOf(operation)];
+}
+
+/** Outside a component. A denied call would be audited, and could raise an alarm. */
+export function can(...each: Check): Promise<boolean> {
+  return queryClient.query(queryOf(each)).catch(() => true);
+}
+
+export async function allowedAmong(
+  operation: Operation,
+  names: readonly string[],
+): Promise<ReadonlySet<string>> {
+  const outcomes = await Promise.all(names.map((name) => can(operation, name)));
+  return new Set(names.filter((_, at) => outcomes[at]));
 }

@@ -3,7 +3,7 @@ import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Modal, { type ModalProps } from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import { useId, useState, type ReactNode } from "react";
+import { useEffect, useId, useRef, useState, type ReactNode } from "react";
 import { TextField } from "./fields.tsx";
 import { Actions } from "./page.tsx";
 import { ErrorAlert } from "./states.tsx";
@@ -42,7 +42,16 @@ export function Dialog(props: DialogProps): ReactNode {
     </Box>
   );
   return (
-    <Modal visible header={title} size={size} footer={footer} onDismiss={onDismiss}>
+    <Modal
+      visible
+      header={title}
+      size={size}
+      footer={footer}
+      onDismiss={({ detail }) => {
+        // A stray click must not discard what was typed.
+        if (detail.reason !== "overlay") onDismiss();
+      }}
+    >
       <form
         id={form}
         onSubmit={(event) => {
@@ -52,14 +61,28 @@ export function Dialog(props: DialogProps): ReactNode {
           if (isReady && !isPending) onConfirm();
         }}
       >
-        <SpaceBetween size="m">
-          {props.children}
-          {phrase !== undefined && (
-            <TextField label={`To confirm, type ${phrase}`} value={typed} onChange={setTyped} />
-          )}
-          {change?.error && <ErrorAlert error={change.error} />}
-        </SpaceBetween>
+        <FocusFirstField>
+          <SpaceBetween size="m">
+            {props.children}
+            {phrase !== undefined && (
+              <TextField label={`To confirm, type ${phrase}`} value={typed} onChange={setTyped} />
+            )}
+            {change?.error && <ErrorAlert error={change.error} />}
+          </SpaceBetween>
+        </FocusFirstField>
       </form>
     </Modal>
   );
+}
+
+/** A field with suggestions is left alone, because they would open over the dialog. */
+const textFields = "input[type=search], input[type=text]:not([role=combobox]), textarea";
+
+/** A modal focuses its close button after its content has mounted, which defeats `autoFocus`. */
+export function FocusFirstField({ children }: { readonly children: ReactNode }): ReactNode {
+  const content = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    queueMicrotask(() => content.current?.querySelector<HTMLElement>(textFields)?.focus());
+  }, []);
+  return <div ref={content}>{children}</div>;
 }

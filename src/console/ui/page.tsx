@@ -3,6 +3,7 @@ import ContentLayout from "@cloudscape-design/components/content-layout";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useLayoutEffect, type ReactNode } from "react";
+import { Permitted, type PermittedProps } from "./states.tsx";
 import { createStore } from "./store.ts";
 
 export interface Crumb {
@@ -43,6 +44,16 @@ export function Page(props: PageProps): ReactNode {
     >
       <SpaceBetween size="l">{children}</SpaceBetween>
     </ContentLayout>
+  );
+}
+
+/** Around a component that renders its own `Page`. `title` is that of the page in its place. */
+export function PermittedPage(props: PermittedProps & { readonly title: string }): ReactNode {
+  if (props.if !== false) return <Permitted {...props} />;
+  return (
+    <Page title={props.title}>
+      <Permitted {...props} />
+    </Page>
   );
 }
 

@@ -1,12 +1,12 @@
 // Tabs whose selection is in the URL. A tab is offered only to users who may load it.
 import Tabs from "@cloudscape-design/components/tabs";
-import type { ReactNode } from "react";
+import { Suspense, type ReactNode } from "react";
 import { useSearchParams } from "react-router";
 import type { Operation } from "../api.ts";
 import { useCanEach } from "./can.ts";
 import { Empty, Loading } from "./states.tsx";
 
-interface Tab {
+export interface Tab {
   readonly id: string;
   readonly label: string;
   readonly needs: Operation;
@@ -26,10 +26,14 @@ export function PermittedTabs({ tabs }: { readonly tabs: readonly Tab[] }): Reac
   }
   return (
     <Tabs
-      tabs={permitted}
+      tabs={permitted.map((tab) => ({
+        ...tab,
+        content: <Suspense fallback={<Loading />}>{tab.content}</Suspense>,
+      }))}
       activeTabId={active.id}
       onChange={({ detail }) => {
-        setParameters({ tab: detail.activeTabId });
+        const folder = parameters.get("folder");
+        setParameters({ ...(folder !== null && { folder }), tab: detail.activeTabId });
       }}
     />
   );

@@ -1,4 +1,4 @@
-// What a screen shows instead of its content: loading, empty, or an error.
+// What a screen shows instead of its content: loading, empty, not permitted, or an error.
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
@@ -9,6 +9,7 @@ import type { UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { ApiError } from "../api.ts";
 import { codeOf } from "./calls.ts";
+import { useCan, type Permission } from "./can.ts";
 import { decisionPath, href } from "./links.ts";
 
 export function Loading({ children = "Loading" }: { readonly children?: string }): ReactNode {
@@ -38,6 +39,39 @@ export function Empty({ title, children, action }: EmptyProps): ReactNode {
   );
 }
 
+export interface PermittedProps {
+  readonly if: Permission;
+  /** Completes "You may not", such as "list keys". */
+  readonly to: string;
+  readonly children: ReactNode;
+}
+
+/** Mounts its children, and so makes their calls, only for a user who may. */
+export function Permitted({ if: permission, to, children }: PermittedProps): ReactNode {
+  if (permission === undefined) return <Loading />;
+  if (permission) return children;
+  return <Empty title={`You may not ${to}`}>Ask an administrator for access.</Empty>;
+}
+
+interface WhyLinkProps {
+  readonly decisionId: string;
+  readonly color?: "normal" | "inverted";
+  readonly children?: string;
+}
+
+const why = "Why was this denied?";
+
+/** Only for a user who may read the explanation. */
+export function WhyLink({ decisionId, color = "normal", children = why }: WhyLinkProps): ReactNode {
+  return (
+    useCan("ExplainDecision") && (
+      <Link variant="primary" color={color} ariaLabel={why} href={href(decisionPath(decisionId))}>
+        {children}
+      </Link>
+    )
+  );
+}
+
 const titles: Readonly<Record<string, string>> = {
   access_denied: "Access denied",
   no_leader: "The region has no leader",
@@ -62,11 +96,7 @@ export function ErrorDetails({ error, color = "normal" }: ErrorDetailsProps): Re
   return (
     <span className="wrap">
       {error instanceof Error ? error.message : String(error)}{" "}
-      {decisionId !== undefined && (
-        <Link variant="primary" color={color} href={href(decisionPath(decisionId))}>
-          Why was this denied?
-        </Link>
-      )}
+      {decisionId !== undefined && <WhyLink decisionId={decisionId} color={color} />}
       {requestId !== undefined && (
         <Box fontSize="body-s" color="inherit" variant="span" display="block">
           Request {requestId}

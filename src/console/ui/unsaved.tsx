@@ -19,13 +19,17 @@ export function markSaved(): void {
   editors.clear();
 }
 
+export function hasUnsaved(): boolean {
+  return editors.size > 0;
+}
+
 function warn(event: BeforeUnloadEvent): void {
-  if (editors.size > 0) event.preventDefault();
+  if (hasUnsaved()) event.preventDefault();
 }
 
 /** The frame renders it once, because the router supports one blocker. */
 export function UnsavedWarning(): ReactNode {
-  const blocker = useBlocker(() => editors.size > 0);
+  const blocker = useBlocker(hasUnsaved);
   useBeforeUnload(warn);
   if (blocker.state !== "blocked") return null;
   return (

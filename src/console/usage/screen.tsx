@@ -15,16 +15,24 @@ import { useCan } from "../ui/can.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
 import { Choice } from "../ui/fields.tsx";
 import { href, secretPath } from "../ui/links.ts";
-import { Actions, Page } from "../ui/page.tsx";
+import { Actions, Page, PermittedPage } from "../ui/page.tsx";
 import { PagedTable } from "../ui/paged-table.tsx";
 import { useParameter } from "../ui/search.ts";
-import { Empty, Loaded } from "../ui/states.tsx";
+import { Empty, Loaded, Loading } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { CountCharts, CountTable, exact } from "./counts.tsx";
 
 export function Screen(): ReactNode {
+  return (
+    <PermittedPage title="Usage" if={useCan("GetUsage")} to="see usage">
+      <Reports />
+    </PermittedPage>
+  );
+}
+
+function Reports(): ReactNode {
   const [parameters, setParameters] = useSearchParams();
-  const canList = useCan("ListUnusedSecrets") !== false;
+  const canList = useCan("ListUnusedSecrets");
   const tabs = [
     { id: "month", label: "By month", content: <Usage by="month" /> },
     { id: "principal", label: "By principal", content: <Usage by="principal" /> },
@@ -36,6 +44,7 @@ export function Screen(): ReactNode {
       : []),
   ];
   const month = parameters.get("month");
+  if (canList === undefined) return <Loading />;
   return (
     <Page title="Usage" description="Stored secrets and API calls in this region, by month in UTC.">
       <Tabs

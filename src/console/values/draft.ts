@@ -109,9 +109,34 @@ export function fingerprint({ secretString, secretBinary }: Value): string {
   return JSON.stringify(keys.map((key) => [key, canonicalJson(fields.get(key))]));
 }
 
-export function isSameValue(one: Value, other: Value): boolean {
-  return (
-    one.secretString === other.secretString &&
-    one.secretBinary?.join() === other.secretBinary?.join()
+/**
+ * A text area reports every line break as LF. This keeps those of `before` around the edit, and
+ * makes new ones CRLF if `before` has that.
+ */
+export function withLineEnds(before: string, typed: string): string {
+  if (!before.includes("\r")) return typed;
+  const units = before.match(/\r\n|[^]/g) ?? [];
+  const plain = before.replace(/\r\n?/g, "\n");
+  const shorter = Math.min(plain.length, typed.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && plain[head] === typed[head]) head += 1;
+  while (head + tail < shorter && plain.at(-1 - tail) === typed.at(-1 - tail)) tail += 1;
+  const lineEnd = before.includes("\r\n") ? "\r\n" : "\n";
+  const edit = typed.slice(head, typed.length - tail).replaceAll("\n", lineEnd);
+  return [...units.slice(0, head), edit, ...units.slice(units.length - tail)].join("");
+}
+
+/** Why a program that reads the value as JSON may fail on `after`. */
+export function jsonProblem(before: Value, after: Value): string | undefined {
+  const [was = "", is = ""] = [before.secretString, after.secretString];
+  const isMeantAsJson = was === "" ? /^\s*\{\s*["']/.test(is) : /^\s*[[{]/.test(was) && isJson(was);
+  if (isMeantAsJson && !isJson(is)) return "The new value is not valid JSON.";
+  const [old, fresh] = [jsonFields(was), jsonFields(is)];
+  if (old === undefined) return undefined;
+  if (fresh === undefined) return "The new value is not a JSON object.";
+  const broken = [...old].filter(
+    ([key, json]) => /^[[{]/.test(json) && fresh.get(key)?.startsWith('"'),
   );
+  if (broken.length === 0) return undefined;
+  return `Stored as a string instead of as JSON: ${broken.map(([key]) => key).join(", ")}.`;
 }

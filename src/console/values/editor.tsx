@@ -10,7 +10,15 @@ import { maxValueBytes } from "../../base/import-plan.ts";
 import { TextInput } from "../ui/fields.tsx";
 import { notifyError } from "../ui/notifications.tsx";
 import { plural } from "../ui/time.tsx";
-import { draftOf, emptyFields, keyProblem, valueOf, type Draft, type Row } from "./draft.ts";
+import {
+  draftOf,
+  emptyFields,
+  keyProblem,
+  valueOf,
+  withLineEnds,
+  type Draft,
+  type Row,
+} from "./draft.ts";
 
 interface ValueAreaProps {
   readonly value: string;
@@ -18,7 +26,6 @@ interface ValueAreaProps {
   /** It grows with its content. */
   readonly minRows?: number;
   readonly ariaLabel?: string;
-  readonly autoFocus?: boolean;
 }
 
 /** Never a single-line input, which would drop the line breaks of a certificate or a key. */
@@ -28,12 +35,13 @@ export function ValueArea({ onChange, minRows = 1, ...area }: ValueAreaProps): R
     <div className="mono">
       <Textarea
         {...area}
+        value={area.value.replace(/\r\n?/g, "\n")}
         rows={Math.max(minRows, Math.min(lines, 20))}
         autoComplete={false}
         spellcheck={false}
         disableBrowserAutocorrect
         onChange={({ detail }) => {
-          onChange(detail.value);
+          onChange(withLineEnds(area.value, detail.value));
         }}
       />
     </div>

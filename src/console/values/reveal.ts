@@ -1,7 +1,8 @@
 // The only place where the console reads a secret's value. A value lives in the state of the
 // component that shows it, and nowhere else.
 import { useEffect, useEffectEvent, useState } from "react";
-import { call } from "../api.ts";
+import { call, type ResponseOf } from "../api.ts";
+import { codeOf, read } from "../ui/calls.ts";
 import { notify } from "../ui/notifications.tsx";
 
 export interface Value {
@@ -84,4 +85,13 @@ export function currentVersionIn(
   versions: Readonly<Record<string, readonly string[]>>,
 ): string | undefined {
   return Object.keys(versions).find((id) => versions[id]?.includes(currentLabel));
+}
+
+export function describeIfFound(
+  secretId: string,
+): Promise<ResponseOf<"DescribeSecret"> | undefined> {
+  return read("DescribeSecret", { secretId }).catch((error: unknown) => {
+    if (["secret_not_found", "access_denied"].includes(codeOf(error) ?? "")) return undefined;
+    throw error;
+  });
 }

@@ -8,8 +8,9 @@ import TextFilter from "@cloudscape-design/components/text-filter";
 import { diffLines } from "diff";
 import { useState, type ReactNode } from "react";
 import { plainValue } from "../../base/json-object.ts";
+import { isSameValue } from "../../contract/undo/values.ts";
 import { plural } from "../ui/time.tsx";
-import { changedKeys, fieldsOf, isSameValue } from "./draft.ts";
+import { changedKeys, fieldsOf, jsonProblem } from "./draft.ts";
 import type { Value } from "./reveal.ts";
 import { Copyable } from "../ui/change-button.tsx";
 
@@ -143,5 +144,16 @@ export function RotationWarning(): ReactNode {
       This secret is rotated. Changing it here does not change the password in its database or
       service.
     </Alert>
+  );
+}
+
+export function JsonWarning({ before, after }: Record<"before" | "after", Value>): ReactNode {
+  const problem = jsonProblem(before, after);
+  return (
+    problem !== undefined && (
+      <Alert type="warning" header={problem}>
+        An application that reads keys from this secret may start without them, or fail.
+      </Alert>
+    )
   );
 }

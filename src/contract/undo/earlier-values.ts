@@ -1,21 +1,18 @@
 // The values that a secret had before its current one. A rollback writes an old value as a new
 // version, and so may a repeated deployment, so only the values tell what differs.
-import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
-import { isSameValue, readProblem, readValue, type Value } from "./read-secrets.ts";
-
-type History = ReplyFrom<"GetSecretHistory">;
+import { isSameValue, type History, type UndoSource, type Value } from "./values.ts";
 
 const [current, previous] = ["AWSCURRENT", "AWSPREVIOUS"];
 
 export class EarlierValues {
-  readonly #client: HoldfastClient;
+  readonly #source: UndoSource;
   readonly #history: History;
   /** The versions that had AWSCURRENT, newest first. */
   readonly #holders: readonly string[];
   readonly #values = new Map<string, Promise<Value>>();
 
-  constructor(client: HoldfastClient, history: History, labels: ReadonlyMap<string, string>) {
-    this.#client = client;
+  constructor(source: UndoSource, history: History, labels: ReadonlyMap<string, string>) {
+    this.#source = source;
     this.#history = history;
     this.#holders = holdersOf(history, labels);
   }
@@ -23,7 +20,7 @@ export class EarlierValues {
   /** Reads each version once, since every read is audited. */
   read(versionId: string): Promise<Value> {
     const value =
-      this.#values.get(versionId) ?? readValue(this.#client, this.#history.arn ?? "", versionId);
+      this.#values.get(versionId) ?? this.#source.value(this.#history.arn ?? "", versionId);
     this.#values.set(versionId, value);
     return value;
   }
@@ -46,7 +43,7 @@ export class EarlierValues {
       return `${name} was already rolled back. This undoes that rollback, and brings back the value that it replaced.`;
     } catch (error) {
       // The caller needs no right to older values than the one that it restores.
-      readProblem(error);
+      this.#source.problem(error);
       return undefined;
     }
   }

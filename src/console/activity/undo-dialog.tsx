@@ -1,0 +1,128 @@
+// Undoing a batch, or restoring a folder to a time: first a preview, then one batch of changes.
+import Alert from "@cloudscape-design/components/alert";
+import Checkbox from "@cloudscape-design/components/checkbox";
+import { useState, type ReactNode } from "react";
+import { timeIn } from "../../base/time-text.ts";
+import type { RestoreItem } from "../../contract/undo/restore-plan.ts";
+import { call } from "../api.ts";
+import { PlanTable } from "../secrets/plan-table.tsx";
+import { useCall } from "../ui/calls.ts";
+import { useChange } from "../ui/change.ts";
+import { Dialog } from "../ui/dialog.tsx";
+import { TimeField } from "../ui/time-field.tsx";
+import { formatTime, plural } from "../ui/time.tsx";
+import { useAutoHide, useTask } from "../values/reveal.ts";
+import type { Batch } from "./batches.ts";
+import { planUndo } from "./undo-plan.ts";
+
+interface UndoDialogProps {
+  readonly folder: string;
+  /** Absent: the whole folder, to a time that the user chooses. */
+  readonly batch: Batch | undefined;
+  readonly onClose: () => void;
+}
+
+interface Plan {
+  readonly at: number;
+  readonly items: readonly RestoreItem[];
+}
+
+export function UndoDialog({ folder, batch, onClose }: UndoDialogProps): ReactNode {
+  const region = useCall("Status", {}).data?.region;
+  const [typed, setTyped] = useState("");
+  const [deleteNew, setDeleteNew] = useState(batch !== undefined);
+  const [plan, setPlan] = useState<Plan>();
+  const task = useTask();
+  const title = batch
+    ? `Undo the change of ${formatTime(batch.date)}`
+    : `Restore ${folder || "all secrets"}`;
+  const timeNow = (): number | undefined => (batch ? batch.date - 1 : timeIn(typed, Date.now()));
+  const preview = async (): Promise<void> => {
+    const at = timeNow() ?? 0;
+    if (batch === undefined && at > Date.now()) throw new Error("Enter a time in the past.");
+    const items = await planUndo({ folder, batch, at, region, deleteNew });
+    const changes = items.flatMap(({ change }) => change ?? []);
+    if (changes.length > 0) await call("ChangeSecrets", { changes, dryRun: true });
+    setPlan({ at, items });
+  };
+  if (plan !== undefined) return <Preview title={title} plan={plan} onClose={onClose} />;
+  return (
+    <Dialog
+      title={title}
+      action="Preview"
+      disabled={timeNow() === undefined}
+      change={{
+        isPending: task.pending !== undefined,
+        error: (task.error as Error | undefined) ?? null,
+      }}
+      onConfirm={() => {
+        task.start("preview", preview);
+      }}
+      onDismiss={onClose}
+    >
+      <span className="wrap">
+        Secrets in {folder || "all folders"} get their earlier values back, as new versions. The
+        preview reads the values that differ, and each read is audited. It changes nothing.
+      </span>
+      {batch === undefined && <TimeField label="Time" value={typed} onChange={setTyped} />}
+      <Checkbox
+        checked={deleteNew}
+        description="They can be restored for 30 days."
+        onChange={({ detail }) => {
+          setDeleteNew(detail.checked);
+        }}
+      >
+        Delete the secrets that did not exist before
+      </Checkbox>
+    </Dialog>
+  );
+}
+
+/** A plan holds values, so it is dropped after this time. */
+const keptSeconds = 300;
+
+function Preview({
+  title,
+  plan,
+  onClose,
+}: {
+  readonly title: string;
+  readonly plan: Plan;
+  readonly onClose: () => void;
+}): ReactNode {
+  const changes = plan.items.flatMap(({ change }) => change ?? []);
+  const warnings = plan.items.flatMap(({ warning }) => warning ?? []);
+  const count = plural(changes.length, "secret");
+  const change = useChange("ChangeSecrets", {
+    success: `Changed ${count}.`,
+    onSuccess: onClose,
+    errors: "inline",
+  });
+  useAutoHide(plan, onClose, keptSeconds);
+  return (
+    <Dialog
+      title={title}
+      action={`Change ${count}`}
+      size="large"
+      disabled={changes.length === 0}
+      change={change}
+      onConfirm={() => void change.run({ changes })}
+      onDismiss={onClose}
+    >
+      <span>
+        Back to the state of {formatTime(plan.at)}, in one batch. If one of these secrets changes
+        meanwhile, nothing is written.
+      </span>
+      {warnings.length > 0 && (
+        <Alert type="warning">
+          {warnings.map((warning) => (
+            <div key={warning} className="wrap">
+              {warning}
+            </div>
+          ))}
+        </Alert>
+      )}
+      <PlanTable items={plan.items} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,144 @@
+// What undoing a batch, or restoring a folder, would do. The planner is that of `holdfast restore`.
+import { byName } from "../../base/objects.ts";
+import {
+  joined,
+  planPurged,
+  planRestore,
+  type RestoreItem,
+  type RestoreTarget,
+} from "../../contract/undo/restore-plan.ts";
+import type { UndoSource } from "../../contract/undo/values.ts";
+import type { PurgedSecret, SecretListEntry } from "../../generated/public-contract.ts";
+import { ApiError, call } from "../api.ts";
+import { allowedAmong, can, type Check } from "../ui/can.ts";
+import { readValue } from "../values/reveal.ts";
+import { listingOf, type Batch } from "./batches.ts";
+
+export interface Undo extends RestoreTarget {
+  readonly folder: string;
+  /** Only the secrets that it changed. */
+  readonly batch: Batch | undefined;
+}
+
+/** Of one batch. */
+const maxSecrets = 500;
+/** Enough for their permission checks to share a request. The browser queues the other calls. */
+const concurrency = 20;
+
+class NotPermitted extends Error {}
+
+const source: UndoSource = {
+  history: async (secretId, at) => {
+    if (!(await can("GetSecretHistory", secretId))) {
+      throw new NotPermitted("you may not see its history");
+    }
+    return call("GetSecretHistory", { secretId, at });
+  },
+  value: async (secretId, versionId) => {
+    if (!(await can("GetSecretValue", secretId, { versionId }))) {
+      throw new NotPermitted("you may not read it");
+    }
+    const { secretString, secretBinary } = await readValue(secretId, versionId);
+    return { secretString, secretBinary };
+  },
+  problem: (error) => {
+    const isOfSecret = error instanceof ApiError && [400, 403, 404, 409].includes(error.status);
+    if (isOfSecret || error instanceof NotPermitted) return error.message;
+    throw error;
+  },
+};
+
+/** For a batch, only the secrets that have changed since, which come first. */
+async function secretsOf({ folder, batch, at }: Undo): Promise<SecretListEntry[]> {
+  const request = { ...listingOf(folder), sortBy: "last-changed-date", sortOrder: "desc" };
+  const shown = new Set(batch?.changes.map(({ history }) => history.name));
+  const isCandidate = ({ name, lastChangedDate = 0 }: SecretListEntry): boolean =>
+    batch === undefined || lastChangedDate > at || shown.has(name);
+  const secrets: SecretListEntry[] = [];
+  let nextToken: string | undefined;
+  do {
+    const page = await call("ListSecrets", { ...request, nextToken });
+    secrets.push(...page.secretList.filter(isCandidate));
+    nextToken = page.secretList.every(isCandidate) ? page.nextToken : undefined;
+    if (secrets.length > maxSecrets) {
+      throw new Error(
+        `This concerns over ${maxSecrets} secrets. Choose a folder further down, or use "holdfast restore".`,
+      );
+    }
+  } while (nextToken !== undefined);
+  return secrets;
+}
+
+async function purgedOf({ folder: prefix, batch }: Undo): Promise<PurgedSecret[]> {
+  const purged: PurgedSecret[] = [];
+  let nextToken: string | undefined;
+  do {
+    const page = await call("ListPurgedSecrets", { prefix, nextToken });
+    purged.push(...page.purgedSecrets);
+    ({ nextToken } = page);
+  } while (nextToken !== undefined);
+  return purged.filter(({ deletedDate }) => batch === undefined || deletedDate === batch.date);
+}
+
+/** A change that would be denied must not fail the others of its batch. */
+async function ifPermitted(item: RestoreItem): Promise<RestoreItem> {
+  const { name, change } = item;
+  if (change === undefined) return item;
+  const { action, restore, versions = [], labels = [] } = change;
+  const checks = labels.map(({ label }): Check => [
+    "UpdateSecretVersionStage",
+    name,
+    { versionStage: label },
+  ]);
+  if (action === "delete") checks.push(["DeleteSecret", name]);
+  if (restore === true) checks.push(["RestoreSecret", name]);
+  if (versions.length > 0) checks.push(["PutSecretValue", name]);
+  const outcomes = await Promise.all(checks.map((each) => can(...each)));
+  return outcomes.every(Boolean)
+    ? item
+    : { name, action: "cannot", detail: `you may not ${item.action} it` };
+}
+
+async function planOne(listed: SecretListEntry, undo: Undo): Promise<readonly RestoreItem[]> {
+  const secret = { ...listed, name: listed.name ?? "" };
+  const { batch } = undo;
+  if (batch === undefined) return planRestore(source, secret, undo);
+  const past = await source.history(secret.name, undo.at);
+  const isOfBatch = past.entries.some(
+    ({ date, principal }) => date === batch.date && principal === batch.principal,
+  );
+  if (!isOfBatch) return [];
+  const items = await planRestore(
+    { ...source, history: () => Promise.resolve(past) },
+    secret,
+    undo,
+  );
+  const isChangedSince = past.entries.some(
+    ({ date = 0, labels }) => date > batch.date && labels.length > 0,
+  );
+  const later = `${secret.name} was changed again later. That change is undone too.`;
+  return items.map((item) =>
+    isChangedSince && item.change ? { ...item, warning: joined(later, item.warning) } : item,
+  );
+}
+
+/** Reads the values that would change. */
+export async function planUndo(undo: Undo): Promise<readonly RestoreItem[]> {
+  const listed = (await secretsOf(undo)).filter(({ name = "" }) => name.startsWith(undo.folder));
+  // Whether a batch changed a secret is known only from its history.
+  const known =
+    undo.batch &&
+    (await allowedAmong(
+      "GetSecretHistory",
+      listed.map(({ name = "" }) => name),
+    ));
+  const secrets = listed.filter(({ name = "" }) => known?.has(name) ?? true);
+  const items = [...planPurged(await purgedOf(undo), undo.at)];
+  for (let at = 0; at < secrets.length; at += concurrency) {
+    const planned = await Promise.all(
+      secrets.slice(at, at + concurrency).map((secret) => planOne(secret, undo)),
+    );
+    items.push(...(await Promise.all(planned.flat().map(ifPermitted))));
+  }
+  return items.sort(byName);
+}

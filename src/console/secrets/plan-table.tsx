@@ -1,0 +1,46 @@
+// What an import or an undo would do to each secret.
+import StatusIndicator, {
+  type StatusIndicatorProps,
+} from "@cloudscape-design/components/status-indicator";
+import Table from "@cloudscape-design/components/table";
+import type { ReactNode } from "react";
+
+interface Line {
+  readonly name: string;
+  readonly action: string;
+  readonly detail?: string | undefined;
+}
+
+const indicators: Readonly<Record<string, StatusIndicatorProps.Type>> = {
+  create: "success",
+  restore: "success",
+  update: "warning",
+  delete: "warning",
+  skip: "stopped",
+  keep: "stopped",
+  invalid: "error",
+  cannot: "error",
+};
+
+export function PlanTable({ items }: { readonly items: readonly Line[] }): ReactNode {
+  return (
+    <Table
+      variant="embedded"
+      wrapLines
+      ariaLabels={{ tableLabel: "Plan" }}
+      items={items}
+      empty="Nothing to change."
+      columnDefinitions={[
+        {
+          header: "Action",
+          minWidth: 120,
+          cell: ({ action }) => (
+            <StatusIndicator type={indicators[action] ?? "info"}>{action}</StatusIndicator>
+          ),
+        },
+        { header: "Name", isRowHeader: true, cell: ({ name }) => name },
+        { header: "Detail", cell: ({ detail }) => detail },
+      ]}
+    />
+  );
+}
