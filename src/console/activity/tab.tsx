@@ -9,7 +9,7 @@ import { useChecks } from "../ui/can.ts";
 import { secretPath, withQuery } from "../ui/links.ts";
 import { PageLink } from "../ui/panels.tsx";
 import { Empty, ErrorAlert } from "../ui/states.tsx";
-import { formatTime, plural, Time } from "../ui/time.tsx";
+import { plural, Time } from "../ui/time.tsx";
 import { useActivity, type Activity, type Batch } from "./batches.ts";
 import { ChangedKeys, changeOf, principalOf } from "./entry.tsx";
 import { UndoDialog } from "./undo-dialog.tsx";
@@ -76,12 +76,7 @@ export function ActivityTab({ folder }: { readonly folder: string }): ReactNode 
   };
   const undo = (batch: Batch): ReactNode =>
     namesIn(batch).some((name) => permitted.has(name)) && (
-      <Button
-        variant="inline-link"
-        wrapText={false}
-        ariaLabel={`Undo the change of ${formatTime(batch.date)}`}
-        onClick={opener(batch)}
-      >
+      <Button variant="inline-link" wrapText={false} onClick={opener(batch)}>
         {batch.changes.length === 1 ? "Undo" : `Undo ${plural(batch.changes.length, "change")}`}
       </Button>
     );

@@ -37,7 +37,7 @@ export function CellDialog({ grid, row, cell, onStage, onDismiss }: CellDialogPr
   const { name, key } = cell;
   const stored = cell.text ?? "";
   const [text, setText] = useState(stored);
-  const mayRemove = useMayDelete(key === undefined ? [name] : []);
+  const mayRemove = useMayDelete(key === undefined ? [name] : []) && cell.state !== "missing";
   useUnsaved(text === stored ? "none" : "unsaved");
   // A new key takes the JSON type that its neighbours have.
   const typed = cell.json === undefined ? row.cells.find(({ json }) => json) : cell;
@@ -56,7 +56,7 @@ export function CellDialog({ grid, row, cell, onStage, onDismiss }: CellDialogPr
     );
   return (
     <Dialog
-      title={key === undefined ? name : `${key} in ${name}`}
+      title={[key, name].filter((part) => part !== undefined).join(" in ")}
       action="Stage change"
       disabled={text === stored || (text === "" && key === undefined)}
       onConfirm={stager(text)}
@@ -67,7 +67,7 @@ export function CellDialog({ grid, row, cell, onStage, onDismiss }: CellDialogPr
       </FormField>
       <Actions>
         {row.cells.map(copier)}
-        {cell.state !== "missing" && mayRemove && (
+        {mayRemove && (
           <Button formAction="none" onClick={stager(undefined)}>
             {key === undefined ? "Delete the secret" : "Remove the key"}
           </Button>
