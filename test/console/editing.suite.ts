@@ -14,8 +14,8 @@ async function typeAtEnd(page: Page, text: string): Promise<void> {
 
 describeConsole("editing in the console", (harness) => {
   it("warns before JSON is replaced by something else", async () => {
-    await harness.client.createSecret({ name: "edit/json", secretString: '{"a":[1]}' });
-    const page = await harness.open("/secret/edit/json");
+    await harness.client.createSecret({ name: "typed/json", secretString: '{"a":[1]}' });
+    const page = await harness.open("/secret/typed/json");
     await button(page, "Reveal and edit").click();
     await typeAtEnd(page, ",");
     await button(page, "Review changes").click();
@@ -28,28 +28,28 @@ describeConsole("editing in the console", (harness) => {
   });
 
   it("keeps the line ends of a value", async () => {
-    await harness.client.createSecret({ name: "edit/crlf", secretString: "a\r\nb\nc\r\n" });
-    const page = await harness.open("/secret/edit/crlf");
+    await harness.client.createSecret({ name: "typed/crlf", secretString: "a\r\nb\nc\r\n" });
+    const page = await harness.open("/secret/typed/crlf");
     await button(page, "Reveal and edit").click();
     await typeAtEnd(page, "d\ne");
     await page.keyboard.press("Control+Home");
     await page.keyboard.type("xy");
     await button(page, "Review changes").click();
     await confirm(page, "Save");
-    assert.equal(await storedValue(harness, "edit/crlf"), "xya\r\nb\nc\r\nd\r\ne");
+    assert.equal(await storedValue(harness, "typed/crlf"), "xya\r\nb\nc\r\nd\r\ne");
   });
 
   it("keeps an edit out of sight when the session ends, for the same user only", async () => {
-    await harness.client.createSecret({ name: "edit/kept", secretString: "first" });
+    await harness.client.createSecret({ name: "typed/kept", secretString: "first" });
     const token = await harness.createUser("typist", [
       { Effect: "Allow", Action: "secretsmanager:*", Resource: "*" },
     ]);
-    const page = await harness.open("/secret/edit/kept", { token });
-    const editUntilSessionEnds = async (): Promise<void> => {
+    const page = await harness.open("/secret/typed/kept", { token });
+    const editUntil = async (endSession: () => Promise<unknown>): Promise<void> => {
       await button(page, "Reveal and edit").click();
       await typeAtEnd(page, "-draft");
       await button(page, "Review changes").click();
-      await page.context().clearCookies();
+      await endSession();
       await shown(page, "Your unsaved changes are kept");
       assert.ok(!(await page.locator("body").innerText()).includes("first"));
     };
@@ -58,19 +58,21 @@ describeConsole("editing in the console", (harness) => {
       await page.context().request.post(await harness.url("/api/sign-in"), { headers });
     };
 
-    await editUntilSessionEnds();
+    await editUntil(() => page.context().clearCookies());
     await screenshot(page, "session-ended");
     await signIn(token);
     await confirm(page, "Save");
-    assert.equal(await storedValue(harness, "edit/kept"), "first-draft");
+    assert.equal(await storedValue(harness, "typed/kept"), "first-draft");
 
-    await editUntilSessionEnds();
+    await editUntil(() =>
+      harness.client.updatePrincipal({ principal: "user/typist", disabled: true }),
+    );
     await signIn(harness.token());
     await button(page, "Reveal and edit").waitFor();
   });
 
   it("offers no rollback to a pending version that never became current", async () => {
-    const secretId = "edit/pending";
+    const secretId = "typed/pending";
     await harness.client.createSecret({ name: secretId, secretString: "1" });
     await harness.client.putSecretValue({ secretId, secretString: "2" });
     const { versionId = "" } = await harness.client.putSecretValue({
@@ -92,12 +94,12 @@ describeConsole("editing in the console", (harness) => {
   it("stores a database's CA and superuser", async () => {
     const page = await harness.open("/secrets/create");
     await page.getByRole("radio", { name: "Database credentials" }).check();
-    await page.getByLabel("Name", { exact: true }).fill("edit/db");
+    await page.getByLabel("Name", { exact: true }).fill("typed/db");
     const fields = {
       Host: "db",
       "User name": "u",
       Password: "p",
-      Superuser: "edit/root",
+      Superuser: "typed/root",
       "CA certificates": "A\nB",
     };
     for (const [label, text] of Object.entries(fields)) {
@@ -105,10 +107,10 @@ describeConsole("editing in the console", (harness) => {
     }
     await screenshot(page, "database");
     await button(page, "Create secret").click();
-    await page.getByRole("heading", { name: "edit/db" }).waitFor();
+    await page.getByRole("heading", { name: "typed/db" }).waitFor();
     assert.match(
-      (await storedValue(harness, "edit/db")) ?? "",
-      /"sslrootcert":"A\\nB","masterarn":"edit\/root"}$/,
+      (await storedValue(harness, "typed/db")) ?? "",
+      /"sslrootcert":"A\\nB","masterarn":"typed\/root"}$/,
     );
   });
 

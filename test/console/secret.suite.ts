@@ -126,7 +126,7 @@ describeConsole("a secret's page", (harness) => {
     await openTab(page, "History", "Created");
     await page
       .getByRole("row", { name: /Created/ })
-      .getByRole("button")
+      .getByRole("button", { name: /^Roll back/ })
       .click();
     await confirm(page, "Roll back");
     assert.equal(await storedValue(harness, secretId), json("a", "one"));

@@ -1,5 +1,6 @@
 // The Activity tab of a folder: who changed which secret when, and undo.
 import Alert from "@cloudscape-design/components/alert";
+import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
@@ -41,10 +42,16 @@ function columnsIn(
   return [
     {
       header: "When",
-      minWidth: 110,
-      cell: ({ entry, at }) => at === 0 && <Time at={entry.date} />,
+      cell: ({ entry, at }) =>
+        at === 0 && (
+          <>
+            <Time at={entry.date} />
+            <Box variant="small" display="block">
+              {principalOf(entry)}
+            </Box>
+          </>
+        ),
     },
-    { header: "By", cell: ({ entry, at }) => at === 0 && principalOf(entry) },
     {
       header: "Secret",
       isRowHeader: true,
@@ -56,13 +63,12 @@ function columnsIn(
     },
     {
       header: "Change",
-      cell: ({ entry }) =>
-        changeOf({ ...entry, labels: entry.versionIds.length > 0 ? [] : entry.labels }),
-    },
-    {
-      header: "Keys",
-      cell: ({ history, entry }) =>
-        !deleted.has(history.name) && <ChangedKeys history={history} entry={entry} />,
+      cell: ({ history, entry }) => (
+        <>
+          {changeOf({ ...entry, labels: entry.versionIds.length > 0 ? [] : entry.labels })}
+          {!deleted.has(history.name) && <ChangedKeys history={history} entry={entry} />}
+        </>
+      ),
     },
   ];
 }

@@ -57,7 +57,7 @@ export function Orphans(): ReactNode {
 }
 
 function OrphanActions({ id = "", name = "", versionId }: OrphanEntry): ReactNode {
-  const shared = { variant: "inline-link", request: () => ({ id }) } as const;
+  const shared = { variant: "inline-link", resource: id, request: () => ({ id }) } as const;
   return (
     <>
       <ChangeButton
