@@ -5,10 +5,10 @@ import { useState, type ReactNode } from "react";
 import { timeIn } from "../../base/time-text.ts";
 import type { RestoreItem } from "../../contract/undo/restore-plan.ts";
 import { call } from "../api.ts";
-import { PlanTable } from "../secrets/plan-table.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
+import { PlanTable } from "../ui/plan-table.tsx";
 import { TimeField } from "../ui/time-field.tsx";
 import { formatTime, plural } from "../ui/time.tsx";
 import { useAutoHide, useTask } from "../values/reveal.ts";
@@ -23,7 +23,7 @@ interface UndoDialogProps {
 }
 
 interface Plan {
-  readonly at: number;
+  readonly when: string;
   readonly items: readonly RestoreItem[];
 }
 
@@ -43,7 +43,7 @@ export function UndoDialog({ folder, batch, onClose }: UndoDialogProps): ReactNo
     const items = await planUndo({ folder, batch, at, region, deleteNew });
     const changes = items.flatMap(({ change }) => change ?? []);
     if (changes.length > 0) await call("ChangeSecrets", { changes, dryRun: true });
-    setPlan({ at, items });
+    setPlan({ when: batch ? "just before this change" : formatTime(at), items });
   };
   if (plan !== undefined) return <Preview title={title} plan={plan} onClose={onClose} />;
   return (
@@ -110,8 +110,8 @@ function Preview({
       onDismiss={onClose}
     >
       <span>
-        Back to the state of {formatTime(plan.at)}, in one batch. If one of these secrets changes
-        meanwhile, nothing is written.
+        Back to {plan.when}, in one batch. If one of these secrets changes meanwhile, nothing is
+        written.
       </span>
       {warnings.length > 0 && (
         <Alert type="warning">

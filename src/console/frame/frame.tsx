@@ -29,8 +29,7 @@ export function Frame(): ReactNode {
   const messages = [...useRegionBanner(), ...notifications.use()];
   const mayWatch = useCan("ListSecrets");
   useLiveChanges(mayWatch === undefined ? undefined : mayWatch ? "watch" : "poll");
-  // In half a laptop screen, the content needs the room.
-  const [isNavigationOpen, setNavigationOpen] = useState(innerWidth >= 900);
+  const [isNavigationOpen, setNavigationOpen] = useNavigationOpen();
   useInternalLinks();
   useShortcuts(setPaletteOpen);
   return (
@@ -71,6 +70,23 @@ export function Frame(): ReactNode {
       <UnsavedWarning />
     </>
   );
+}
+
+const wide = matchMedia("(width >= 900px)");
+
+/** It closes in half a laptop screen, where the content needs the room. */
+function useNavigationOpen(): readonly [boolean, (isOpen: boolean) => void] {
+  const [isOpen, setOpen] = useState(wide.matches);
+  useEffect(() => {
+    const onChange = (): void => {
+      setOpen(wide.matches);
+    };
+    wide.addEventListener("change", onChange);
+    return () => {
+      wide.removeEventListener("change", onChange);
+    };
+  }, []);
+  return [isOpen, setOpen];
 }
 
 const shortcut = navigator.userAgent.includes("Mac") ? "⌘K" : "Ctrl K";

@@ -15,6 +15,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { Choice, TextField } from "../ui/fields.tsx";
 import { href } from "../ui/links.ts";
 import { Actions, Page } from "../ui/page.tsx";
+import { PlanTable } from "../ui/plan-table.tsx";
 import { useParameter } from "../ui/search.ts";
 import { ErrorAlert } from "../ui/states.tsx";
 import { plural } from "../ui/time.tsx";
@@ -23,7 +24,6 @@ import { ValueArea } from "../values/editor.tsx";
 import { useTask } from "../values/reveal.ts";
 import { crumbsAbove, folderOf, folderPath } from "./folders.ts";
 import { planImport, type ImportOptions, type Step } from "./import-plan.ts";
-import { PlanTable } from "./plan-table.tsx";
 
 const dialects: Readonly<Record<ImportOptions["dialect"], string>> = {
   "": "Any, if they all agree",
