@@ -29,6 +29,7 @@ export function Frame(): ReactNode {
   const messages = [...useRegionBanner(), ...notifications.use()];
   const mayWatch = useCan("ListSecrets");
   useLiveChanges(mayWatch === undefined ? undefined : mayWatch ? "watch" : "poll");
+  const [isNavigationOpen, setNavigationOpen] = useNavigationOpen();
   useInternalLinks();
   useShortcuts(setPaletteOpen);
   return (
@@ -42,6 +43,10 @@ export function Frame(): ReactNode {
         headerSelector="#top-bar"
         toolsHide
         stickyNotifications
+        navigationOpen={isNavigationOpen}
+        onNavigationChange={({ detail }) => {
+          setNavigationOpen(detail.open);
+        }}
         navigationWidth={216}
         maxContentWidth={1500}
         ariaLabels={{ navigation: "Screens" }}
@@ -65,6 +70,23 @@ export function Frame(): ReactNode {
       <UnsavedWarning />
     </>
   );
+}
+
+const wide = matchMedia("(width >= 900px)");
+
+/** It closes in half a laptop screen, where the content needs the room. */
+function useNavigationOpen(): readonly [boolean, (isOpen: boolean) => void] {
+  const [isOpen, setOpen] = useState(wide.matches);
+  useEffect(() => {
+    const onChange = (): void => {
+      setOpen(wide.matches);
+    };
+    wide.addEventListener("change", onChange);
+    return () => {
+      wide.removeEventListener("change", onChange);
+    };
+  }, []);
+  return [isOpen, setOpen];
 }
 
 const shortcut = navigator.userAgent.includes("Mac") ? "⌘K" : "Ctrl K";

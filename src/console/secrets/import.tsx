@@ -6,10 +6,6 @@ import FileInput from "@cloudscape-design/components/file-input";
 import Form from "@cloudscape-design/components/form";
 import FormField from "@cloudscape-design/components/form-field";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import StatusIndicator, {
-  type StatusIndicatorProps,
-} from "@cloudscape-design/components/status-indicator";
-import Table from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { decodeText, maxFileBytes } from "../../base/text.ts";
@@ -19,6 +15,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { Choice, TextField } from "../ui/fields.tsx";
 import { href } from "../ui/links.ts";
 import { Actions, Page } from "../ui/page.tsx";
+import { PlanTable } from "../ui/plan-table.tsx";
 import { useParameter } from "../ui/search.ts";
 import { ErrorAlert } from "../ui/states.tsx";
 import { plural } from "../ui/time.tsx";
@@ -159,13 +156,6 @@ function ImportFields({ field, onFile }: ImportFieldsProps): ReactNode {
   );
 }
 
-const indicators: Partial<Record<Step["action"], StatusIndicatorProps.Type>> = {
-  create: "success",
-  update: "warning",
-  skip: "stopped",
-  invalid: "error",
-};
-
 interface PlanDialogProps {
   readonly plan: readonly Step[];
   readonly folder: string;
@@ -194,23 +184,7 @@ function PlanDialog({ plan, folder, onDismiss }: PlanDialogProps): ReactNode {
       onDismiss={onDismiss}
     >
       <span>All are written in one batch, or none is. Skipped and invalid lines are left out.</span>
-      <Table
-        variant="embedded"
-        wrapLines
-        ariaLabels={{ tableLabel: "Plan" }}
-        items={plan}
-        columnDefinitions={[
-          {
-            header: "Action",
-            minWidth: 110,
-            cell: ({ action }) => (
-              <StatusIndicator type={indicators[action] ?? "info"}>{action}</StatusIndicator>
-            ),
-          },
-          { header: "Name", isRowHeader: true, cell: ({ name }) => name },
-          { header: "Detail", cell: ({ detail }) => detail },
-        ]}
-      />
+      <PlanTable items={plan} />
     </Dialog>
   );
 }
