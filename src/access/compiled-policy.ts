@@ -12,6 +12,7 @@ import {
   templateOf,
   type AccessQuestion,
 } from "./policy-pattern.ts";
+import { LruCache } from "../base/lru-cache.ts";
 
 export interface CompiledPolicy {
   readonly statements: readonly CompiledStatement[];
@@ -52,7 +53,17 @@ function compileDocument({ version, statements }: PolicyDocument): CompiledPolic
   };
 }
 
-function compileActions({ sense, items }: Clause<string>): CompiledStatement["coversAction"] {
+/** Thousands of grants have the same few lists of actions, and share their patterns. */
+const sharedActions = new LruCache<string, CompiledStatement["coversAction"]>(200);
+
+function compileActions(clause: Clause<string>): CompiledStatement["coversAction"] {
+  const key = JSON.stringify(clause);
+  const matcher = sharedActions.get(key) ?? actionMatcher(clause);
+  sharedActions.set(key, matcher);
+  return matcher;
+}
+
+function actionMatcher({ sense, items }: Clause<string>): CompiledStatement["coversAction"] {
   const patterns = items.map((item) =>
     patternOf([{ text: item.toLowerCase(), wildcards: "live" }]),
   );

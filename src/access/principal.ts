@@ -45,6 +45,11 @@ export interface FederatedPerson {
   readonly name?: string | undefined;
   /** This person's session revocation marker at the time of authentication. */
   readonly sessionsEnded: number;
+  /**
+   * From single sign-on: the provider, and what grants may call the person, such as
+   * `group/developers`. Absent in a role that the person has assumed since.
+   */
+  readonly signOn?: { readonly provider: string; readonly names: readonly string[] } | undefined;
 }
 
 /** The person who started the session chain, if an identity provider authenticated them. */
@@ -67,6 +72,22 @@ export function personOf(principal: Principal): string {
   if (federated !== undefined) return personId(federated);
   const { arn, session } = principal;
   return session === undefined ? recordIdOf(arn) : (session.begunBy?.at(-1) ?? session.role).id;
+}
+
+/**
+ * Every ID by which the originator of a request is known: callers that share one are the same
+ * person. Empty if the chain begins with a role's own credential.
+ */
+export function personIdsOf(principal: Principal): readonly string[] {
+  const { arn, session } = principal;
+  const first =
+    session === undefined ? recordIdOf(arn) : (session.begunBy?.at(-1) ?? session.role).id;
+  const federated = federatedPersonOf(principal);
+  return [
+    ...(first.startsWith("user/") ? [first] : []),
+    ...(federated === undefined ? [] : [personId(federated)]),
+    ...(federated?.name === undefined ? [] : [`name ${federated.name.toLowerCase()}`]),
+  ];
 }
 
 export function personId({ issuer, subject }: Pick<FederatedPerson, "issuer" | "subject">): string {
@@ -168,4 +189,9 @@ export function sessionCaller(
     arn: `arn:aws:sts::${account}:assumed-role/${roleName}/${name}`,
     userId: `${role.uniqueId}:${name}`,
   };
+}
+
+/** People type an address in any case. Only ASCII is folded, or a Kelvin sign would be a k. */
+export function foldedAddress(name: string): string {
+  return name.includes("@") ? name.replace(/[A-Z]/g, (letter) => letter.toLowerCase()) : name;
 }

@@ -26,6 +26,7 @@ import {
   attemptsOf,
 } from "./audited-event.ts";
 import { callerNetwork } from "./auth/client-address.ts";
+import { accessRequestIn } from "../services/authorization/authorization.ts";
 
 export interface AuditGateDeps extends EventDeps {
   readonly trail: Pick<AuditTrail, "isWritable" | "record" | "recordFirst" | "miss">;
@@ -219,20 +220,24 @@ class PendingRecord implements CallRecord {
       caller,
       caller,
       (action, by) => {
-        // An operation may need further actions; the record names the statement for its own.
-        if (action === policyAction(operation)) this.#allowedBy ??= by;
+        // An operation may need further actions; the record names the statement for its own,
+        // unless one of them depends on an access request.
+        if (accessRequestIn(by) !== undefined) this.#allowedBy = by;
+        else if (action === policyAction(operation)) this.#allowedBy ??= by;
       },
       request.subject,
     );
   }
 
   succeeded(response: object): Promise<void> {
-    const request = { ...this.#request, allowedBy: this.#allowedBy };
+    const allowedBy = this.#allowedBy;
+    const request = { ...this.#request, allowedBy, accessRequestId: accessRequestIn(allowedBy) };
     return this.#gate.recordSuccess(this.#operation, request, response);
   }
 
   failed(error: unknown): Promise<void> {
-    return this.#gate.recordFailure(this.#request, error);
+    const accessRequestId = accessRequestIn(this.#allowedBy);
+    return this.#gate.recordFailure({ ...this.#request, accessRequestId }, error);
   }
 }
 

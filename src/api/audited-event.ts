@@ -50,6 +50,8 @@ export interface AuditedRequest extends Origin {
   readonly readOnly: boolean;
   /** The policy statement that allowed the request. */
   readonly allowedBy?: string | undefined;
+  /** The access request whose grant allowed it, or a part of it. */
+  readonly accessRequestId?: string | undefined;
   readonly source: EventSource;
   /** The internal service that made the call, for itself or on behalf of `principal`. */
   readonly invokedBy?: EventSource | undefined;
@@ -117,15 +119,15 @@ function timeText(ms: number): string {
 }
 
 function additionalDataOf(
-  { allowedBy, subject }: AuditedRequest,
+  { allowedBy, subject, accessRequestId }: AuditedRequest,
   outcome: RequestOutcome,
 ): AuditFields | undefined {
   const { error } = outcome;
   const grantsAccessTo = subject?.grantsAccessTo;
   const additionalEventData =
-    grantsAccessTo === undefined
+    (grantsAccessTo ?? accessRequestId) === undefined
       ? outcome.additionalEventData
-      : { grantsAccessTo, ...outcome.additionalEventData };
+      : { grantsAccessTo, accessRequestId, ...outcome.additionalEventData };
   if (allowedBy !== undefined) return { allowedBy, ...additionalEventData };
   const decisionId = decisionIn(error);
   return decisionId === undefined ? additionalEventData : { decisionId, ...additionalEventData };
@@ -225,6 +227,7 @@ export function askedBy<Name extends PublicOperationName>(
     accessKeyId,
     clientCertificate,
     allowedBy: undefined,
+    accessRequestId: undefined,
     invokedBy: undefined,
     subject: { secret: undefined, grantsAccessTo: undefined },
     changes:
@@ -261,6 +264,8 @@ interface Reply {
   readonly accessKeyId?: string | undefined;
   readonly tokenId?: string | undefined;
   readonly identityId?: string | undefined;
+  /** An access request. */
+  readonly request?: { readonly id?: string | undefined } | undefined;
   readonly keyMetadata?: { readonly keyId?: string | undefined } | undefined;
   readonly errors?: readonly BatchError[] | undefined;
 }
@@ -357,8 +362,7 @@ function idOf(secretId: string | undefined): AuditFields {
 }
 
 function reportOf({ readOnly }: AuditedRequest, response: Reply): RequestOutcome {
-  const { arn, name, versionId, deletionDate, keyMetadata, keyId = keyMetadata?.keyId } = response;
-  const { accessKeyId, tokenId, identityId } = response;
+  const { arn, versionId, accessKeyId } = response;
   // In some responses, `arn` identifies a principal instead of a secret.
   const secrets = arn?.startsWith("arn:aws:secretsmanager:") === true ? [arn] : [];
   // CloudTrail records no response for a read, but auditors need to know which version was read.
@@ -366,6 +370,12 @@ function reportOf({ readOnly }: AuditedRequest, response: Reply): RequestOutcome
     const isReported = versionId !== undefined || accessKeyId !== undefined;
     return { secrets, additionalEventData: isReported ? { versionId, accessKeyId } : undefined };
   }
+  return { secrets, responseElements: responseElementsOf(response) };
+}
+
+function responseElementsOf(response: Reply): RequestOutcome["responseElements"] {
+  const { arn, name, versionId, deletionDate, keyMetadata, keyId = keyMetadata?.keyId } = response;
+  const { accessKeyId, tokenId, identityId } = response;
   const date = deletionDate === undefined ? undefined : new Date(deletionDate).toISOString();
   const fields = {
     arn,
@@ -376,9 +386,10 @@ function reportOf({ readOnly }: AuditedRequest, response: Reply): RequestOutcome
     accessKeyId,
     tokenId,
     identityId,
+    accessRequestId: response.request?.id,
   };
   const isEmpty = Object.values(fields).every((member) => member === undefined);
-  return { secrets, responseElements: isEmpty ? undefined : fields };
+  return isEmpty ? undefined : fields;
 }
 
 /** An oversized request is rejected but still recorded, truncated to these limits. */

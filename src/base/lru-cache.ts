@@ -100,7 +100,7 @@ export class LruCache<Key, Kept> {
 
 // Memoization of pure functions of recurring strings, such as a header or a principal.
 
-const maxCachedStrings = 1_000;
+const maxCachedStrings = 10_000;
 
 /** Memoizes `make`. Exceptions are not cached. The caller must bound the string's length. */
 export function memoized<Made>(make: (text: string) => Made): (text: string) => Made {

@@ -77,7 +77,9 @@ export class RegionCalls {
 
   /** Rejects with the most informative `HoldfastError`. */
   call(call: LogicalCall): Promise<object> {
-    const { service, nearOnly = service !== "SecretsManager" } = operations[call.method];
+    const { service, nearOnly = service !== "SecretsManager", anyRegion } = operations[call.method];
+    if (anyRegion === true) return this.#callAny(call);
+
     if (this.#others.length === 0 || nearOnly) return this.#near.call(call);
     const arn = arnOf(call.request);
     const named = arn && this.#others.find(({ name }) => name === regionOf(arn));
@@ -114,6 +116,22 @@ export class RegionCalls {
       else if (isChosen) throw error;
       return "passed over";
     }
+  }
+
+  /** If no region serves the call, it rejects with the nearest one's error. */
+  async #callAny(call: LogicalCall): Promise<object> {
+    let failure: HoldfastError | undefined;
+    for (const region of [this.#near, ...this.#others]) {
+      try {
+        return await region.call(call);
+      } catch (error) {
+        if (!(error instanceof HoldfastError)) throw error;
+        const passed = region === this.#near ? down : notThere;
+        if (!passed.has(error.code) && error.code !== "identities_elsewhere") throw error;
+        failure ??= error;
+      }
+    }
+    throw reported(failure);
   }
 
   /** `meant`: the region of the secret that the caller named. */

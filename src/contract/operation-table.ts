@@ -42,6 +42,9 @@ export interface Row<Input extends string = string, Output extends string = stri
    * another. This holds anyway for every service but SecretsManager.
    */
   readonly nearOnly?: true;
+  /** The client tries other regions if the nearest is down, or does not manage identities. */
+  readonly anyRegion?: true;
+
   /**
    * The operation, or only its `newFields`, need this feature level. The node that receives the
    * request checks, because an older leader would ignore a field that it does not know.
@@ -58,6 +61,9 @@ const policyChange = {
   since: 13,
 } as const;
 
+/** Needs no permission, because an approval rule decides. A Deny of the action still applies. */
+const requestChange = { kind: "write", on: "arn", since: 14, anyRegion: true } as const;
+
 /** The defaults of each gRPC service's rows. */
 export const serviceDefaults = {
   SecretsManager: { prefix: "secretsmanager", rate: "changeSecret" },
@@ -70,6 +76,7 @@ export const serviceDefaults = {
   Rotation: { prefix: "holdfast", rate: "cluster" },
   Webhooks: { prefix: "holdfast", rate: "cluster" },
   Access: { prefix: "holdfast", rate: "access" },
+  Grants: { prefix: "holdfast", rate: "access" },
   Watch: { prefix: "holdfast", rate: "watch" },
 } as const;
 
@@ -558,6 +565,14 @@ export const publicRows: {
   DeleteIdentityProvider: { kind: "write", on: "arn", audit: ["provider"] },
   BindIdentity: { kind: "write", on: "arn", audit: ["provider", "principal", "claims"] },
   UnbindIdentity: { kind: "write", on: "arn", audit: ["provider", "principal", "identityId"] },
+  SetSingleSignOn: {
+    kind: "write",
+    on: "arn",
+    audit: ["provider", "enabled", "scopes", "groupsClaim"],
+    action: "holdfast:PutIdentityProvider",
+    since: 14,
+  },
+  GetSignOnCredentials: { kind: "read", on: "*", audit: [], since: 14 },
   RegisterManagingService: {
     kind: "write",
     on: "*",
@@ -575,6 +590,36 @@ export const publicRows: {
   ExplainDecision: { kind: "local", on: "*", audit: ["decisionId"] },
   CheckPermissions: { kind: "read", on: "anyone", audit: [] },
   TestAccess: { kind: "read", on: "arn", audit: ["principal", "action", "resource"] },
+
+  // Grants
+  PutGrant: {
+    kind: "write",
+    on: "arn",
+    audit: ["holder", "level", "prefix", "durationSeconds"],
+    since: 14,
+  },
+  DeleteGrant: { kind: "write", on: "arn", audit: ["holder", "prefix"], since: 14 },
+  ListGrants: { kind: "read", on: "arn", audit: ["holder", "prefix"] },
+  PutApprovalRule: {
+    kind: "write",
+    on: "arn",
+    audit: ["prefix", "level", "approvers", "required", "maxSeconds", "requesters", "breakGlass"],
+    since: 14,
+  },
+  DeleteApprovalRule: { kind: "write", on: "arn", audit: ["prefix", "level"], since: 14 },
+  ListApprovalRules: { kind: "read", on: "arn", audit: ["prefix"] },
+  RequestAccess: { ...requestChange, audit: ["level", "prefix", "durationSeconds", "breakGlass"] },
+  ListAccessRequests: { kind: "read", on: "arn", audit: ["state"], anyRegion: true },
+  DescribeAccessRequest: {
+    kind: "read",
+    on: "arn",
+    audit: ["id"],
+    action: "holdfast:ListAccessRequests",
+    anyRegion: true,
+  },
+  ApproveAccessRequest: { ...requestChange, audit: ["id", "durationSeconds"] },
+  RejectAccessRequest: { ...requestChange, audit: ["id"] },
+  EndAccessRequest: { ...requestChange, audit: ["id"] },
 
   // Watch
   Watch: {

@@ -163,6 +163,10 @@ for (const action of furtherActions) {
   actions.set(action.toLowerCase(), { action, about: "resource" });
 }
 
+/** Lets a caller without ListSecrets list the secrets that it may describe. */
+export const listPermitted = "holdfast:ListPermittedSecrets";
+actions.set(listPermitted.toLowerCase(), { action: listPermitted, about: "nothing" });
+
 /** Every action that some request is authorized for. */
 export const policyActions: readonly PolicyAction[] = [...actions.values()];
 

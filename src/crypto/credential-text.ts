@@ -64,7 +64,7 @@ interface PresentedToken {
   readonly claim: TokenClaim | undefined;
 }
 
-const maxCachedTokens = 1_000;
+const maxCachedTokens = 10_000;
 /** Longer tokens are not cached. Holdfast's own are shorter; others may have any length. */
 const maxCachedLength = 128;
 const presentedTokens = new LruCache<string, PresentedToken>(maxCachedTokens);

@@ -314,6 +314,19 @@ export class Keyring implements Disposable {
     );
   }
 
+  sealSignOn(provider: string, clientSecret: Plaintext): Uint8Array {
+    const { keyRef, material: key } = this.#newest();
+    const context = this.#accessKeyContext(provider, keyRef, purposes.signOn);
+    return seal({ key, keyRef, context, plaintext: clientSecret.reveal() }, this.#entropy);
+  }
+
+  /** Throws `OpenError` unless `sealSignOn` of this region made it for the provider. */
+  openSignOn(provider: string, sealed: Uint8Array): Plaintext {
+    return this.#openWithFirst(sealed, (keyRef) =>
+      this.#accessKeyContext(provider, keyRef, purposes.signOn),
+    );
+  }
+
   /** Registers an external cache derived from decrypted secrets, to be wiped with the keyring. */
   attach(derived: Disposable): void {
     this.#attached.push(derived);

@@ -1,7 +1,6 @@
 // The health checks that only the leader can evaluate. Each reads a bounded number of rows.
 import type { CheckOf } from "../contract/health/checks.ts";
 import {
-  durationOf,
   errorOf,
   notChecked,
   warningOf,
@@ -21,6 +20,7 @@ import type { ServiceDeps } from "../services/deps.ts";
 import { troubledRotations } from "../rotation/operations/rotation-counts.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
 import { allWebhooks } from "../webhooks/registry.ts";
+import { durationOf } from "../base/time-text.ts";
 
 export interface LinkedRegions {
   readonly list: ReturnType<typeof listRegions>;

@@ -20,7 +20,7 @@ import { requirements } from "../services/dispatch/requirements.ts";
 import { nodeCaller } from "../services/node-caller.ts";
 import type { Handlers, OperationCall } from "../services/operation-call.ts";
 import { queryMember, responseOf } from "../services/reports/member-queries.ts";
-import { isMet, required, type RequirementTable } from "../services/requirements.ts";
+import { isMet, own, required, type RequirementTable } from "../services/requirements.ts";
 import { webhookNames } from "../webhooks/registry.ts";
 import { leaderChecks, type Evidence, type LinkedRegions } from "./leader-checks.ts";
 
@@ -87,11 +87,11 @@ export class RegionHealth implements HealthSource {
   async neededSetup(call: Call): Promise<RegionSetup> {
     const setup = setupOf(call, await this.#reports(call));
     // A member's own address cannot move to another region.
-    const own = this.#deps
+    const addresses = this.#deps
       .status()
       .members.flatMap(({ grpcAddress = "", httpsAddress = "" }) => [grpcAddress, httpsAddress])
       .map((address) => address.replace(/^https:\/\/|:\d+\/?$/g, "").toLowerCase());
-    const fixed = new Set([...own, "localhost", "127.0.0.1", "[::1]"]);
+    const fixed = new Set([...addresses, "localhost", "127.0.0.1", "[::1]"]);
     const movable = (names: readonly string[]) => names.filter((name) => !fixed.has(name));
     const { hostNames, certifiedNames } = setup;
     return { ...setup, hostNames: movable(hostNames), certifiedNames: movable(certifiedNames) };
@@ -144,7 +144,12 @@ export class RegionHealth implements HealthSource {
 /** A message that names the first permission for `operation` that the caller lacks, if any. */
 function denialOf(call: Call, operation: Needed): string | undefined {
   const table = requirements as RequirementTable<Needed>;
-  const lacking = [...required(table, call, operation, {})].find((each) => !isMet(call, [each]));
+  // The findings name any secret, so the right to list one's own rotations is not enough.
+  const needed =
+    operation === "ListRotations"
+      ? [own({ operation, context: {} })]
+      : [...required(table, call, operation, {})];
+  const lacking = needed.find((each) => !isMet(call, [each]));
   return lacking && "action" in lacking ? `you lack the permission ${lacking.action}` : undefined;
 }
 

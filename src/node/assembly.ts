@@ -138,6 +138,9 @@ export async function startNode(
     ...components,
     nodeId,
     clusterId: configuration.clusterId,
+    consoleUrl: configuration.console.enabled
+      ? components.consoleCredentials.settings.url
+      : undefined,
     wire: components.regions.wire,
     expiringCertificates: () => certificates.expiring(),
   });

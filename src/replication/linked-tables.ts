@@ -4,7 +4,7 @@ import { Plaintext } from "../base/plaintext.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import { keyBytes, SecretKey } from "../crypto/secret-key.ts";
-import type { Key } from "../generated/record-types.ts";
+import type { Key, SignOnClients } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { defaultKeyAlias } from "../keys/keyring-record.ts";
 import { isDisabledEverywhere, mayDo, withStateCount } from "../keys/key-states.ts";
@@ -18,7 +18,7 @@ import { sharedTableNames, type SharedTableName } from "../storage/stored-state.
  * The version of the identity protocol. An increase makes followers receive every record again.
  * Increase it when a table is added. Format 2 exists because a format 1 sender could skip a change.
  */
-export const identityFormat = 3;
+export const identityFormat = 4;
 
 export interface RecordTarget {
   readonly view: QueryView;
@@ -43,7 +43,7 @@ export interface LinkedTable {
   readonly isRemovable: (target: RecordTarget, content: Uint8Array) => boolean;
 }
 
-const { accessKey, accessToken, firstStart, key, keyAlias, rotationFunction, sessionKey } =
+const { accessKey, accessToken, firstStart, key, keyAlias, rotationFunction, sessionKey, signOn } =
   recordTables;
 /** Each region tracks last use separately. */
 const unused = { lastUsedDay: undefined };
@@ -147,6 +147,37 @@ const keyAliases: LinkedTable = {
   },
 };
 
+/** Each region encrypts the client secrets with its own keys. */
+const signOnClients: LinkedTable = {
+  ...identical(signOn),
+  since: 4,
+  pack: (content, keyring) =>
+    signOn.encode(
+      withSecrets(content, (provider, sealed) => {
+        using secret = keyring.openSignOn(provider, sealed);
+        return Uint8Array.from(secret.reveal());
+      }),
+    ),
+  take: ({ records, keyring }, id, packed) => {
+    const sealed = withSecrets(packed, (provider, bytes) => {
+      using secret = Plaintext.take(bytes);
+      return keyring.sealSignOn(provider, secret);
+    });
+    records.put(signOn, id, sealed);
+  },
+};
+
+function withSecrets(
+  content: Uint8Array,
+  convert: (provider: string, secret: Uint8Array) => Uint8Array,
+): SignOnClients {
+  const clients = signOn.decode(content).clients.map((each) => ({
+    ...each,
+    sealedSecret: each.sealedSecret && convert(each.provider, each.sealedSecret),
+  }));
+  return { clients };
+}
+
 /** Once the bootstrap administrator is retired in any region, it stays retired in all. */
 const firstStarts: LinkedTable = { ...identical(firstStart), isRemovable: () => false };
 
@@ -184,6 +215,10 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   managingService: { ...identical(recordTables.managingService), since: 1, isRetained: true },
   revocation: { ...identical(recordTables.revocation), since: 1 },
   sessionKey: sessionKeys,
+  grants: { ...identical(recordTables.grants), since: 4 },
+  approvalRules: { ...identical(recordTables.approvalRules), since: 4 },
+  accessRequest: { ...identical(recordTables.accessRequest), since: 4 },
+  signOn: signOnClients,
 };
 
 export const linkedTables: readonly LinkedTable[] = sharedTableNames.map(

@@ -1,7 +1,7 @@
 // Reads a table of records in the order of their IDs: all of it, or one page for a caller.
-import type { FoundRecord } from "../machine/record-place.ts";
+import type { FoundRecord, RecordRange } from "../machine/record-place.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import type { AccessOperationName } from "../contract/operations.ts";
+import type { OperationName } from "../contract/operations.ts";
 import type { RecordTable } from "../storage/codecs/record-table.ts";
 import type { OperationCall } from "./operation-call.ts";
 import { openPosition, sealPosition } from "./page-token.ts";
@@ -11,9 +11,9 @@ export async function* recordsOf(
   view: Pick<QueryView, "records">,
   table: string,
   prefix = "",
-  limit = 1_000,
+  { limit = 1_000, after: start }: Partial<Pick<RecordRange, "limit" | "after">> = {},
 ): AsyncGenerator<FoundRecord> {
-  for (let after: string | undefined; ;) {
+  for (let after = start; ;) {
     const page = await view.records({ table, prefix, after, limit });
     yield* page;
     if (page.length < limit) return;
@@ -26,8 +26,10 @@ export async function* contentsOf<Content>(
   view: Pick<QueryView, "records">,
   table: Table<Content>,
   prefix = "",
+  after?: string,
 ): AsyncGenerator<readonly [Content, string]> {
-  for await (const { id, content } of recordsOf(view, table.name, prefix, defaultPageSize)) {
+  const range = { limit: defaultPageSize, after };
+  for await (const { id, content } of recordsOf(view, table.name, prefix, range)) {
     yield [table.decode(content), id];
   }
 }
@@ -48,13 +50,17 @@ export interface PageRequest<Content> {
   readonly nextToken?: string | undefined;
   /** The inputs of `matches`. A pagination token is valid only for the same filter. */
   readonly filter?: Readonly<Record<string, string | boolean | undefined>>;
-  readonly matches?: (record: Content) => boolean;
+  readonly matches?: (record: Content, id: string) => boolean;
 }
 
 type Table<Content> = Pick<RecordTable<Content>, "name" | "decode">;
 
 /** The ID of the last record read. In any table but the first, also that table's index. */
 type Position = string | readonly [table: number, id: string];
+
+function idIn(position: Position): string {
+  return typeof position === "string" ? position : position[1];
+}
 
 const defaultPageSize = 100;
 
@@ -64,7 +70,7 @@ const maxScanned = 1_000;
 /** Call it behind a read barrier. Several tables are read in turn. Throws `invalid_next_token`. */
 export async function readPage<Content>(
   call: OperationCall,
-  operation: AccessOperationName,
+  operation: OperationName,
   from: Table<Content> | readonly Table<Content>[],
   { maxResults = defaultPageSize, nextToken, filter = {}, matches }: PageRequest<Content>,
 ): Promise<{ readonly records: readonly Content[]; readonly nextToken: string | undefined }> {
@@ -77,7 +83,7 @@ export async function readPage<Content>(
   const records: Content[] = [];
   let scanned = 0;
   for await (const [position, record] of scan(call, tables, start)) {
-    if (matches?.(record) ?? true) records.push(record);
+    if (matches?.(record, idIn(position)) ?? true) records.push(record);
     scanned += 1;
     if (records.length < maxResults && scanned < maxScanned) continue;
     return { records, nextToken: sealPosition(call, listing, position) };

@@ -5,17 +5,13 @@ import type { Keyring } from "../crypto/keyring.ts";
 import type { Command, ReplyTo } from "../machine/command.ts";
 import type { Caller, RequestSubject } from "./authorization/caller.ts";
 import type { ServiceDeps } from "./deps.ts";
-import type { RecordTable } from "../storage/codecs/record-table.ts";
+import type { RecordReader } from "../storage/codecs/record-table.ts";
 
 export interface OperationCall {
   readonly deps: ServiceDeps;
   readonly caller: Caller;
   /** Unsealed: a sealed node rejects an operation on secrets before it reaches the handler. */
   readonly keyring: Keyring;
-}
-
-export interface RecordReader {
-  get<Content>(table: RecordTable<Content>, id: string): Content | undefined;
 }
 
 /** A call whose requirements are met. Only `perform` in requirements.ts makes one. */

@@ -23,14 +23,15 @@ import {
   type OperationName,
   type RequestOf,
   type ResponseOf,
+  listPermitted,
 } from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
-import { readRecord } from "../storage/codecs/record-table.ts";
+import { type RecordReader, recordsIn } from "../storage/codecs/record-table.ts";
 import type { Authorize, Requester } from "./authorization/authorization.ts";
 import type { Caller, RequestSubject } from "./authorization/caller.ts";
 import type { Resource } from "./authorization/resource.ts";
 import type { ServiceDeps } from "./deps.ts";
-import type { AuthorizedCall, Handler, OperationCall, RecordReader } from "./operation-call.ts";
+import type { AuthorizedCall, Handler, OperationCall } from "./operation-call.ts";
 
 export interface Permission extends Pick<Requester, "context" | "awsActions" | "allowedByDefault"> {
   readonly action: string;
@@ -55,6 +56,11 @@ export interface CallerInState {
   readonly caller: Identity;
   /** Default: the current state. */
   readonly records?: RecordReader | undefined;
+}
+
+interface Authorizing {
+  readonly deps: Pick<ServiceDeps, "authorize">;
+  readonly caller: Identity;
 }
 
 /** What a requirement function receives in addition to the request. */
@@ -84,9 +90,7 @@ export function required<Name extends Scope["operation"], Result = Iterable<Requ
   operation: Name,
   request: PartialRequest<NoInfer<Name>>,
 ): NoInfer<Result> {
-  const reader: RecordReader = records ?? {
-    get: (each, id) => readRecord(deps.group.view, each, id),
-  };
+  const reader: RecordReader = records ?? recordsIn(deps.group.view);
   const context = request as RequestContext;
   const requirements = table[operation];
   return requirements({ deps, caller, records: reader, operation, context }, request);
@@ -109,6 +113,25 @@ export function own(
 /** What ListSecrets requires, and so every response that names secrets in general. */
 export const listing: Permission = own({ operation: "ListSecrets", context: {} });
 
+/**
+ * What a listing requires: `all`, or for a caller who lacks it and is not explicitly denied it, the
+ * action for a list of its own secrets. listing/visible-secrets.ts then limits the result.
+ */
+export function toList(call: Authorizing, all: Permission = listing): Permission {
+  const permitted = { action: listPermitted, resource: undefined };
+  const isLimited = !isMet(call, [all]) && isMet(call, [permitted, unlessDenied(all)]);
+  return isLimited ? permitted : all;
+}
+
+export function onListing(scope: Scope): readonly Requirement[] {
+  return [toList(scope, own(scope))];
+}
+
+/** No statement has to allow it. */
+export function unlessDenied(permission: Permission): Permission {
+  return { ...permission, allowedByDefault: true };
+}
+
 /** For an operation that needs only its own action, on `*`. */
 export function onRegion(scope: Scope): readonly Requirement[] {
   return [own(scope)];
@@ -125,6 +148,8 @@ const denials: ReadonlyMap<RefusalCode, boolean> = new Map<RefusalCode, boolean>
   ["kms_access_denied", true],
   ["beyond_boundary", true],
   ["limited_session", true],
+  ["grant_exceeds_own", true],
+  ["access_request_denied", true],
   ["secret_managed", false],
   ["secret_name_reserved", false],
 ]);
@@ -194,10 +219,7 @@ function explainable({ deps, caller }: CallerInState, denial: RefusedError): Ref
 }
 
 /** Whether `enforce` would pass, without recording a denial. */
-export function isMet(
-  { deps, caller }: CallerInState,
-  requirements: Iterable<Requirement>,
-): boolean {
+export function isMet({ deps, caller }: Authorizing, requirements: Iterable<Requirement>): boolean {
   try {
     for (const requirement of requirements) {
       if ("action" in requirement) requirePermission(deps.authorize, caller, requirement, true);

@@ -1,6 +1,6 @@
 // Ongoing conditions, which no single log entry causes. The leader finds them by a periodic scan.
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { IndexedName, QueryView } from "../machine/state-view.ts";
+import type { IndexedName } from "../machine/state-view.ts";
 import { members } from "../raft/configuration.ts";
 import { knownRegions } from "../replication/known-regions.ts";
 import { lagOf } from "../replication/sending/failed-replicas.ts";
@@ -11,6 +11,7 @@ import { hourMs } from "../secrets/rotation-window.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { isoTime, type WebhookEvent } from "./events.ts";
+import { accessEvents, type AccessScan } from "./access-events.ts";
 
 export interface Condition extends WebhookEvent {
   /** The condition is announced once while this stays the same. Default: `key`. */
@@ -25,9 +26,7 @@ const maxLagMs = 300_000;
 const maxConditions = 5_000;
 const pageSize = 100;
 
-export interface Scan {
-  readonly view: QueryView;
-  readonly now: number;
+export interface Scan extends AccessScan {
   readonly clusterId: string;
   readonly signal: AbortSignal;
   /** How many index entries the scan has read so far. */
@@ -36,6 +35,7 @@ export interface Scan {
 
 export async function findConditions(scan: Scan): Promise<readonly Condition[]> {
   return [
+    ...(await accessEvents(scan)),
     ...failedBackup(scan),
     ...expiringCertificates(scan),
     ...(await laggingRegions(scan)),

@@ -22,6 +22,7 @@ export interface DeliveryDeps
   extends Pick<SenderDeps, "services" | "log" | "wire">, Pick<JobDeps, "jobs"> {
   readonly nodeId: NodeId;
   readonly clusterId: string;
+  readonly consoleUrl?: string | undefined;
   readonly dispatcher: Pick<Dispatcher, "call">;
   readonly expiringCertificates: () => ExpiringCertificates;
   readonly onFatal: (error: unknown) => void;
@@ -141,7 +142,7 @@ export class WebhookDelivery {
   }
 
   #startScan(): void {
-    const { services, clusterId } = this.#deps;
+    const { services, clusterId, consoleUrl } = this.#deps;
     const { view } = services.group;
     const isDue = this.#scan === undefined && performance.now() >= this.#nextScanMs;
     // An incomplete index would make ongoing conditions appear to have ended.
@@ -149,6 +150,8 @@ export class WebhookDelivery {
     const scan = {
       view,
       clusterId,
+      consoleUrl,
+      region: services.identity.region,
       now: services.group.stateTime(),
       signal: this.#closed.signal,
       examined: 0,

@@ -23,6 +23,9 @@ const subscribable = {
   "certificate.expiring": "Certificate Expiring",
   "region.lagging": "Region Lagging",
   "backup.failed": "Backup Failed",
+  "access.requested": "Access Requested",
+  "access.decided": "Access Request Decided",
+  "access.break_glass": "Break-Glass Access Granted",
 } as const;
 
 const detailTypes = {
@@ -45,6 +48,10 @@ export interface WebhookEvent {
   readonly detail: Readonly<Record<string, string | number | boolean | null>>;
   /** The secret that the event concerns, with its tags at the time of the event. */
   readonly secret?: Pick<SecretEvent, "name" | "arn" | "tags">;
+  /** The prefix of an access request. */
+  readonly folder?: string;
+  /** A page of the console. */
+  readonly url?: string | undefined;
 }
 
 /** `pattern` is a type, or a group such as `rotation.*`. */
@@ -162,7 +169,7 @@ function contentsOf(event: SecretEvent): readonly Content[] {
 export function bodyOf(webhook: Webhook, event: WebhookEvent, identity: RegionIdentity): string {
   const { region, account } = identity;
   const { type, summary } = event;
-  if (webhook.format === "slack") return slackBody(`Holdfast ${region}: ${summary}`);
+  if (webhook.format === "slack") return slackBody(`Holdfast ${region}: ${summary}`, event.url);
   return JSON.stringify({
     version: "0",
     id: eventId(webhook, event),
@@ -178,12 +185,17 @@ export function bodyOf(webhook: Webhook, event: WebhookEvent, identity: RegionId
 }
 
 /** Escapes `<`, which Slack's mentions and links need. Plain text disables all other markup. */
-function slackBody(message: string): string {
+function slackBody(message: string, url: string | undefined): string {
   const text = message.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
   return JSON.stringify({
     text,
     mrkdwn: false,
     unfurl_links: false,
-    blocks: [{ type: "section", text: { type: "plain_text", text, emoji: false } }],
+    blocks: [
+      { type: "section", text: { type: "plain_text", text, emoji: false } },
+      ...(url === undefined
+        ? []
+        : [{ type: "section", text: { type: "mrkdwn", text: `<${url}|Open the request>` } }]),
+    ],
   });
 }

@@ -5,10 +5,12 @@ import type { ServiceDeps } from "../services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../services/principal-codec.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { changeTypes, isOfType, type WebhookEvent } from "./events.ts";
-import { isMet, listing, required } from "../services/requirements.ts";
+import { isMet, required, toList } from "../services/requirements.ts";
 import { clusterRequirements } from "../services/cluster/requirements.ts";
 import { resourceOfEvent } from "../services/secrets/find-secret.ts";
 import { toSeeEvent } from "../services/secrets/requirements.ts";
+import { overlaps } from "../access/grant-policy.ts";
+import { mayOnFolder } from "../services/grants/folders.ts";
 
 /** The ID of the only record of table `webhook-names`. */
 export const namesId = "all";
@@ -21,7 +23,7 @@ export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[]
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
 }
 
-type Subject = Pick<WebhookEvent, "type" | "secret">;
+type Subject = Pick<WebhookEvent, "type" | "secret" | "folder">;
 
 /** A webhook's filters, and its creator's permissions as they are at the time of each call. */
 export class Subscription {
@@ -40,12 +42,13 @@ export class Subscription {
     return `Its creator, ${this.#creator.caller.principal.arn}, is disabled, deleted or no longer allowed holdfast:CreateWebhook. Restore the permission, or create the webhook again.`;
   }
 
-  matches({ type, secret }: Subject): boolean {
+  matches({ type, secret, folder }: Subject): boolean {
     const { eventTypes, secretPrefixes } = this.#webhook;
     if (type.startsWith("webhook.")) return true;
     if (eventTypes.length > 0 && !eventTypes.some((each) => isOfType(type, each))) return false;
-    if (secret === undefined || secretPrefixes.length === 0) return true;
-    return secretPrefixes.some((prefix) => secret.name.startsWith(prefix));
+    if (secretPrefixes.length === 0) return true;
+    if (folder !== undefined) return secretPrefixes.some((prefix) => overlaps(prefix, folder));
+    return secret === undefined || secretPrefixes.some((prefix) => secret.name.startsWith(prefix));
   }
 
   /** Whether the webhook may receive any kind of change event for the secret. */
@@ -58,11 +61,12 @@ export class Subscription {
   /**
    * Secret events need Watch's permissions. Certificate and backup events need none, as in Status.
    */
-  maySee({ type, secret }: Subject): boolean {
+  maySee({ type, secret, folder }: Subject): boolean {
+    if (folder !== undefined) return mayOnFolder(this.#creator, "ListAccessRequests", folder);
     if (type === "region.lagging") return this.#may("ListRegions", {});
     if (secret === undefined) return true;
     const resource = resourceOfEvent(this.#creator.deps.group.view, secret);
-    return isMet(this.#creator, [listing, toSeeEvent(resource)]);
+    return isMet(this.#creator, [toList(this.#creator), toSeeEvent(resource)]);
   }
 
   #may(operation: "CreateWebhook" | "ListRegions", request: { readonly name?: string }): boolean {

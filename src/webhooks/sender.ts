@@ -198,7 +198,7 @@ export class Sender {
     const standing = new Map<string, Condition>();
     for (const [at, each] of conditions.entries()) {
       if (at % pageEvents === 0) await nextTurn();
-      if (!this.#subscription.matches(each)) continue;
+      if (!this.#isWanted(each)) continue;
       standing.set(digestOf(`${each.type} ${each.episode ?? each.key}`).slice(0, 16), each);
     }
     const kept = new Set(this.announced.filter((digest) => standing.has(digest)));
@@ -209,6 +209,12 @@ export class Sender {
       if (outcome === "skipped") await nextTurn();
       else this.announced = [...this.announced, digest];
     }
+  }
+
+  /** Unlike a condition, what happened to an access request before the webhook existed is past. */
+  #isWanted(condition: Condition): boolean {
+    const isPast = condition.folder !== undefined && condition.at < this.webhook.createdAt;
+    return !isPast && this.#subscription.matches(condition);
   }
 
   /** False if a later scan shows that the condition has ended, so that it is not announced late. */

@@ -23,7 +23,7 @@ import type {
   SecretsManagerOperations,
   WatchOperations,
 } from "../../src/generated/public-contract.ts";
-import { secretOperationNames } from "../../src/contract/operations.ts";
+import { secretOperationNames, listPermitted } from "../../src/contract/operations.ts";
 import { home, startWholeNode, type WholeNode } from "../conformance/one-node-region.ts";
 import { policyText } from "../access/example-policy.ts";
 import { askedActions, furtherActions, type AskedName } from "../services/access/asked-actions.ts";
@@ -209,12 +209,12 @@ describe("callers of a real node", function () {
     const onWires = new Map(awsOperations.map(([operation, method]) => [method, operation]));
     for (const name of methodNames) {
       const [action, about] = askedActions[name];
-      if (["anybody", "unless denied", "web identity"].includes(about)) continue;
+      if (["anybody", "unless denied", "web identity", "rule"].includes(about)) continue;
       const further = [...Object.values(furtherActions), ...(alsoNeeded[name] ?? [])];
       const Action = [action, ...further, "holdfast:PutPolicy"];
       for (const [statement, wanted] of [
         [{ ...everything, Action }, "allowed"],
-        [{ Effect: "Allow", NotAction: action, Resource: "*" }, "access_denied"],
+        [{ Effect: "Allow", NotAction: [action, listPermitted], Resource: "*" }, "access_denied"],
       ] as const) {
         await callers.allow(principal, statement);
         assert.equal((await verdicts(bearer(token), [name])).get(name), wanted, name);

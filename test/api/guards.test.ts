@@ -23,6 +23,7 @@ import { listenGrpc } from "../../src/transport/grpc/listen.ts";
 import { grpcServers } from "../../src/transport/grpc/server.ts";
 import { AwsGateway } from "../../src/transport/https/aws-gateway.ts";
 import { listenHttps, unrouted } from "../../src/transport/https/listen.ts";
+import { askedActions, type AskedName } from "../services/access/asked-actions.ts";
 import { drafts } from "../services/access/asked-operations.ts";
 import { serviceNode } from "../services/service-node.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
@@ -109,7 +110,11 @@ function allowedSteps(name: CallName): readonly string[] {
   const { kind, isStream } = operations[name];
   if (name === "Status") return ["rate limit", "handler"];
   const isForwarded = !isStream && (kind === "write" || kind === "lead");
-  return ["rate limit", ...(isForwarded ? ["forward"] : []), "handler", "audit", "ok"];
+  // The region has no approval rule.
+  const isDenied =
+    (askedActions as Partial<typeof askedActions>)[name as AskedName]?.[1] === "rule";
+  const rest = isDenied ? ["audit", "access_request_denied"] : ["handler", "audit", "ok"];
+  return ["rate limit", ...(isForwarded ? ["forward"] : []), ...rest];
 }
 
 /** The steps, ending with the outcome that the metrics count. */

@@ -19,8 +19,8 @@ export function mayDo(
   { may, isDenied }: Pick<ProvenKind, "may" | "isDenied">,
   operation: AskedName,
 ): boolean {
-  if (askedActions[operation][1] === "web identity") return false;
   const [, about] = askedActions[operation];
+  if (about === "web identity" || about === "rule") return false;
   return about === "anybody" || (about === "unless denied" && !isDenied) || may(operation);
 }
 

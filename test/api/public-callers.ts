@@ -74,7 +74,8 @@ export class GrpcWire implements Disposable {
     const rest = [request, this.#metadata, options] as const;
     return new Promise((resolve) => {
       const settle = (error: grpc.ServiceError | null): void => {
-        const refusal = String(error?.metadata.get("holdfast-refusal")[0] ?? "");
+        const code = String(error?.metadata.get("holdfast-refusal")[0] ?? "");
+        const refusal = code === "access_request_denied" ? "access_denied" : code;
         const isExplained = / \(decision [\w-]+\/[0-9a-f]{16}\)$/.test(error?.details ?? "");
         if (refusal === "access_denied" && !isExplained) resolve("denied without a decision");
         else resolve(refusals.has(refusal) ? refusal : "allowed");

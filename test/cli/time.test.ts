@@ -5,15 +5,14 @@ import { days, daysAgo, fixedTime, pastTime, seconds, time } from "../../src/cli
 import { buildProgram } from "../../src/cli/program.ts";
 
 function optionsOf(command: Command): Option[] {
-  const commands = command.commands.filter((each) => each.name() !== "access");
-  return [...command.options, ...commands.flatMap(optionsOf)];
+  return [...command.options, ...command.commands.flatMap(optionsOf)];
 }
 
 describe("times and durations in options", () => {
   it("are accepted by every option that takes one", async () => {
     const options = optionsOf(await buildProgram(() => true)).filter(
       ({ flags, long }) =>
-        /[<[](time|month|days|seconds)[>\]]/.test(flags) && long !== "--bootstrap-until",
+        /[<[](time|month|days|seconds|duration)[>\]]/.test(flags) && long !== "--bootstrap-until",
     );
 
     assert.ok(options.length > 15);

@@ -65,6 +65,23 @@ function isRefused(code: CallErrorCode): (error: unknown) => boolean {
   return (error) => error instanceof HoldfastError && error.code === code;
 }
 
+describe("an access request", () => {
+  const call = { method: "RequestAccess", request: {}, repeatability: "once" } as const;
+
+  it("goes to another region only if the nearest is down or does not manage identities", async () => {
+    for (const code of ["unreachable", "identities_elsewhere"] as const) {
+      const other = new Region();
+      assert.deepEqual(await new RegionCalls(new Region(code), [other]).call(call), {
+        from: other,
+      });
+    }
+    for (const code of ["outcome_unknown", "access_request_denied"] as const) {
+      const calls = new RegionCalls(new Region(code), [new Region()]);
+      await assert.rejects(calls.call(call), isRefused(code));
+    }
+  });
+});
+
 describe("a region that is known to be down", () => {
   function outage(code: CallErrorCode) {
     const [near, other] = [new Region(code), new Region()];

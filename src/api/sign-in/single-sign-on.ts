@@ -5,7 +5,11 @@ import type { Configuration, CustomFetch } from "openid-client";
 import type { Principal } from "../../access/principal.ts";
 import { epochMs } from "../../base/ids.ts";
 import { RefusedError, refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
-import type { IdentityProvider } from "../../generated/record-types.ts";
+import type {
+  IdentityProvider,
+  BoundIdentity,
+  SignOnClient,
+} from "../../generated/record-types.ts";
 import type { Log } from "../../observability/log.ts";
 import { isFetchableUrl } from "../../services/access/provider-check.ts";
 import { sessionPrincipal } from "../../services/access/session-credentials.ts";
@@ -16,10 +20,13 @@ import {
   federatedPerson,
 } from "../../services/authorization/outside-identity.ts";
 import type { FunctionRules } from "../../services/outbound-hosts.ts";
-import type { ServiceDeps } from "../../services/deps.ts";
+import { type ServiceDeps, requireKeyring } from "../../services/deps.ts";
 import { checkedRoute } from "../auth/oidc-discovery.ts";
 import { claimsIn, maxResponseBytes } from "../auth/oidc.ts";
 import { sendRequest } from "../../base/outbound-http.ts";
+import { isDefaultBinding, signOnClients } from "../../services/access/sign-on-clients.ts";
+import { signOnNames, type SignOnNames } from "./sign-on-names.ts";
+import { textOf } from "../../base/bytes.ts";
 
 export interface SsoClient {
   readonly provider: string;
@@ -29,12 +36,17 @@ export interface SsoClient {
   readonly scopes: readonly string[];
   readonly nameClaim: string;
   readonly userInfo: boolean;
+  /** Default: `groups`. */
+  readonly groupsClaim?: string;
+  /** For a client in the region's records. */
+  readonly stored?: SignOnClient;
 }
 
 export interface SingleSignOnDeps extends Pick<
   ServiceDeps,
-  "access" | "clock" | "identity" | "functionRules"
+  "access" | "clock" | "identity" | "functionRules" | "group" | "keys"
 > {
+  /** From the configuration. They take precedence over those in the records. */
   readonly clients: readonly SsoClient[];
   readonly redirectUri: string;
   /** How long a sign-on is valid. The ID token's own lifetime is usually minutes. */
@@ -53,7 +65,8 @@ export interface Attempt {
 }
 
 interface Discovered {
-  readonly changedAt: number;
+  /** Changes with the provider and with its client. */
+  readonly version: string;
   readonly atMs: number;
   readonly configuration: Promise<Configuration>;
 }
@@ -75,7 +88,21 @@ export class SingleSignOn {
 
   /** For the sign-in page. */
   providers(): readonly { readonly provider: string; readonly label: string }[] {
-    return this.#deps.clients.map(({ provider, label = provider }) => ({ provider, label }));
+    return this.#clients().map(({ provider, label = provider }) => ({ provider, label }));
+  }
+
+  #clients(): readonly SsoClient[] {
+    const { clients, access } = this.#deps;
+    const stored = signOnClients(access.known.records)
+      .filter(({ provider }) => clients.every((each) => each.provider !== provider))
+      .map((each) => ({
+        ...each,
+        scopes: ["email", "profile", ...each.scopes],
+        nameClaim: "email",
+        userInfo: false,
+        stored: each,
+      }));
+    return [...clients, ...stored];
   }
 
   /** Returns where to send the browser. */
@@ -115,23 +142,39 @@ export class SingleSignOn {
       });
       const idToken = tokens.claims();
       const subject = idToken?.sub ?? "";
-      const more = client.userInfo
-        ? await oidc.fetchUserInfo(configuration, tokens.access_token, subject)
-        : {};
+      // Some providers leave the groups and the address out of an ID token of the code flow.
+      const isThin =
+        client.stored !== undefined &&
+        !claimsIn({ ...idToken }).has(client.stored.groupsClaim) &&
+        configuration.serverMetadata().userinfo_endpoint !== undefined;
+      const more =
+        client.userInfo || isThin
+          ? await oidc.fetchUserInfo(configuration, tokens.access_token, subject)
+          : {};
       const claims = claimsIn({ ...more, ...idToken });
       const expiresAt = epochMs(this.#deps.clock.now() + this.#deps.lifetimeMs);
       const identity = { provider, claims, expiresAt };
-      return { principal: this.#principalOf(identity, client, attempt.principal), subject };
+      return { principal: await this.#principalOf(identity, client, attempt.principal), subject };
     });
   }
 
   /** A role is assumed as a session named after the person, so the audit log identifies them. */
-  #principalOf(identity: OutsideIdentity, client: SsoClient, chosen?: string): Principal {
+  async #principalOf(
+    identity: OutsideIdentity,
+    client: SsoClient,
+    chosen?: string,
+  ): Promise<Principal> {
     const { access, clock } = this.#deps;
     const { account } = this.#deps.identity;
     const { provider, claims, expiresAt } = identity;
+
+    const fullName = nameIn(claims, client.nameClaim);
+    const { names, isKnown } = await signOnNames(this.#deps, identity, {
+      name: fullName,
+      groupsClaim: client.groupsClaim,
+    });
     const candidates = new Map(
-      bestBindings(identity).flatMap((binding) => {
+      bindingsFor(identity, { isKnown }).flatMap((binding) => {
         const only = { ...identity, provider: { ...provider, identities: [binding] } };
         const principal = principalFor(only, { known: access.known, account });
         const isWanted =
@@ -144,8 +187,11 @@ export class SingleSignOn {
     if (second !== undefined) throw ssoFailure("ambiguous", [...candidates.keys()].join(" "));
     const [id, principal] = first;
     const record = access.known.principal(id)?.record;
-    const name = sessionName(claims, client.nameClaim);
-    const person = principal.person && federatedPerson(access.known, { ...principal.person, name });
+    const name = (fullName ?? "").replace(/[^\w+=,.@-]/g, "-").slice(0, 64);
+    const person = principal.person && {
+      ...federatedPerson(access.known, { ...principal.person, name }),
+      signOn: { provider: provider.name, names },
+    };
     if (record === undefined || !id.startsWith("role/")) return { ...principal, person };
     const { uniqueId, sessionsEnded = 0 } = record;
     const session = {
@@ -162,8 +208,8 @@ export class SingleSignOn {
     name: string,
     use: (found: Configuration, client: SsoClient, provider: IdentityProvider) => Promise<Result>,
   ): Promise<Result> {
-    const { clients, access, log } = this.#deps;
-    const client = clients.find((each) => each.provider === name);
+    const { access, log } = this.#deps;
+    const client = this.#clients().find((each) => each.provider === name);
     const provider = client && access.known.identityProvider(name);
     if (client === undefined || provider?.kind !== "oidc") throw ssoFailure("unconfigured");
     if (this.#inFlight >= maxInFlight) {
@@ -186,13 +232,14 @@ export class SingleSignOn {
   }
 
   #configurationOf(client: SsoClient, provider: IdentityProvider): Promise<Configuration> {
-    const { name, changedAt } = provider;
+    const { name } = provider;
+    const version = `${provider.changedAt} ${client.stored?.changedAt ?? ""}`;
     const atMs = this.#deps.clock.monotonicMs();
     const cached = this.#discovered.get(name);
-    const isFresh = cached?.changedAt === changedAt && atMs - cached.atMs < discoveryCacheMs;
+    const isFresh = cached?.version === version && atMs - cached.atMs < discoveryCacheMs;
     if (isFresh) return cached.configuration;
-    const configuration = discover(client, provider, this.#deps.functionRules);
-    this.#discovered.set(name, { changedAt, atMs, configuration });
+    const configuration = discover(client, provider, this.#deps);
+    this.#discovered.set(name, { version, atMs, configuration });
     return configuration;
   }
 }
@@ -204,13 +251,35 @@ export function ssoFailure(
   return refuseCall("sso_failed", { cause, detail });
 }
 
+/** A person whom no binding matches gets the default one, if a grant or a rule names them. */
+function bindingsFor(
+  identity: OutsideIdentity,
+  { isKnown }: Pick<SignOnNames, "isKnown">,
+): readonly BoundIdentity[] {
+  const best = bestBindings(identity);
+  if (best.length > 0 || !isKnown) return best;
+  const claims = [{ key: "sub", value: identity.claims.get("sub")?.[0] ?? "" }];
+  return identity.provider.identities.filter(isDefaultBinding).map((each) => ({ ...each, claims }));
+}
+
+async function clientSecretOf(
+  { clientSecretFile, stored }: SsoClient,
+  keys: ServiceDeps["keys"],
+): Promise<string | undefined> {
+  if (clientSecretFile !== undefined) return (await readFile(clientSecretFile, "utf8")).trim();
+  if (stored?.sealedSecret === undefined) return undefined;
+  using secret = requireKeyring(keys).openSignOn(stored.provider, stored.sealedSecret);
+  return textOf(secret.reveal());
+}
+
 async function discover(
-  { clientId, clientSecretFile }: SsoClient,
+  client: SsoClient,
   provider: IdentityProvider,
-  rules: FunctionRules,
+  { keys, functionRules: rules }: SingleSignOnDeps,
 ): Promise<Configuration> {
   const oidc = await import("openid-client");
-  const secret = clientSecretFile && (await readFile(clientSecretFile, "utf8")).trim();
+  const { clientId } = client;
+  const secret = await clientSecretOf(client, keys);
   const authenticate: ReturnType<typeof oidc.None> = (server, ...rest) => {
     const acceptsPost =
       server.token_endpoint_auth_methods_supported?.includes("client_secret_post");
@@ -262,10 +331,9 @@ function reasonOf(error: Error): string {
   return parts.filter(Boolean).join(": ").slice(0, 300);
 }
 
-function sessionName(claims: OutsideIdentity["claims"], nameClaim: string): string {
+function nameIn(claims: OutsideIdentity["claims"], nameClaim: string): string | undefined {
   const isUnverified = nameClaim === "email" && claims.get("email_verified")?.[0] === "false";
-  const [name = ""] = (isUnverified ? undefined : claims.get(nameClaim)) ?? claims.get("sub") ?? [];
-  return name.replace(/[^\w+=,.@-]/g, "-").slice(0, 64);
+  return ((isUnverified ? undefined : claims.get(nameClaim)) ?? claims.get("sub"))?.[0];
 }
 
 /** What an administrator needs in order to write the missing binding. */
@@ -273,5 +341,7 @@ function described(claims: OutsideIdentity["claims"]): string {
   const values = ["sub", "email", "groups"].flatMap((name) =>
     (claims.get(name) ?? []).map((value) => `${name}=${value}`),
   );
-  return `claims: ${[...claims.keys()].join(" ")}; ${values.join(", ")}`.slice(0, 1_000);
+  const isOverage = claims.has("/_claim_names/groups");
+  const cause = isOverage ? "the provider sent a link in place of too many groups; " : "";
+  return `${cause}claims: ${[...claims.keys()].join(" ")}; ${values.join(", ")}`.slice(0, 1_000);
 }

@@ -1,7 +1,8 @@
 // `holdfast copy --key`: which secrets hold the chosen keys, and a value with those keys set.
 import { canonicalJson, jsonFields, withField } from "../../base/json-object.ts";
 import { CommandFailure } from "../core/errors.ts";
-import { forEachSecret, type Value } from "./read-secrets.ts";
+import { forEachSecret } from "./read-secrets.ts";
+import type { Value } from "../../contract/undo/values.ts";
 
 /** Keys, and the JSON text of their values. */
 export type Fields = ReadonlyMap<string, string>;

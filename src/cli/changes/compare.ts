@@ -18,15 +18,14 @@ import { withChosenKeys, withFields, type Fields } from "./chosen-keys.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
 import {
   forEachSecret,
-  isSameValue,
-  labelsOf,
   readProblem,
   readValue,
   secretsUnder,
   userTags,
   type ListedSecret,
-  type Value,
 } from "./read-secrets.ts";
+import { isSameValue, labelsOf, type Value } from "../../contract/undo/values.ts";
+import { warnIfPartial } from "../core/partial-list.ts";
 
 export interface DiffOptions {
   readonly showValues?: true;
@@ -122,13 +121,17 @@ interface Pair {
   readonly right: ListedSecret | undefined;
 }
 
-async function pairsOf(left: Location, right: Location): Promise<readonly Pair[]> {
+async function pairsOf(left: Location, right: Location, self: Command): Promise<readonly Pair[]> {
   if (left.isPrefix !== right.isPrefix) {
     throw new UsageError(
       "One location is a prefix and the other is a name: end both with / or *, or neither",
     );
   }
   const [lefts, rights] = await Promise.all([secretsAt(left), secretsAt(right)]);
+  for (const { client, name } of left.isPrefix ? [left, right] : []) {
+    await warnIfPartial(client, name, self);
+  }
+
   return [...new Set([...lefts.keys(), ...rights.keys()])]
     .sort()
     .map((suffix) => ({ suffix, left: lefts.get(suffix), right: rights.get(suffix) }));
@@ -152,7 +155,9 @@ function nothingAt(text: string): CommandFailure {
   return new CommandFailure(
     "secret_not_found",
     `There is no secret at ${text}`,
-    "End a location with / or * to make it a prefix.",
+    /[/*]$/.test(text)
+      ? 'Run "holdfast secret list" to see the secrets.'
+      : "End a location with / or * to make it a prefix.",
   );
 }
 
@@ -171,7 +176,9 @@ export async function diff(
 ): Promise<Output> {
   using left = await open(texts[0], self);
   using right = await open(texts[1], self);
-  const pairs = (await pairsOf(left, right)).filter((pair) => live(pair.left) ?? live(pair.right));
+  const pairs = (await pairsOf(left, right, self)).filter(
+    (pair) => live(pair.left) ?? live(pair.right),
+  );
   if (pairs.length === 0) throw nothingAt(texts.join(" or "));
   const compare = async (one?: ListedSecret, other?: ListedSecret): Promise<Difference[]> => {
     const side = sideOf(one, other);
@@ -244,7 +251,7 @@ export async function copy(
   if (from.clusterId === to.clusterId && from.region === to.region && isNested) {
     throw new UsageError("Cannot copy: the destination is the source, or lies inside it");
   }
-  const pairs = (await pairsOf(from, to)).flatMap(({ left, ...rest }) =>
+  const pairs = (await pairsOf(from, to, self)).flatMap(({ left, ...rest }) =>
     left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);

@@ -1,5 +1,4 @@
 // Reading many secrets, for the commands that plan changes to them.
-import { hasSameBytes } from "../../base/bytes.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { isOutage } from "../../client/call-errors.ts";
 import type { SecretListEntry } from "../../generated/public-contract.ts";
@@ -7,11 +6,7 @@ import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 import { showProgress } from "../core/output.ts";
 import { byName } from "../../base/objects.ts";
-
-export interface Value {
-  readonly secretString?: string | undefined;
-  readonly secretBinary?: Uint8Array | undefined;
-}
+import type { Value } from "../../contract/undo/values.ts";
 
 export type ListedSecret = SecretListEntry & { readonly name: string };
 
@@ -35,15 +30,6 @@ export async function secretsUnder(
     .sort(byName);
 }
 
-/** The version of each label. */
-export function labelsOf(
-  stages: Readonly<Record<string, readonly string[]>> = {},
-): ReadonlyMap<string, string> {
-  return new Map(
-    Object.entries(stages).flatMap(([id, labels]) => labels.map((label) => [label, id])),
-  );
-}
-
 export async function readValue(
   client: HoldfastClient,
   secretId: string,
@@ -51,13 +37,6 @@ export async function readValue(
 ): Promise<Value> {
   const { secretString, secretBinary } = await client.getSecretValue({ secretId, versionId });
   return { secretString, secretBinary };
-}
-
-export function isSameValue(one: Value, other: Value): boolean {
-  if (one.secretBinary === undefined || other.secretBinary === undefined) {
-    return one.secretString === other.secretString && one.secretBinary === other.secretBinary;
-  }
-  return hasSameBytes(one.secretBinary, other.secretBinary);
 }
 
 /** Why one secret cannot be read. Rethrows an error that is not about that secret. */

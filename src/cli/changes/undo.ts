@@ -23,6 +23,7 @@ import { CommandFailure, UsageError } from "../core/errors.ts";
 import { isoDate, isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { applyPlan, type ApplyPlanOptions } from "./plan.ts";
 import { forEachSecret, readProblem, readValue, secretsUnder } from "./read-secrets.ts";
+import { warnIfPartial } from "../core/partial-list.ts";
 
 export interface RollbackOptions extends ApplyPlanOptions {
   readonly to?: string;
@@ -145,6 +146,8 @@ export async function restore(
   const prefix = options.prefix.replace(/\*$/, "");
   const { region } = await client.status();
   const secrets = await secretsUnder(client, prefix);
+  await warnIfPartial(client, prefix, self);
+
   const { purgedSecrets } = await allPages("purgedSecrets", (nextToken) =>
     client.listPurgedSecrets({ prefix, nextToken }),
   );

@@ -6,7 +6,6 @@ import {
   collectTag,
   command,
   group,
-  wholeNumber,
   type CliCommand,
   type KeyValue,
 } from "../core/command.ts";
@@ -14,6 +13,8 @@ import { allPages } from "../core/connection.ts";
 import { readText, warnOfPolicy } from "../core/input.ts";
 import { reply } from "../core/output.ts";
 import { principalArgument } from "./access-policies.ts";
+import { signOnOptions, signOnRequest, type SignOnOptions } from "./access-sign-on.ts";
+import { seconds } from "../core/time.ts";
 
 type ProviderOptions = Partial<
   Record<"issuer" | "keys" | "keysUrl" | "authorities", string> &
@@ -64,7 +65,7 @@ export const credentialCommands = [
     "user/alice --valid 86400",
   )
     .argument(...principalArgument)
-    .option("--valid <seconds>", "the token's lifetime; unlimited by default", wholeNumber)
+    .option("--valid <seconds>", "the token's lifetime; unlimited by default", seconds)
     .option("--description <text>", "a description")
     .call(async (client, principal: string, options: { valid?: number; description?: string }) => {
       const request = {
@@ -89,7 +90,7 @@ export const credentialCommands = [
   )
     .argument("<role>", "the role's name or ARN")
     .option("--session-name <name>", "identifies the session in the audit log", "holdfast")
-    .option("--duration <seconds>", "900 to 43200; 3600 by default", wholeNumber)
+    .option("--duration <seconds>", "900 to 43200; 3600 by default", seconds)
     .option("--policy <file>", "a session policy that further limits the permissions")
     .option("--external-id <text>", "the external ID, if the trust policy requires one")
     .option("--tag <key=value>", "a session tag; repeatable", collectTag)
@@ -148,6 +149,7 @@ export const credentialCommands = [
     "trust an OIDC issuer, or a CA for client certificates",
     `github --issuer ${github} --audience holdfast`,
     "mesh --authorities mesh-ca.pem",
+    "company --issuer https://login.example.com --audience CLIENT_ID --sso --client-secret-file secret.txt",
   )
     .argument(...providerArgument)
     .option("--issuer <url>", "the iss claim of its tokens")
@@ -159,7 +161,9 @@ export const credentialCommands = [
       "the CA bundle for client certificates, or for the issuer's TLS",
     )
     .option("--thumbprint <sha1>", "a certificate to trust for discovery; repeatable", collect)
-    .call(async (client, name: string, options: ProviderOptions) => {
+    .addOptions(signOnOptions)
+    .call(async (client, name: string, options: ProviderOptions & SignOnOptions) => {
+      const signOn = await signOnRequest(options);
       const keys = await read(options.keys, "the keys");
       const authorities = await read(options.authorities, "the CA bundle");
       const provider = idOf("provider", name);
@@ -173,6 +177,12 @@ export const credentialCommands = [
         thumbprints: options.thumbprint,
       };
       const message = await client.putIdentityProvider({ provider, authorities, ...tokens });
+      if (signOn !== undefined) await client.setSingleSignOn({ provider, ...signOn });
+      if (signOn?.enabled === true) {
+        const example = `holdfast access grant ${provider.replace("provider/", "")}:group/NAME read FOLDER/`;
+        const text = `The console offers ${provider} for signing in. Let a group in: ${example}`;
+        return reply("PutIdentityProviderResponse", message, text);
+      }
       const arn = message.provider?.arn;
       const text =
         `${provider} is trusted. Bind it to a principal with "holdfast access provider bind"` +

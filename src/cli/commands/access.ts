@@ -4,9 +4,9 @@ import {
   collectTag,
   command,
   group,
-  wholeNumber,
   type CliCommand,
   type KeyValue,
+  collect,
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { readText, warnOfPolicy } from "../core/input.ts";
@@ -14,8 +14,13 @@ import { reply, type Output } from "../core/output.ts";
 import { credentialCommands, idOf, inlinePolicy } from "./access-credentials.ts";
 import { managedPolicyCommands, pathOption, untagOption } from "./access-managed-policies.ts";
 import { policyCommands, principalArgument } from "./access-policies.ts";
+import { grantCommands } from "./access-grants.ts";
+import { printEscaped } from "../../base/terminal.ts";
+import { seconds } from "../core/time.ts";
 
 const overview = `Examples:
+  holdfast access grant group/developers write shop/dev/
+  holdfast access request read shop/prod/ --for 1h --reason "Checkout fails"
   holdfast access user create alice --tag team=payments
   holdfast access policy put read-payments --file policy.json
   holdfast access policy attach read-payments user/alice
@@ -28,11 +33,15 @@ cannot grant permissions that it does not have.`;
 const groupArgument = ["<name>", "the group's name"] as const;
 
 export const commands = [
-  group("access", "manage principals, policies and credentials").details(overview),
+  group("access", "manage grants, access requests, principals, policies and credentials").details(
+    overview,
+  ),
 
   command("access whoami", "show the principal that you are authenticated as", "").call(
     async (client) => reply("WhoAmIResponse", await client.whoAmI({})),
   ),
+
+  ...grantCommands,
 
   group("access user", "manage users, the principals for people"),
   ...principalCommands("user", "alice"),
@@ -131,11 +140,7 @@ function settingCommands(kind: "user" | "role", example: string): CliCommand[] {
       .option("--boundary <policy>", "a shared policy to use as the permissions boundary")
       .option("--description <text>", "a description");
     if (kind === "user") return common;
-    return common.option(
-      "--max-session <seconds>",
-      "the longest session: 3600 to 43200",
-      wholeNumber,
-    );
+    return common.option("--max-session <seconds>", "the longest session: 3600 to 43200", seconds);
   };
   const requestOf = (name: string, { tag = [], boundary, description, maxSession }: Settings) => ({
     principal: idOf(kind, name),
@@ -148,11 +153,28 @@ function settingCommands(kind: "user" | "role", example: string): CliCommand[] {
     withSettings(command(`access ${kind} create`, `create a ${kind} with no permissions`, example))
       .argument("<name>", "1 to 128 letters, digits and any of +=,.@-_")
       .option(...pathOption)
-      .call(async (client, name: string, options: Settings & { path?: string }) => {
-        const request = { ...requestOf(name, options), path: options.path };
-        const text = `Created ${request.principal}. Grant permissions with "holdfast access policy attach".`;
-        return reply("CreatePrincipalResponse", await client.createPrincipal(request), text);
-      }),
+      .option("--policy <name>", "a managed policy to attach, such as auditor; repeatable", collect)
+      .call(
+        async (client, name: string, options: Settings & { path?: string; policy?: string[] }) => {
+          const request = { ...requestOf(name, options), path: options.path };
+          const { principal } = request;
+          let message = await client.createPrincipal(request);
+          if (options.policy === undefined) {
+            const text = `Created ${principal}. Give it permissions with "holdfast access grant" or "holdfast access policy attach".`;
+            return reply("CreatePrincipalResponse", message, text);
+          }
+          await printEscaped("stderr", `Created ${principal}.\n`);
+          for (const policyName of options.policy) {
+            await client.attachPolicy({ holder: principal, policyName });
+          }
+          message = await client.describePrincipal({ principal });
+          return reply(
+            "CreatePrincipalResponse",
+            message,
+            `Attached ${options.policy.join(", ")}.`,
+          );
+        },
+      ),
     withSettings(
       command(
         `access ${kind} update`,

@@ -41,7 +41,7 @@ export async function tokenBySingleSignOn(console: Console): Promise<string> {
     throw new CommandFailure(
       "sso_failed",
       `The console at ${console.origin} has no single sign-on.`,
-      "Ask an administrator to set console.sso, or log in with a token.",
+      "Ask an administrator to set up single sign-on, or log in with a token.",
     );
   }
   const verifier = randomBytes(32).toString("base64url");

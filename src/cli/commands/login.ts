@@ -158,6 +158,8 @@ async function login(options: LoginOptions, self: Command): Promise<Output> {
     if (named === undefined || profiles.current === undefined) profiles.current = name;
     return profiles.current;
   });
+  const replaced = byName.get(name);
+  if (replaced !== undefined && options.sso !== undefined) await revokeSignOn(replaced);
 
   warnOfVariables(["HOLDFAST_ENDPOINT", "HOLDFAST_TOKEN"], self);
   const lines = [

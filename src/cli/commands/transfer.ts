@@ -16,6 +16,7 @@ import type { ModeAndOwner } from "../../base/file-settings.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { type End, endText, regionEnd } from "../core/ends.ts";
+import { warnIfPartial } from "../core/partial-list.ts";
 
 interface Options extends TransferOptions {
   readonly format?: FileFormat;
@@ -228,6 +229,8 @@ async function exportSecrets(
   const { readRegion } = await import("../transfer/region.ts");
   const { end: Source, id } = await regionEnd(client, access);
   const contents = await readRegion(client, options);
+  if (options.from === undefined) await warnIfPartial(client, options.prefix, self);
+
   if (contents.secrets.length + contents.entries.length === 0) {
     throw new TransferError(
       "There is no secret to export",

@@ -1,24 +1,10 @@
 // The values of options that take a time or a duration.
 import { InvalidArgumentError } from "commander";
+import { dateMs, durationMs } from "../../base/time-text.ts";
 
-const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 };
 const dayMs = 86_400e3;
 
 export const timeExamples = "such as 2026-01-31T12:00:00Z, or 30m, 12h or 7d for that long ago";
-
-/** Of `90s`, `30m`, `12h` or `7d`. NaN for any other string. */
-function durationMs(text: string): number {
-  const [, count, unit = ""] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
-  return Number(count) * (unitMs[unit] ?? NaN);
-}
-
-/** A day is in UTC, and a time of day without a zone is local. NaN for any other string. */
-function dateMs(text: string): number {
-  const [, day = ""] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d.*)?$/.exec(text) ?? [];
-  // `Date.parse` turns 30 February into 2 March.
-  const isDay = (new Date(day).toJSON() as string | null)?.startsWith(day) === true;
-  return isDay ? Date.parse(text) : NaN;
-}
 
 function lacksZone(text: string): boolean {
   return /[T ]/.test(text) && !/(?:Z|[+-]\d\d:?\d\d)$/.test(text);

@@ -14,6 +14,7 @@ import {
 } from "../../client/references.ts";
 import type { Resolver } from "../../client/resolver.ts";
 import type { KeyValue } from "../core/command.ts";
+import { partialListWarning } from "../core/partial-list.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -227,7 +228,8 @@ async function importedVariables(
 ): Promise<readonly Variable[]> {
   const secrets = from.map((text) => ({ reference: referenceIn(text, "--from"), prefix: "" }));
   for (const prefix of prefixes) {
-    const names = await namesWithPrefix(lister, prefix, resolver);
+    const names = await namesWithPrefix({ ...lister, warn }, prefix, resolver);
+
     secrets.push(...names.map((secretId) => ({ reference: { secretId }, prefix })));
   }
   // A named key is read only if its variable is rendered.
@@ -264,10 +266,12 @@ function wordFor(name: string, prefix: string): string {
 
 /** Another region lists only its replicas, so a name is dropped only if a read finds it gone. */
 async function namesWithPrefix(
-  { client, listed }: Lister,
+  { client, listed, warn }: Lister & Pick<Sources, "warn">,
   prefix: string,
   resolver: Resolver,
 ): Promise<string[]> {
+  const isFirst = ![...listed].some((name) => name.startsWith(prefix));
+
   const found = new Set(await listedNames(client, prefix));
   for (const secretId of [...listed].filter(
     (name) => name.startsWith(prefix) && !found.has(name),
@@ -281,9 +285,12 @@ async function namesWithPrefix(
   }
   for (const name of found) listed.add(name);
   const names = [...listed].filter((name) => name.startsWith(prefix));
+  const partial =
+    isFirst || names.length === 0 ? await partialListWarning(client, prefix) : undefined;
   if (names.length === 0) {
-    throw new ResolveError(`No secret with a value has the prefix "${prefix}"`);
+    throw new ResolveError(partial ?? `No secret with a value has the prefix "${prefix}"`);
   }
+  if (partial !== undefined) warn(partial);
   return names.sort();
 }
 

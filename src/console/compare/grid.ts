@@ -14,6 +14,8 @@ export interface Column {
   readonly prefix: string;
   /** By name. */
   readonly secrets: ReadonlyMap<string, Listed>;
+  /** The user may not see all of them. */
+  readonly isPartial?: boolean | undefined;
 }
 
 /** By name. It is empty until the user asks for values. A secret without an entry was absent. */

@@ -27,7 +27,8 @@ async function columnOf(prefix: string, signal: AbortSignal): Promise<Column> {
     }
   } while (nextToken !== undefined);
   const named = found.map((secret) => [secret.name ?? "", secret] as const);
-  return { prefix, secrets: new Map(named.filter(([name]) => isUnder(prefix, name))) };
+  const { isPartial } = await read("ListFolder", { prefix: `${prefix}/`, maxResults: 1 }, signal);
+  return { prefix, isPartial, secrets: new Map(named.filter(([name]) => isUnder(prefix, name))) };
 }
 
 export function useColumns(prefixes: readonly string[]): UseQueryResult<Column[]> {

@@ -1,4 +1,5 @@
 // The choice of the prefixes to compare. It is kept in the URL, so a comparison can be shared.
+import Alert from "@cloudscape-design/components/alert";
 import Autosuggest from "@cloudscape-design/components/autosuggest";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
@@ -50,7 +51,19 @@ export function Prefixes(): ReactNode {
         </Container>
       ) : (
         <Loaded query={query}>
-          {(columns) => <Comparison key={prefixes.join()} columns={columns} />}
+          {(columns) => (
+            <SpaceBetween size="s">
+              {columns
+                .filter(({ isPartial }) => isPartial)
+                .map(({ prefix }) => (
+                  <Alert key={prefix} type="warning">
+                    You may not see all secrets in {prefix}/, so some that are shown as missing may
+                    exist.
+                  </Alert>
+                ))}
+              <Comparison key={prefixes.join()} columns={columns} />
+            </SpaceBetween>
+          )}
         </Loaded>
       )}
     </SpaceBetween>

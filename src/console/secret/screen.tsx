@@ -19,7 +19,7 @@ import { TextField } from "../ui/fields.tsx";
 import { useSecretName } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
 import { useParameter } from "../ui/search.ts";
-import { Loaded, Loading, Permitted } from "../ui/states.tsx";
+import { Loaded, Loading, Permitted, RequestAccessLink } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { markSaved } from "../ui/unsaved.tsx";
 import { HistoryTab, ReadsTab } from "./history.tsx";
@@ -70,7 +70,7 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
         </Alert>
       )}
       {mayDescribe === false && query.data === undefined ? (
-        <Permitted if={mayRead} to="see this secret">
+        <Permitted if={mayRead} to="see this secret" action={<RequestAccessLink />}>
           <ValueTab secret={secret} />
         </Permitted>
       ) : (

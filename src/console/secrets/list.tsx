@@ -16,7 +16,7 @@ import { Page } from "../ui/page.tsx";
 import { PagedTable } from "../ui/paged-table.tsx";
 import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
 import { useParameter, useTypedParameter, wordFilters } from "../ui/search.ts";
-import { Empty } from "../ui/states.tsx";
+import { Empty, RequestAccessLink } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { BulkActions } from "./bulk.tsx";
 import { FirstSecrets } from "./first-secrets.tsx";
@@ -172,11 +172,16 @@ function columnsIn(folder: string): TableProps.ColumnDefinition<Entry>[] {
 
 const Activity = lazy(async () => ({ default: (await import("../activity/tab.tsx")).ActivityTab }));
 
+const Access = lazy(async () => ({
+  default: (await import("../grants/folder-access.tsx")).FolderAccess,
+}));
+
 // prettier-ignore
 function tabsOf(folder: string): readonly Tab[] {
   return [
     { id: "secrets", label: "Secrets", needs: "ListSecrets", content: <EntryTable folder={folder} /> },
     { id: "activity", label: "Activity", needs: "ListSecretVersionIds", content: <Activity folder={folder} /> },
+    { id: "access", label: "Access", needs: "ListGrants", content: <Access folder={folder} /> },
   ];
 }
 
@@ -189,7 +194,9 @@ function useMayCreateIn(folder: string): Permission {
 function NoSecrets({ folder }: { readonly folder: string }): ReactNode {
   if (useMayCreateIn(folder) !== true) {
     return (
-      <Empty title="No secrets here">If you expected some, ask an administrator for access.</Empty>
+      <Empty title="No secrets here" action={<RequestAccessLink />}>
+        If you expected some, ask an administrator for access.
+      </Empty>
     );
   }
   if (folder === "") return <FirstSecrets />;
@@ -298,7 +305,8 @@ function OpenByName(): ReactNode {
   );
   return (
     <Empty title="You may not list secrets" action={form}>
-      Ask an administrator for access to a folder. If you may use a secret, open it by its name.
+      Ask an administrator for access to a folder. If you may use a secret, open it by its name.{" "}
+      <RequestAccessLink />
     </Empty>
   );
 }

@@ -44,7 +44,7 @@ const notices = new Map<string | undefined, Notice>(
     sso_unconfigured: ["error", "Single sign-on is not set up for this identity provider."],
     sso_unbound: [
       "error",
-      "Your account has no role in this region. Ask an administrator to bind it or one of your groups.",
+      "Your account has no role in this region. Ask an administrator to give you or one of your groups access.",
     ],
     sso_ambiguous: ["info", "Your account has several roles. Choose one."],
     sso_failed: ["error", "Single sign-on failed. Try again."],

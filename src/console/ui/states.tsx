@@ -43,14 +43,31 @@ export interface PermittedProps {
   readonly if: Permission;
   /** Completes "You may not", such as "list keys". */
   readonly to: string;
+  readonly action?: ReactNode;
+
   readonly children: ReactNode;
 }
 
 /** Mounts its children, and so makes their calls, only for a user who may. */
-export function Permitted({ if: permission, to, children }: PermittedProps): ReactNode {
+export function Permitted({ if: permission, to, action, children }: PermittedProps): ReactNode {
   if (permission === undefined) return <Loading />;
   if (permission) return children;
-  return <Empty title={`You may not ${to}`}>Ask an administrator for access.</Empty>;
+  return (
+    <Empty title={`You may not ${to}`} action={action}>
+      Ask an administrator for access.
+    </Empty>
+  );
+}
+
+/** Only for a user whom an approval rule names. */
+export function RequestAccessLink(): ReactNode {
+  return (
+    useCan("RequestAccess") && (
+      <Link variant="primary" href={href("/requests")}>
+        Request access
+      </Link>
+    )
+  );
 }
 
 interface WhyLinkProps {

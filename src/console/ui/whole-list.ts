@@ -2,7 +2,7 @@
 // then filtered and paged here.
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import type { RequestOf, ResponseOf } from "../api.ts";
-import { read } from "./calls.ts";
+import { read, type CallOptions } from "./calls.ts";
 
 /** The list in the response, its token for the next page, and the request's field for that. */
 const listings = {
@@ -10,6 +10,9 @@ const listings = {
   ListGroups: ["groups", "nextToken", "nextToken"],
   ListPolicies: ["policies", "nextToken", "nextToken"],
   ListIdentityProviders: ["providers", "nextToken", "nextToken"],
+  ListGrants: ["grants", "nextToken", "nextToken"],
+  ListApprovalRules: ["rules", "nextToken", "nextToken"],
+  ListAccessRequests: ["requests", "nextToken", "nextToken"],
   ListKeys: ["keys", "nextMarker", "marker"],
   ListOrphans: ["orphans", "next", "after"],
 } as const;
@@ -31,17 +34,22 @@ const maxPages = 40;
 
 export function useWholeList<Op extends Listing>(
   operation: Op,
-  { enabled = true }: { readonly enabled?: boolean } = {},
+  {
+    enabled = true,
+    refetchMs,
+    request: filter,
+  }: CallOptions & { readonly request?: RequestOf<Op> } = {},
 ): UseQueryResult<WholeList<ItemOf<Op>>> {
   const [list, next, field] = listings[operation];
   return useQuery({
-    queryKey: [operation, "whole"],
+    queryKey: [operation, "whole", filter],
     enabled,
+    refetchInterval: refetchMs ?? false,
     queryFn: async ({ signal }) => {
       const items: ItemOf<Op>[] = [];
       let token: unknown;
       for (let page = 0; page === 0 || (token !== undefined && page < maxPages); page += 1) {
-        const request = { [field]: token } as RequestOf<Op>;
+        const request = { ...filter, [field]: token } as RequestOf<Op>;
         const response = (await read(operation, request, signal)) as unknown as Record<
           string,
           unknown

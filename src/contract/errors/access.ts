@@ -13,6 +13,11 @@ export const accessLimitWords = {
   chained_roles: "roles in a chain",
   session_bytes: "bytes for a session, including its policy and tags",
   bound_identities: "identities of one provider",
+  sign_on_providers: "providers for single sign-on",
+  grants: "grants of one holder",
+  approval_rules: "folders with approval rules",
+  pending_requests: "pending access requests of one person",
+  daily_requests: "access requests of one person in 24 hours",
 };
 
 /** AWS's names ("Troubleshoot access denied error messages"). */
@@ -44,6 +49,8 @@ export interface Denial extends Decided {
   denial?: keyof typeof denialReasons;
   /** The kind of policy that denies the request, or would have had to allow it. */
   source?: keyof typeof policyKinds;
+  /** The level and folder of an access request that the caller may make to be allowed. */
+  requestable?: string;
 }
 
 export interface Entity {
@@ -60,7 +67,7 @@ const ssoCauses = {
   ambiguous: "the identity is bound to several principals",
 };
 
-function decisionNote(decision: string | undefined): string {
+export function decisionNote(decision: string | undefined): string {
   return decision === undefined ? "" : ` (decision ${decision})`;
 }
 
@@ -129,11 +136,14 @@ export const accessErrors = {
 
   access_denied: error<Denial>(
     accessDenied,
-    ({ principal, action, resource, decision, ...why }) =>
+    ({ principal, action, resource, decision, requestable, ...why }) =>
       `User: ${principal} is not authorized to perform: ${action}` +
       (resource === undefined ? "" : ` on resource: ${resource}`) +
       denialReasons[why.denial ?? "no_allow"](policyKinds[why.source ?? "identity"], action) +
-      decisionNote(decision),
+      decisionNote(decision) +
+      (requestable === undefined
+        ? ""
+        : `. You may request access: holdfast access request ${requestable} --for 1h --reason TEXT`),
   ),
   beyond_boundary: error<Decided & { target: string; boundary: string }>(
     accessDenied,
@@ -148,6 +158,15 @@ export const accessErrors = {
     ({ target, decision }) =>
       `A session with a session policy cannot change ${target}, because the permissions would ` +
       `outlive the session. Use credentials without a session policy${decisionNote(decision)}.`,
+  ),
+  not_signed_on: error(
+    invalidState,
+    'These credentials are not from single sign-on to a role. Run "holdfast login --sso", or use an access key.',
+  ),
+  policy_ready_made: error<{ name: string }>(
+    invalidState,
+    ({ name }) =>
+      `The policy ${name} comes with Holdfast and cannot be changed. Copy it under another name.`,
   ),
   decision_unknown: error<{ decision: string; isSilent?: boolean }>(
     noSuchEntity,

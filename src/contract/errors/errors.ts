@@ -9,10 +9,12 @@ import { requestErrors } from "./requests.ts";
 import { rotationErrors } from "./rotation.ts";
 import { secretErrors, watchErrors } from "./secrets.ts";
 import { webhookErrors } from "./webhooks.ts";
+import { grantErrors } from "./grants.ts";
 
 export const errorTable = {
   ...accessErrors,
   ...clusterErrors,
+  ...grantErrors,
   ...keyErrors,
   ...regionErrors,
   ...requestErrors,

@@ -76,10 +76,3 @@ export function findingsOf(
 export function withoutPeriod(text: string): string {
   return text.replace(/\.$/, "");
 }
-
-export function durationOf(seconds: number): string {
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7_200) return `${Math.round(seconds / 60)} min`;
-  const hours = Math.round(seconds / 3_600);
-  return hours < 72 ? `${hours} h` : `${Math.round(hours / 24)} days`;
-}

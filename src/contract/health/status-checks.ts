@@ -7,7 +7,6 @@ import type {
 } from "../../generated/public-contract.ts";
 import { checksOf, type CheckOf } from "./checks.ts";
 import {
-  durationOf,
   errorOf,
   findingsOf,
   notChecked,
@@ -17,6 +16,7 @@ import {
   type Problem,
   type Verdict,
 } from "./finding.ts";
+import { durationOf } from "../../base/time-text.ts";
 
 export interface MemberSurvey {
   /** As the first node lists it. */

@@ -16,7 +16,8 @@ import { changeRecords } from "../../services/change-records.ts";
 import type { BackupService } from "../../services/cluster/create-backup.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
-import { durationMs, type BackupSettings } from "../config/sections.ts";
+import { durationMs } from "../../base/time-text.ts";
+import type { BackupSettings } from "../config/sections.ts";
 import {
   backupName,
   isFull,

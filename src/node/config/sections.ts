@@ -11,6 +11,7 @@ import { parseS3Url } from "../../storage/backups/s3-url.ts";
 import { builtInFunctionNames } from "../../rotation/function-at.ts";
 import type { FunctionRules, HostRules } from "../../services/outbound-hosts.ts";
 import { usualWatchLimits, type WatchLimits } from "../../services/watch/watch-secrets.ts";
+import { durationMs } from "../../base/time-text.ts";
 
 /** An integer in a range. The error message names both bounds. */
 export function wholeNumber({
@@ -199,14 +200,6 @@ export function withSeenPaths(
 // The `backup` section of a node's configuration: where the region's scheduled backups go, how
 // often they are taken and how many are kept.
 
-const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-
-/** Milliseconds of a duration such as `90s`, `15m`, `6h` or `1d`; `NaN` for anything else. */
-export function durationMs(text: string): number {
-  const [, count, unit] = /^(\d{1,7})([smhd])$/.exec(text) ?? [];
-  return unit === undefined ? NaN : Number(count) * unitMs[unit as keyof typeof unitMs];
-}
-
 function isDestination(to: string): boolean {
   return /^[a-z][a-z0-9+.-]*:\/\//i.test(to) ? parseS3Url(to) !== undefined : to !== "-";
 }
@@ -217,7 +210,7 @@ export const backupSection = z.strictObject({
     .describe("Where scheduled backups are stored: a directory, or `s3://bucket/prefix`."),
   every: z
     .string()
-    .refine((text) => durationMs(text) >= unitMs.s && durationMs(text) <= 31 * unitMs.d, {
+    .refine((text) => durationMs(text) >= 1_000 && durationMs(text) <= durationMs("31d"), {
       error: 'must be a duration from 1s to 31d, such as "15m", "6h" or "1d"',
     })
     .default("6h")

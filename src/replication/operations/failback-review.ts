@@ -8,7 +8,7 @@ import { homeRegionOf, isReplica, replicaKeyId, type RegionCopy } from "../../se
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
-import { nameVisibleTo, takenFrom } from "../../services/regions/stand-in.ts";
+import { takenFrom } from "../../services/regions/stand-in.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
@@ -19,6 +19,7 @@ import type { RequestOf } from "../../contract/operations.ts";
 import { namesOnly } from "../protection/readiness.ts";
 import { isMet, required } from "../../services/requirements.ts";
 import { secretRequirements } from "../../services/secrets/requirements.ts";
+import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
 
 /** The maximum number of examples listed for each kind of problem. */
 const maxNamed = 20;

@@ -1,7 +1,6 @@
 // FailBack returns each secret to the region from which this one took it, together with the
 // secrets that were created for that region meanwhile. It then checks the result.
 import type { Handler, OperationCall } from "../../services/operation-call.ts";
-import { nameVisibleTo } from "../../services/regions/stand-in.ts";
 import {
   handOverPrimaries,
   type Handover,
@@ -16,6 +15,7 @@ import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
 import { isReplica } from "../../secrets/placement.ts";
 import { identityHome } from "../identity-source.ts";
 import { requireNotRebuilt } from "../peer-gaps.ts";
+import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
 
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
   return async (call, { keepNew, takeNew, ...scope }) => {

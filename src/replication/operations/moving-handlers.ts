@@ -23,8 +23,8 @@ import { failBack } from "./failback.ts";
 import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
 import { beginTakeover, endTakeover } from "../takeover.ts";
 import { changeRecords } from "../../services/change-records.ts";
-import { nameVisibleTo } from "../../services/regions/stand-in.ts";
 import { isRebuilt } from "../peer-gaps.ts";
+import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
 
 export interface MovingDeps {
   readonly links: RegionLinks;

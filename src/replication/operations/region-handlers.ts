@@ -3,7 +3,7 @@ import * as z from "zod";
 import { epochMs, optionalTime } from "../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import type { QueryView } from "../../machine/state-view.ts";
+import type { QueryView, StateView } from "../../machine/state-view.ts";
 import { sharedSecrets } from "../document-digests.ts";
 import { identityHome } from "../identity-source.ts";
 import {
@@ -33,7 +33,7 @@ import { decidingRegion } from "../../services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import type { Handler, Handlers, OperationCall } from "../../services/operation-call.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { recordCreator } from "../../services/cluster/join-tokens.ts";
 import { putLinked, rebuiltDetails } from "../peer-gaps.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
@@ -96,7 +96,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
       regions: await Promise.all(regions),
       orphans: await countOrphans(view),
       identityHome: home && decidingRegion(home),
-      replacedIdentities: home?.replaced ?? [],
+      replacedIdentities: (home?.replaced ?? []).map((place) => readable(view, place)),
       identityRegions: home?.regions ?? [],
     };
   };
@@ -264,4 +264,12 @@ function decodeToken(text: string): PeeringToken | undefined {
     // The parser's message would quote the token, which is a credential.
     return undefined;
   }
+}
+
+/** The record of a holder's grants has a digest for its ID. */
+function readable(view: Pick<StateView, "record">, place: string): string {
+  const [table, id = ""] = place.split(" ");
+  const { grants } = recordTables;
+  const holder = table === grants.name ? readRecord(view, grants, id)?.holder : undefined;
+  return holder === undefined ? place : `${table} of ${holder}`;
 }

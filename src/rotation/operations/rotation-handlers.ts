@@ -4,7 +4,7 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import type { PastRotation } from "../../generated/record-types.ts";
-import type { IndexPlace } from "../../machine/state-view.ts";
+import type { IndexPlace, IndexedName } from "../../machine/state-view.ts";
 import { failed, isOpen, lastValueAt } from "../../secrets/rotation-progress.ts";
 import { parseRotationRules } from "../../secrets/rotation-rules.ts";
 import { nextWindow } from "../../secrets/rotation-window.ts";
@@ -24,6 +24,8 @@ import { byDeadline, troubledRotations, type OverdueRotation } from "./rotation-
 import { withEndByHand } from "./rotation-history.ts";
 import { tryAgain } from "./rotate-secret.ts";
 import { requireNotOnHold } from "../../storage/recovery-hold.ts";
+import { isLimited, ownedBy } from "../../services/listing/visible-secrets.ts";
+import { own } from "../../services/requirements.ts";
 
 const standardPageSize = 100;
 
@@ -36,7 +38,19 @@ export const listRotations: Handler<"ListRotations"> = async (call, request) => 
   // The token was encrypted by this function, for this index.
   const after = openPosition(call, listing, request.nextToken) as IndexPlace | undefined;
   const limit = request.maxResults ?? standardPageSize;
-  const places = await view.indexed({ index, prefix: "", direction: "ascending", after, limit });
+  const isListed = listedFor(call);
+  const places: IndexedName[] = [];
+  for (let from = after, isFull = true; isFull && places.length < limit;) {
+    const found = await view.indexed({
+      index,
+      prefix: "",
+      direction: "ascending",
+      after: from,
+      limit,
+    });
+    places.push(...found.filter(isListed).slice(0, limit - places.length));
+    [from, isFull] = [found.at(-1), found.length === limit];
+  }
   const rotations = summariesOf(call, places);
   const last = places.length < limit ? undefined : places.at(-1);
   const goesOnAt = last && { term: last.term, order: last.order };
@@ -54,12 +68,23 @@ async function listOverdue(
     group.view.secret(name, "once")?.rotation?.run?.state === "failed";
   const rest = (await troubledRotations(group.view, clock.now())).overdue
     .filter((each) => after === undefined || byDeadline(each, after) > 0)
+    .filter(listedFor(call))
     .filter(({ name }) => isFailedOnly !== true || hasFailed(name));
   const page = rest.slice(0, maxResults);
   const hasMore = rest.length > page.length;
   return {
     rotations: summariesOf(call, page),
     nextToken: hasMore ? sealPosition(call, listing, page.at(-1)) : undefined,
+  };
+}
+
+/** A caller without ListRotations gets the rotations of its own secrets. */
+function listedFor(call: OperationCall): (entry: { readonly name: string }) => boolean {
+  if (!isLimited(call, own({ operation: "ListRotations", context: {} }))) return () => true;
+  const isOwn = ownedBy(call);
+  return ({ name }) => {
+    const secret = call.deps.group.view.secret(name, "once");
+    return secret !== undefined && isOwn(secret);
   };
 }
 

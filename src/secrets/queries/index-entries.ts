@@ -21,6 +21,7 @@ import { keyRefsOf } from "../versions.ts";
  * - `replica-failed`: the regions to which replication has failed, in the same form.
  * - `key`: the IDs of the KMS keys that wrap its data keys, and its `kmsKeyId` as the caller gave
  *   it.
+ * - `principal`: the unique IDs of the principals that its resource policy names.
  */
 export type IndexName =
   | "name"
@@ -35,7 +36,8 @@ export type IndexName =
   | "tag-value"
   | "owed"
   | "replica-failed"
-  | "key";
+  | "key"
+  | "principal";
 
 export interface IndexEntry {
   readonly index: IndexName;
@@ -190,6 +192,10 @@ const rules: Readonly<Record<IndexName, IndexRule>> = {
       ...keyRefsOf(versions).map(keyIdOf),
       ...(kmsKeyId === undefined ? [] : [kmsKeyId]),
     ],
+  },
+  principal: {
+    isSame: (one, other) => one.policyPrincipals === other.policyPrincipals,
+    texts: ({ policyPrincipals }) => policyPrincipals ?? [],
   },
 };
 

@@ -22,6 +22,8 @@ export interface SecretSearch {
   /** All of them have to match. */
   readonly filters: readonly SecretFilter[];
   readonly includePlannedDeletion: boolean;
+  /** A further condition, checked last. */
+  readonly only?: (secret: SecretRecord) => boolean;
 }
 
 /** Compiles a search to a predicate. Splits the search, and each secret, into words only once. */
@@ -34,7 +36,7 @@ export function secretFinder(search: SecretSearch): (secret: SecretRecord) => bo
   return (secret) => {
     if (secret.deletion !== undefined && !search.includePlannedDeletion) return false;
     const words = new SecretWords(secret);
-    return filters.every((matches) => matches(words));
+    return filters.every((matches) => matches(words)) && (search.only?.(secret) ?? true);
   };
 }
 

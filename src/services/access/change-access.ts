@@ -8,16 +8,22 @@ import { boundaryOfCaller, callerId } from "./delegation.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
 import { recordRevocations } from "./revocations.ts";
 
+type Plan<Reply> = (records: PlannedRecords, setting: ChangeSetting) => Reply;
+
 /** Throws `identities_elsewhere`, and whatever `plan` throws. */
-export function changeAccess<Reply>(
-  call: AuthorizedCall,
-  plan: (records: PlannedRecords, setting: ChangeSetting) => Reply,
-): Promise<Reply> {
+export function changeAccess<Reply>(call: AuthorizedCall, plan: Plan<Reply>): Promise<Reply> {
+  return changeShared(call, (records, setting) => {
+    if (isByNewAdministrator(call, records)) noteReplacedAdministrator(records, setting);
+    return plan(records, setting);
+  });
+}
+
+/** For a change that a caller who is no administrator can make, such as a grant. */
+export function changeShared<Reply>(call: AuthorizedCall, plan: Plan<Reply>): Promise<Reply> {
   const { clock, entropy, identity, group } = call.deps;
   const setting = { account: identity.account, now: clock.now(), entropy };
   return changeRecords(call, (records) => {
     requireDecidesHere(records, identity.region);
-    if (isByNewAdministrator(call, records)) noteReplacedAdministrator(records, setting);
     const reply = plan(records, setting);
     recordRevocations(records, group.view, setting.now);
     return reply;

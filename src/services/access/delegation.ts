@@ -4,8 +4,7 @@
 // policy grants nothing, because the grant would outlive its limits.
 import { hasSessionPolicy, recordIdOf } from "../../access/principal.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { RecordReader } from "../operation-call.ts";
+import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
 import {
   required,
   type CallerInState,

@@ -6,6 +6,7 @@ import type { Resource } from "../authorization/resource.ts";
 import { own, type CallerInState, type Permission, type Scope } from "../requirements.ts";
 import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "../entity-names.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
+import { isReadyMade, readyMadePolicy } from "../../access/ready-made-policies.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 
@@ -30,7 +31,9 @@ export function entityResource({ deps, records }: Scope, target: EntityName): Re
     kind === "policy"
       ? records.get(recordTables.policy, name)
       : records.get(recordTables.principal, entityId(target));
-  return { named, arn: entity?.arn ?? named, arnIfAbsent: named, entity };
+  // The ARN of a ready-made policy names another account, though its record is this account's.
+  const arn = entity === undefined || isReadyMade(entity) ? named : entity.arn;
+  return { named, arn, arnIfAbsent: named, entity };
 }
 
 function withProvider(
@@ -44,7 +47,9 @@ function withProvider(
 
 /** The ARN of a managed policy, by its name or ARN. */
 export function policyArn(scope: Scope, policy: string): string {
-  return entityResource(scope, policyNamed(policy)).arn;
+  const target = policyNamed(policy);
+  const found = scope.records.get(recordTables.policy, target.name) ?? readyMadePolicy(policy);
+  return found?.arn ?? entityResource(scope, target).arn;
 }
 
 /** Requires the operation's action on an entity. `boundary` is the one that the request sets. */

@@ -29,6 +29,7 @@ import {
   withDetached,
   withOwnPolicy,
   type PolicyHolder,
+  requireChangeable,
 } from "./plan-entities.ts";
 import {
   changePolicy,
@@ -133,7 +134,7 @@ export const deletePolicy: Handler<"DeletePolicy"> = async (call, request) => {
   const target = policyTarget(call, request) ?? policyNamed(name);
   await changeAccess(call, (records) => {
     if (target.kind === "policy") {
-      const { useCount: uses } = needPolicy(records, name);
+      const { useCount: uses } = requireChangeable(needPolicy(records, name));
       if (uses > 0) throw refuseCall("entity_in_use", { ...target, uses });
       records.remove(recordTables.policy, target.name);
       return;

@@ -10,6 +10,7 @@ import {
   type SignIn,
   federatedPersonOf,
   personId,
+  foldedAddress,
 } from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -34,6 +35,8 @@ import { bindingIn, federatedPerson, issuerOf } from "../authorization/outside-i
 import { endPersonSessions, nextMark } from "./revocations.ts";
 import { providerNamed } from "./entity-resource.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
+import { iamName } from "../../base/arn.ts";
+import { without } from "../../base/objects.ts";
 
 const defaultSeconds = 3_600;
 /** The maximum duration of a session started from another session (AWS: role chaining). */
@@ -83,6 +86,19 @@ async function beginSession(
   };
 }
 
+/** The sign-in's own session under an access key. It ends when the sign-in does. */
+export const getSignOnCredentials: Handler<"GetSignOnCredentials"> = async (call) => {
+  const { principal } = call.caller;
+  const { clock, entropy } = call.deps;
+  if (principal.session?.person?.signOn === undefined) throw refuseCall("not_signed_on", {});
+  const expiresAt = epochMs(
+    Math.min(principal.session.expiresAt, clock.now() + defaultSeconds * 1_000),
+  );
+  const session = { ...principal.session, expiresAt, signIn: signInOf(principal) };
+  const issued = sessionCredentials(session, { keyring: call.keyring, entropy });
+  return { ...without(issued, "token"), expiresDate: expiresAt };
+};
+
 /** The shared key to encrypt the session with. Undefined if only this region may accept it. */
 function sharedKeyFor({ deps }: OperationCall, { signIn }: Session): SessionKey | undefined {
   const { view } = deps.group;
@@ -104,6 +120,8 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
   requireShortChain(begunBy, durationSeconds, principal);
   requireWithinMaximum(role, durationSeconds);
   const issuedAt = call.deps.clock.now();
+  // A role has its own permissions, without the grants to the person who assumes it.
+  const person = federatedPersonOf(principal);
   return {
     name,
     role: sessionRoleOf(role),
@@ -119,7 +137,7 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
     signIn: signInOf(principal),
     person:
       principal.token === undefined
-        ? federatedPersonOf(principal)
+        ? person && without(person, "signOn")
         : federatedPerson(call.deps.access.known, principal.token.identity),
   };
 }
@@ -149,8 +167,10 @@ function requireUpgraded({ deps }: OperationCall, session: Session): void {
 
 /** Looks up a policy by name or ARN. Throws `policy_malformed` if there is none, as AWS does. */
 function managedPolicy({ deps }: OperationCall, named: string): SessionPolicy {
-  const isOurs = named.startsWith(`arn:aws:iam::${deps.identity.account}:policy/`);
-  const name = isOurs ? named.slice(named.lastIndexOf("/") + 1) : named;
+  const isOurs =
+    named.startsWith(`arn:aws:iam::${deps.identity.account}:policy/`) ||
+    deps.access.known.managedPolicy(iamName(named))?.arn === named;
+  const name = isOurs ? iamName(named) : named;
   const isName = entityNamed(deps.identity.account, `policy/${name}`) !== undefined;
   const found = isName ? deps.access.known.managedPolicy(name) : undefined;
   if (found !== undefined) return { name, createdAt: found.createdAt };
@@ -215,7 +235,9 @@ export const endSessions: Handler<"EndSessions"> = async (call, { principal, sub
     if (subject !== undefined) {
       const provider = records.get(recordTables.identityProvider, target.name);
       if (provider === undefined) throw refuseCall("entity_not_found", target);
-      endPersonSessions(records, personId({ issuer: issuerOf(provider), subject }), now);
+      for (const each of new Set([subject, foldedAddress(subject)])) {
+        endPersonSessions(records, personId({ issuer: issuerOf(provider), subject: each }), now);
+      }
       return;
     }
     const record = needPrincipal(records, entityId(target));

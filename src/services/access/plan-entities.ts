@@ -18,6 +18,8 @@ import type {
   SharedPolicy,
   AccessKeyRecord,
   AccessTokenRecord,
+  Grant,
+  HolderGrants,
 } from "../../generated/record-types.ts";
 import { entityArn, entityId, type EntityName, needPrincipal, notFound } from "../entity-names.ts";
 import { issuerId } from "../authorization/outside-identity.ts";
@@ -25,6 +27,7 @@ import type { PlannedRecords } from "../change-records.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import { isReadyMade, readyMadePolicy } from "../../access/ready-made-policies.ts";
 
 /** The account, time and source of randomness for a change. */
 export interface ChangeSetting {
@@ -114,6 +117,7 @@ export function putSharedPolicy(
 ): SharedPolicy {
   requireValidPolicy(document, "identity");
   const before = records.get(recordTables.policy, name);
+  if (before !== undefined) requireChangeable(before);
   const arn = entityArn(account, { kind: "policy", name, path });
   const policy = {
     ...(before ?? { name, arn, createdAt: now, useCount: 0, tags: [] }),
@@ -122,6 +126,12 @@ export function putSharedPolicy(
     changedAt: now,
   };
   records.put(recordTables.policy, name, policy);
+  return policy;
+}
+
+/** Throws `policy_ready_made`. */
+export function requireChangeable(policy: SharedPolicy): SharedPolicy {
+  if (isReadyMade(policy)) throw refuseCall("policy_ready_made", { name: policy.name });
   return policy;
 }
 
@@ -134,7 +144,7 @@ export function needGroup(records: PlannedRecords, name: string): Group {
 
 /** By name or ARN. Throws `entity_not_found`, also for an ARN with another account or path. */
 export function needPolicy(records: PlannedRecords, named: string): SharedPolicy {
-  const found = records.get(recordTables.policy, iamName(named));
+  const found = records.get(recordTables.policy, iamName(named)) ?? readyMadePolicy(named);
   if (found !== undefined && [found.name, found.arn].includes(named)) return found;
   throw notFound("policy", named);
 }
@@ -207,7 +217,9 @@ export function withOwnPolicy<Holder extends PolicyHolder>(
 /** Changes a policy's reference count. Throws `entity_not_found`. */
 export function countUse(records: PlannedRecords, name: string, by: 1 | -1): void {
   const policy = needPolicy(records, name);
-  records.put(recordTables.policy, name, { ...policy, useCount: policy.useCount + by });
+  const useCount = policy.useCount + by;
+  if (useCount === 0 && isReadyMade(policy)) records.remove(recordTables.policy, name);
+  else records.put(recordTables.policy, name, { ...policy, useCount });
 }
 
 /** Throws `entity_not_found`. */
@@ -339,4 +351,20 @@ export function removeCredential(
 export function removeProvider(records: PlannedRecords, { name, issuer }: IdentityProvider): void {
   records.remove(recordTables.identityProvider, name);
   records.remove(recordTables.identityIssuer, issuerId(issuer));
+}
+
+/** Returns the grants that it removed from a holder's record. */
+export function removeGrants(
+  records: PlannedRecords,
+  table: RecordTable<HolderGrants>,
+  holderId: string,
+  isMeant: (grant: Grant) => boolean,
+): readonly Grant[] {
+  const found = records.get(table, holderId);
+  const removed = found?.grants.filter(isMeant) ?? [];
+  if (found === undefined || removed.length === 0) return removed;
+  const grants = found.grants.filter((grant) => !removed.includes(grant));
+  if (grants.length === 0) records.remove(table, holderId);
+  else records.put(table, holderId, { ...found, grants });
+  return removed;
 }

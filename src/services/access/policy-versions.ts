@@ -9,7 +9,7 @@ import type { PolicyVersion, PolicyVersions, SharedPolicy } from "../../generate
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, AuthorizedCall } from "../operation-call.ts";
 import { changeAccess } from "./change-access.ts";
-import { needPolicy, requireValidPolicy } from "./plan-entities.ts";
+import { needPolicy, requireValidPolicy, requireChangeable } from "./plan-entities.ts";
 
 /** AWS: IAM quotas. */
 const maxVersions = 5;
@@ -62,7 +62,7 @@ export function changePolicy(
   change: (policy: SharedPolicy, now: EpochMs) => SharedPolicy,
 ): Promise<SharedPolicy> {
   return changeAccess(call, (records, { now }) => {
-    const changed = change(needPolicy(records, named), now);
+    const changed = change(requireChangeable(needPolicy(records, named)), now);
     records.put(recordTables.policy, changed.name, changed);
     return changed;
   });

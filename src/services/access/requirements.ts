@@ -20,6 +20,7 @@ import {
   type Requirements,
   type RequirementTable,
   type Scope,
+  unlessDenied,
 } from "../requirements.ts";
 import { requireOwnerOrNone } from "../managed/ownership.ts";
 import { secretResource } from "../secrets/requirements.ts";
@@ -173,6 +174,14 @@ function* putIdentityProvider(
   yield* toGrant(scope, target);
 }
 
+function* toChangeProvider(
+  scope: Scope,
+  { provider }: { readonly provider?: string },
+): Generator<Requirement> {
+  yield* onProvider(scope, { provider });
+  yield* toGrant(scope, provider === undefined ? undefined : providerNamed(scope, provider));
+}
+
 /** A binding is authorized on its principal. A Deny on the provider applies too. */
 function unlessProviderDenied(
   scope: Scope,
@@ -276,19 +285,15 @@ export const accessRequirements: RequirementTable<AccessOperationName> = {
     request.subject === undefined
       ? onPrincipal(scope, request)
       : onProvider(scope, { provider: request.principal }),
-  // A link grants no permission that the caller does not already have.
-  CreateConsoleLink: (scope) => [{ ...own(scope), allowedByDefault: true }],
+  // These two grant no permission that the caller does not already have.
+  CreateConsoleLink: (scope) => [unlessDenied(own(scope))],
+  GetSignOnCredentials: (scope) => [unlessDenied(own(scope))],
   RedeemConsoleLink: nothing,
   EndConsoleSession: nothing,
   PutIdentityProvider: putIdentityProvider,
   DescribeIdentityProvider: onProvider,
-  *UpdateIdentityProvider(scope, request) {
-    yield* onProvider(scope, request);
-    yield* toGrant(
-      scope,
-      request.provider === undefined ? undefined : providerNamed(scope, request.provider),
-    );
-  },
+  UpdateIdentityProvider: toChangeProvider,
+  SetSingleSignOn: toChangeProvider,
   ListIdentityProviders: onRegion,
   DeleteIdentityProvider: onProvider,
   *BindIdentity(scope, request) {

@@ -15,11 +15,16 @@ import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../regions/identity-home.ts";
 import { putKey } from "../keys/change-key.ts";
 import { putRevocation, revocationCount, revocationId } from "../regions/revocation-records.ts";
-import { removeCredential, removePrincipal, removeProvider } from "./plan-entities.ts";
+import {
+  removeCredential,
+  removePrincipal,
+  removeProvider,
+  removeGrants,
+} from "./plan-entities.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
-const { key: kmsKey, revocation: table } = recordTables;
+const { accessRequest, key: kmsKey, revocation: table } = recordTables;
 
 type RevokingView = Pick<StateView, "configuration" | "member" | "record">;
 type Enforcement = (records: PlannedRecords, revocation: Revocation, level: number) => void;
@@ -55,6 +60,17 @@ const kinds = {
     const provider = records.get(identityProvider, holder);
     if (provider === undefined || uniqueIdOf(provider) !== subject) return;
     removeProvider(records, provider);
+  },
+  "grant-deleted": (records, { holder, subject }) => {
+    removeGrants(records, recordTables.grants, holder, ({ id }) => id === subject);
+  },
+  "request-closed": (records, { holder, subject, at }) => {
+    removeGrants(records, recordTables.grants, holder, ({ id }) => id === subject);
+    const found = records.get(accessRequest, subject);
+    if (found === undefined || found.closed !== undefined) return;
+    const closed = { name: "Another region", personIds: [], at, region: "" };
+
+    records.put(accessRequest, subject, { ...found, state: "ended", closed });
   },
   "kms-key-disabled": (records, { subject, count, at }, level) => {
     const found = records.get(kmsKey, subject);
@@ -135,7 +151,21 @@ const changesIn: Readonly<Record<string, (written: Written) => readonly Change[]
   [accessKey.name]: (written) => credentialChanges("key", accessKey, written),
   [accessToken.name]: (written) => credentialChanges("token", accessToken, written),
   [identityProvider.name]: providerChanges,
+  [recordTables.grants.name]: grantChanges,
+  [accessRequest.name]: ({ records, id: subject }) => {
+    const { closed, holder } = records.get(accessRequest, subject) ?? {};
+    return closed && holder
+      ? [{ kind: "request-closed", holder: holder.id, subject, count: revoked }]
+      : [];
+  },
 };
+
+function grantChanges({ records, view, id: holder }: Written): readonly Change[] {
+  const left = new Set(records.get(recordTables.grants, holder)?.grants.map(({ id }) => id));
+  return (readRecord(view, recordTables.grants, holder)?.grants ?? [])
+    .filter(({ id, isRequested }) => !isRequested && !left.has(id))
+    .map(({ id }) => ({ kind: "grant-deleted", holder, subject: id, count: revoked }));
+}
 
 function providerChanges({ records, view, id: holder }: Written): readonly Change[] {
   const before = readRecord(view, identityProvider, holder);

@@ -19,6 +19,8 @@ import {
 import { KnownPrincipals } from "./known-principals.ts";
 import { asIfAbsent, checksToDescribe, type Resource, checksForContext } from "./resource.ts";
 import { nodeRows } from "../../contract/operation-table.ts";
+import { levelFor } from "../../access/grant-policy.ts";
+import { requestableFolder } from "./grant-holders.ts";
 
 /** The caller, with the options for evaluating one permission. */
 export interface Requester extends Pick<
@@ -138,7 +140,10 @@ function decisionOf(
 
 interface Denial {
   /** What the caller learns: which kind of policy denied it, never a policy's name. */
-  readonly cause: () => Pick<ErrorDetailsByCode["access_denied"], "denial" | "source">;
+  readonly cause: () => Pick<
+    ErrorDetailsByCode["access_denied"],
+    "denial" | "source" | "requestable"
+  >;
   readonly reasons: () => Reasons;
 }
 
@@ -191,9 +196,23 @@ function byPolicies(
     const decider = decision.reason === "explicit_deny" ? decision.by.source : decision.source;
     // A web identity has no policies of its own.
     const source = permission.action === "sts:AssumeRoleWithWebIdentity" ? "trust" : decider;
-    return { denial: decision.reason, source };
+    const isLiftable = decision.reason === "no_allow" && source === "identity";
+    const requestable = isLiftable ? requestThatLifts(permission, state) : undefined;
+    return { denial: decision.reason, source, ...(requestable && { requestable }) };
   };
   return { cause, reasons: () => reasonsFor(permission, state) };
+}
+
+/** It depends only on the name that the caller wrote, so it does not reveal whether that exists. */
+function requestThatLifts(
+  { requester: { principal }, action, resource }: PermissionRequest,
+  { known: { records } }: EvaluationState,
+): string | undefined {
+  const level = levelFor(action);
+  if (level === undefined || resource === undefined) return undefined;
+  const name = resource.named.replace(/^arn:.*:/, "");
+  const folder = requestableFolder(records, principal, { name, level });
+  return folder && `${level} ${folder === "*" ? "'*'" : folder}`;
 }
 
 function reasonsFor(permission: PermissionRequest, state: EvaluationState): Reasons {
@@ -251,4 +270,9 @@ function denied(
 /** For example `identity own 1`: the first statement of the identity policy `own`. */
 function nameOf({ source, policy, statement }: DecidingStatement): string {
   return `${source} ${policy.name} ${statement.place + 1}`;
+}
+
+/** The access request whose grant a statement, as `nameOf` names it, comes from. */
+export function accessRequestIn(allowedBy: string | undefined): string | undefined {
+  return allowedBy && /^identity request (\S+) \d+$/.exec(allowedBy)?.[1];
 }

@@ -18,10 +18,12 @@ import {
   type FederatedPerson,
 } from "../../access/principal.ts";
 import type { WebIdentity } from "../../access/web-identity.ts";
-import type { KnownPrincipal, KnownPrincipals } from "./known-principals.ts";
+import type { KnownPrincipal, KnownPrincipals, GrantedPolicy } from "./known-principals.ts";
+import { signOnHolders } from "./grant-holders.ts";
 
 export interface EffectivePolicies {
-  readonly identity: readonly AttachedPolicy[];
+  /** With the grants that are in force. */
+  readonly identity: readonly (AttachedPolicy | GrantedPolicy)[];
   readonly boundary: AttachedPolicy | undefined;
   readonly tags: readonly ContextTag[];
   /** The session policies, which limit the session to what was requested when it started. */
@@ -68,7 +70,7 @@ function policiesByKind(
     case "administrator":
       return isOneTimeCredentialSpent(principal, known, now)
         ? "revoked"
-        : administratorPolicies(principal, known);
+        : administratorPolicies(principal, known, now);
     case "session":
       return roleSessionPolicies(principal, known, now);
     case "user":
@@ -136,19 +138,43 @@ function userPolicies(
   const found = id === undefined ? undefined : known.principal(id);
   if (found === undefined || found.record.uniqueId !== userId) return "revoked";
   if (found.record.disabled) return "revoked";
-  const { identity, boundary, record } = found;
-  return { identity, boundary, tags: record.tags };
+  const { boundary, record } = found;
+  return { identity: withGrants(found, principal, known, now), boundary, tags: record.tags };
+}
+
+/** Grants from access requests come last, so a decision names one only if it depends on it. */
+function withGrants(
+  { identity, grants: own }: KnownPrincipal,
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): EffectivePolicies["identity"] {
+  const holders = signOnHolders(principal);
+  if (own.length + holders.length === 0) return identity;
+  const grants = [...own, ...holders.flatMap((name) => known.grantsOf(name))];
+  const all: (AttachedPolicy | GrantedPolicy)[] = [...identity];
+  for (const isRequested of [false, true]) {
+    for (const each of grants) {
+      const { grant } = each;
+      if (grant.isRequested === isRequested && (grant.expiresAt ?? Infinity) > now) all.push(each);
+    }
+  }
+  return all;
 }
 
 /**
  * The administrator also gets the policies of the user with the same ARN, which is how it can be
  * allowed to read values. A user that is disabled or has a permissions boundary adds nothing.
  */
-function administratorPolicies(principal: Principal, known: KnownPrincipals): EffectivePolicies {
+function administratorPolicies(
+  principal: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): EffectivePolicies {
   const granted = known.principal(recordIdOf(principal.arn));
   const hasSameArn = granted?.record.arn === principal.arn;
   const counts = hasSameArn && !granted.record.disabled && granted.boundary === undefined;
-  const identity = [administrator, ...(counts ? granted.identity : [])];
+  const identity = [administrator, ...(counts ? withGrants(granted, principal, known, now) : [])];
   return { identity, boundary: undefined, tags: [] };
 }
 
@@ -157,17 +183,18 @@ function administratorPolicies(principal: Principal, known: KnownPrincipals): Ef
  * record for later use has no credential: it stays valid while the role exists and is enabled.
  */
 function roleSessionPolicies(
-  { credential, session }: Principal,
+  principal: Principal,
   known: KnownPrincipals,
   now: EpochMs,
 ): EffectivePolicies | InvalidPrincipal {
+  const { credential, session } = principal;
   const role = session && activePrincipal(session.role, known);
   if (session === undefined || role === undefined) return "revoked";
   const end = credential === undefined ? undefined : sessionEndReason(session, known, now);
   if (end !== undefined) return end;
   const { tags = [] } = session;
   return {
-    identity: role.identity,
+    identity: withGrants(role, principal, known, now),
     boundary: role.boundary,
     tags: mergedTags(role.record.tags, tags),
     session: sessionPolicies(session, known),

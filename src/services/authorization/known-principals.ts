@@ -15,15 +15,24 @@ import type {
   PrincipalRecord,
   SessionKey,
   SharedPolicy,
+  Grant,
 } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import {
+  recordTables,
+  readRecord,
+  recordsIn,
+  type RecordReader,
+} from "../../storage/codecs/record-table.ts";
 import { holdPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import { sessionKeyId, trustedSessionKey } from "./session-key.ts";
-import { personId, type FederatedPerson } from "../../access/principal.ts";
+import { personId, type FederatedPerson, foldedAddress } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
+import { holderId, holderNamed } from "./grant-holders.ts";
+import { grantPolicy, prefixText } from "../../access/grant-policy.ts";
+import { readyMadePolicy } from "../../access/ready-made-policies.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
 
@@ -32,6 +41,12 @@ export interface KnownPrincipal {
   /** Its inline and attached policies, and those of its groups. */
   readonly identity: readonly AttachedPolicy[];
   readonly boundary: AttachedPolicy | undefined;
+  /** Its own and those of its groups, expired ones included. */
+  readonly grants: readonly GrantedPolicy[];
+}
+
+export interface GrantedPolicy extends AttachedPolicy {
+  readonly grant: Grant;
 }
 
 /** The ID of the record in table `first-start` that marks the administrator as replaced. */
@@ -55,6 +70,7 @@ export class KnownPrincipals {
   readonly #policies = new LruCache<string, SharedPolicy | "none">(maxCachedRecords);
   readonly #revocations = new LruCache<string, ConsoleRevocations | "none">(maxCachedProviders);
   readonly #persons = new LruCache<string, number | "none">(maxCachedRecords);
+  readonly #grants = new LruCache<string, readonly GrantedPolicy[] | "none">(maxCachedRecords);
   #standsInFor: readonly string[] | undefined;
   #isOnHold: boolean | undefined;
   readonly #sessionKeys = new LruCache<string, SessionKey | "none">(2);
@@ -77,9 +93,25 @@ export class KnownPrincipals {
   }
 
   managedPolicy(name: string): SharedPolicy | undefined {
-    return this.#cached(this.#policies, name, (view) =>
-      readRecord(view, recordTables.policy, name),
+    return this.#cached(
+      this.#policies,
+      name,
+      (view) => readRecord(view, recordTables.policy, name) ?? readyMadePolicy(name),
     );
+  }
+
+  /** The grants to one holder, by its name. */
+  grantsOf(name: string): readonly GrantedPolicy[] {
+    const read = (view: RecordsView): readonly GrantedPolicy[] => {
+      const holder = holderNamed(recordsIn(view), name);
+      return holder === undefined ? [] : this.#readGrants(view, holder.id);
+    };
+    return this.#cached(this.#grants, name, read) ?? [];
+  }
+
+  /** The current records, without a cache. */
+  get records(): RecordReader {
+    return recordsIn(this.#view());
   }
 
   identityProvider(name: string): IdentityProvider | undefined {
@@ -113,8 +145,11 @@ export class KnownPrincipals {
         id,
         (view) => readRecord(view, recordTables.revocation, personRevocation(id).id)?.count,
       ) ?? 0;
-    const byName = name === undefined ? 0 : countOf(personId({ issuer, subject: name }));
-    return countOf(personId({ issuer, subject })) + byName;
+    const names = name === undefined ? [] : new Set([name, foldedAddress(name)]);
+    return [subject, ...names].reduce(
+      (sum, each) => sum + countOf(personId({ issuer, subject: each })),
+      0,
+    );
   }
 
   /** Whether another principal has taken over from the configuration file's administrator. */
@@ -133,7 +168,7 @@ export class KnownPrincipals {
   /** The shared key with which this region verifies other regions' sessions, if there is one. */
   sessionKey(): SessionKey | undefined {
     return this.#cached(this.#sessionKeys, sessionKeyId, (view) =>
-      trustedSessionKey({ get: (table, id) => readRecord(view, table, id) }),
+      trustedSessionKey(recordsIn(view)),
     );
   }
 
@@ -204,7 +239,7 @@ export class KnownPrincipals {
     this.#standsInFor = undefined;
     this.#isOnHold = undefined;
     const caches = [this.#principals, this.#keys, this.#tokens, this.#providers, this.#policies];
-    const others = [this.#revocations, this.#persons, this.#sessionKeys];
+    const others = [this.#revocations, this.#persons, this.#sessionKeys, this.#grants];
     for (const cache of [...caches, ...others]) cache.clear();
   }
 
@@ -226,7 +261,28 @@ export class KnownPrincipals {
         ...attachedPolicies.map(shared),
       ]),
       boundary: record.boundary === undefined ? undefined : shared(record.boundary),
+      grants: [
+        ...this.#readGrants(view, holderId(`${record.kind}/${record.name}`, record.uniqueId)),
+        ...groups.flatMap(({ name }) => this.grantsOf(`group/${name}`)),
+      ],
     };
+  }
+
+  #readGrants(view: RecordsView, id: string): readonly GrantedPolicy[] {
+    return [recordTables.grants, recordTables.breakGlassGrants]
+      .flatMap((table) => readRecord(view, table, id)?.grants ?? [])
+      .flatMap((grant) => this.granted(grant) ?? []);
+  }
+
+  /** Undefined for a level that this release does not know. */
+  granted(grant: Grant): GrantedPolicy | undefined {
+    const { id, level, prefix, expiresAt = "", isRequested } = grant;
+    const key = `grant ${level} ${prefix} ${expiresAt}`;
+    const policy = this.#compiled.get(key) ?? compileGrant(grant);
+    if (policy === undefined) return undefined;
+    this.#compiled.set(key, policy);
+    const name = isRequested ? `request ${id}` : `grant ${level} ${prefixText(prefix)}`;
+    return { name, policy, grant };
   }
 }
 
@@ -245,4 +301,9 @@ function denyingAll(kind: PolicyKind): CompiledPolicy {
   const compilation = compilePolicy(JSON.stringify({ Statement: statement }), kind);
   assert(compilation.ok, "the policy that denies everything is one");
   return compilation.policy;
+}
+
+function compileGrant(grant: Grant): CompiledPolicy | undefined {
+  const compilation = compilePolicy(grantPolicy(grant) ?? "", "identity");
+  return compilation.ok ? compilation.policy : undefined;
 }

@@ -15,6 +15,7 @@ import {
   type Permission,
   type RequirementTable,
   type Scope,
+  toList,
 } from "../requirements.ts";
 import type { orphanRequirements } from "./orphan-requirements.ts";
 
@@ -54,7 +55,7 @@ export const clusterRequirements: RequirementTable<Name> = {
   ListAuditHeads: onRegion,
   ResumeCluster: onRegion,
   CreateBackup: () => [toBackUp],
-  Watch: () => [listing],
+  Watch: (scope) => [toList(scope)],
 
   SearchAudit: onRegion,
   GetUsage: onRegion,

@@ -5,10 +5,10 @@ import { changeRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { holdPlace } from "../../storage/new-cluster.ts";
-import { nameVisibleTo } from "../regions/stand-in.ts";
 import { neverDue } from "../../secrets/queries/index-entries.ts";
 import { resetIdentityCursor } from "../regions/identity-home.ts";
 import { allOf } from "../all-records.ts";
+import { nameVisibleTo } from "../listing/visible-secrets.ts";
 
 interface ClusterHold {
   readonly reason: string;

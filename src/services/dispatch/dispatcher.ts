@@ -40,6 +40,7 @@ import { requireOwnName } from "../node-caller.ts";
 import { perform, type RequirementTable, type PendingRequirements } from "../requirements.ts";
 import { requirements } from "./requirements.ts";
 import { requireAllowedName, requireAllowedSecretId } from "../secrets/find-secret.ts";
+import { accessRequestIn } from "../authorization/authorization.ts";
 
 export class Dispatcher {
   readonly #deps: ServiceDeps;
@@ -122,7 +123,8 @@ export class Dispatcher {
       signal,
       subject,
       onAllowed: (action: string, by: string) => {
-        if (action === policyAction(operation)) allowedBy ??= by;
+        if (accessRequestIn(by) !== undefined) allowedBy = by;
+        else if (action === policyAction(operation)) allowedBy ??= by;
       },
     };
     const draft = decodeRequest(operation, request.body);

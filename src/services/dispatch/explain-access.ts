@@ -101,10 +101,10 @@ export const checkPermissions: Handler<"CheckPermissions"> = async (call, { chec
   for (const check of checks) {
     if (slices.isOver()) await slices.rest();
     const isOpen = (check.resource ?? check.request) === undefined;
-    allowed.push(
-      (await simulate(call, check)) === undefined ||
-        (isOpen && isAllowedSomewhere(call, check.action)),
-    );
+    const denial = await simulate(call, check);
+    // An approval rule decides that denial, whatever the policies allow.
+    const isFinal = !isOpen || denial?.refusal.code === "access_request_denied";
+    allowed.push(denial === undefined || (!isFinal && isAllowedSomewhere(call, check.action)));
   }
   return { allowed };
 };
@@ -118,9 +118,16 @@ async function simulate(
   const operation = operationOf(query.action);
   const { request, keys } = simulatedRequest(real, operation, query);
   const simulation = onDecision && { keys, onDecision };
+  // A check that only chooses between requirements decides nothing, so it is not explained.
+  const probe = onDecision && { keys, onDecision: () => undefined };
   const authorize: Authorize = (requester, action, resource) =>
     real.authorize(
-      { ...requester, onAllowed: undefined, silent: true, simulation },
+      {
+        ...requester,
+        onAllowed: undefined,
+        silent: true,
+        simulation: requester.silent ? probe : simulation,
+      },
       action,
       resource,
     );

@@ -13,6 +13,10 @@ import * as policyVersions from "../access/policy-versions.ts";
 import * as managingServices from "../managed/managing-services.ts";
 import * as changeMembers from "../cluster/change-members.ts";
 import * as joinTokens from "../cluster/join-tokens.ts";
+import * as signOnClients from "../access/sign-on-clients.ts";
+import * as accessRequests from "../grants/access-requests.ts";
+import * as approvalRules from "../grants/approval-rules.ts";
+import * as manageGrants from "../grants/manage-grants.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-lifecycle.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
@@ -56,6 +60,10 @@ export const serviceHandlers = handlersIn(
   managingServices,
   changeMembers,
   joinTokens,
+  signOnClients,
+  accessRequests,
+  approvalRules,
+  manageGrants,
   keyAliases,
   keyLife,
   manageKeys,

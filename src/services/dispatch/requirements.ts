@@ -7,10 +7,12 @@ import { keyRequirements } from "../keys/requirements.ts";
 import type { PendingRequirements, RequirementTable } from "../requirements.ts";
 import { rotationRequirements } from "../rotation/requirements.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
+import { grantRequirements } from "../grants/requirements.ts";
 
 export const requirements: RequirementTable<CallName | OperationName, PendingRequirements> = {
   ...accessRequirements,
   ...clusterRequirements,
+  ...grantRequirements,
   ...keyRequirements,
   ...orphanRequirements,
   ...rotationRequirements,

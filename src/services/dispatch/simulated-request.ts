@@ -177,6 +177,7 @@ function targetField(deps: ServiceDeps, operation: CallName, resource: string): 
       changes: [{ name: nameIn(resource), action: "put", versions: [{ secretString: "value" }] }],
     };
   }
+  if (operations[operation].service === "Grants") return { prefix: nameIn(resource) };
   if (operation === "CreateSecret") return { name: nameIn(resource) };
   if (operation === "RecreateSecret") {
     return { name: nameIn(resource), ...(resource.startsWith("arn:") && { arn: resource }) };

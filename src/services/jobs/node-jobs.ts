@@ -19,6 +19,7 @@ import {
   type AccessReportDeps,
 } from "../usage/access-report.ts";
 import type { DraftOf, OperationName } from "../../contract/operations.ts";
+import { startGrantSweep } from "../grants/sweep.ts";
 
 export interface NodeJobsDeps extends ServiceJobDeps, RecoveryWindowsDeps {
   readonly services: ServicesWithUsage;
@@ -58,6 +59,7 @@ export function startNodeJobs(deps: NodeJobsDeps): NodeJobs {
     auditHeads,
     new PurgeJob(deps),
     new KeyJob(deps),
+    startGrantSweep(deps),
     ...(firstStart === undefined ? [] : [startBootstrap(deps, firstStart)]),
   ];
   return {

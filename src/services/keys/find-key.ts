@@ -8,7 +8,7 @@ import { defaultKeyOf } from "../../keys/default-key.ts";
 import { keyArn, parseKeyId } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { recordTables, recordsIn } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { ServiceDeps } from "../deps.ts";
@@ -24,7 +24,7 @@ export interface KeySearch {
 
 export function keySearch({ group, identity }: Pick<ServiceDeps, "group" | "identity">): KeySearch {
   const { view } = group;
-  return { view, identity, records: { get: (table, id) => readRecord(view, table, id) } };
+  return { view, identity, records: recordsIn(view) };
 }
 
 /** Undefined if `keyId` names no key of this region and account. */

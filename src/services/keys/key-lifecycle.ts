@@ -28,7 +28,7 @@ import { putRevocation, revocationCount } from "../regions/revocation-records.ts
 import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { nameVisibleTo } from "../regions/stand-in.ts";
+import { nameVisibleTo } from "../listing/visible-secrets.ts";
 
 /** AWS: EnableKey. */
 export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {

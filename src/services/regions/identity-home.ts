@@ -18,6 +18,11 @@ export function requireDecidesHere(records: Pick<PlannedRecords, "get">, region:
   if (decides !== region) throw refuseCall("identities_elsewhere", { region: decides });
 }
 
+export function decidesHere(records: Pick<PlannedRecords, "get">, region: string): boolean {
+  const home = records.get(recordTables.identityHome, identityHomeId);
+  return home === undefined || decidingRegion(home) === region;
+}
+
 /** During a handover this is the successor, so no region accepts changes. */
 export function decidingRegion({ region, givenTo }: IdentityHome): string {
   return givenTo ?? region;

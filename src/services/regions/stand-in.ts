@@ -8,16 +8,12 @@ import {
   owedCopy,
   withNewHome,
   isHiddenTombstone,
-  ruleOrigin,
   type Placement,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import type { Caller } from "../authorization/caller.ts";
 import type { OperationCall } from "../operation-call.ts";
-import type { SecretPage } from "../search/sorted-search.ts";
-import { isMet, listing } from "../requirements.ts";
-import { policyAction } from "../../contract/operations.ts";
 
 /**
  * The caller of a request for `secretId`. The lost region's ARN addresses the whole request to that
@@ -46,44 +42,6 @@ export function localArn(
 /** Whether a secret exists for a request addressed to `addressed` (undefined: this region). */
 export function isVisible(secret: SecretRecord, addressed: string | undefined): boolean {
   return !isHiddenTombstone(secret) && (addressed === undefined || isHolder(secret, addressed));
-}
-
-/** A page of a search without the secrets that do not exist for the caller. */
-export function visiblePage(call: OperationCall, page: SecretPage): SecretPage {
-  const visible = page.secrets.map(listableBy(call));
-  const isKept = (_entry: unknown, at: number): boolean => visible[at] === true;
-  return { ...page, secrets: page.secrets.filter(isKept), places: page.places.filter(isKept) };
-}
-
-/** Whether a listing shows a secret to the caller. */
-export function listableBy({ deps, caller }: OperationCall): (secret: SecretRecord) => boolean {
-  const addressed = addressedRegion(deps.access.known, caller.principal);
-  const viewer = { ...caller, onAllowed: undefined, silent: true } as const;
-  const listedBy = new Map<string, boolean>();
-  // A replica created by a rule is listed only if the caller may list secrets in its origin region.
-  const mayList = (secret: SecretRecord): boolean => {
-    const origin = ruleOrigin(secret.placement, addressed ?? deps.identity.region);
-    if (origin === undefined) return true;
-    const resource = { named: "*", arn: "*", placed: secret };
-    const isListed =
-      listedBy.get(origin) ??
-      deps.authorize(viewer, "secretsmanager:ListSecrets", resource) === undefined;
-    listedBy.set(origin, isListed);
-    return isListed;
-  };
-  return (secret) => isVisible(secret, addressed) && mayList(secret);
-}
-
-/** Whether a response may name an existing secret: the caller may list secrets, or describe it. */
-export function nameVisibleTo(call: OperationCall): (name: string) => boolean {
-  if (isMet(call, [listing])) return () => true;
-  return (name) => {
-    const secret = call.deps.group.view.secret(name, "once");
-    const resource = secret && { named: name, arn: secret.arn, secret };
-    return (
-      resource !== undefined && isMet(call, [{ action: policyAction("DescribeSecret"), resource }])
-    );
-  };
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   type RequirementTable,
   type Scope,
   type Requirement,
+  onListing,
 } from "../requirements.ts";
 import { requireOwner, rotatorOf } from "../managed/ownership.ts";
 import { onSecret, secretResource, toChange, toRotate } from "../secrets/requirements.ts";
@@ -89,7 +90,7 @@ export const rotationRequirements: RequirementTable<
 > = {
   RotateSecret: rotateSecret,
   CancelRotateSecret: toChange,
-  ListRotations: onRegion,
+  ListRotations: onListing,
   DescribeRotation: onSecret,
   PreviewRotation: onSecret,
   *CheckRotation(scope, request) {

@@ -14,12 +14,12 @@ import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../page-token.ts";
 import { readVersion } from "./read-secret.ts";
 import { completeFilters } from "./list-secrets.ts";
-import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { addressedCaller, visiblePage } from "../regions/stand-in.ts";
+import { addressedCaller } from "../regions/stand-in.ts";
 import { enforce, required } from "../requirements.ts";
 import { secretRequirements } from "./requirements.ts";
+import { searchVisible } from "../listing/visible-secrets.ts";
 
 const maxValues = 20;
 
@@ -30,7 +30,7 @@ export const batchGetSecretValue: Handler<"BatchGetSecretValue"> = async (call, 
   const { clock } = call.deps;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const selection = isSearch
-    ? await searched(call, request, slices)
+    ? await searched(call, request)
     : named(call, request.secretIdList, request);
   return responseFor(call, selection, slices);
 };
@@ -77,11 +77,7 @@ function named(
   return { listing, items: items.slice(done), next: undefined };
 }
 
-async function searched(
-  call: OperationCall,
-  request: BatchRequest,
-  slices: WorkSlices,
-): Promise<Selection> {
+async function searched(call: OperationCall, request: BatchRequest): Promise<Selection> {
   const { secretIdList, filters = [], maxResults = maxValues, nextToken } = request;
   if (secretIdList !== undefined) throw refuseCall("batch_selection_invalid", {});
 
@@ -95,8 +91,7 @@ async function searched(
   // The token was encrypted by this module, for this search.
   const after = openPosition(call, listing, nextToken) as SecretPosition | undefined;
   const { view } = call.deps.group;
-  const all = await searchSecrets({ view, slices }, search, { after, limit: maxResults });
-  const page = visiblePage(call, all);
+  const page = await searchVisible(call, search, { after, limit: maxResults });
   const items = page.secrets.map(({ name, arn }, at) => ({
     secretId: arn,
     place: page.places[at],

@@ -10,8 +10,15 @@ import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { usualSearchLimits } from "../search/search-secrets.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { listableBy } from "../regions/stand-in.ts";
 import { listed } from "./list-secrets.ts";
+import {
+  listableBy,
+  isLimited,
+  ownedBy,
+  ownPrefixes,
+  partialNotice,
+} from "../listing/visible-secrets.ts";
+import { overlaps } from "../../access/grant-policy.ts";
 
 /** Small, because the rest of a read is wasted when its first entry is in a folder. */
 const stride = 32;
@@ -38,33 +45,71 @@ async function walkPage(
   const { group, clock } = call.deps;
   const listing = { operation, query: prefix };
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
-  const isListable = listableBy(call);
-  const cursor = { after: openPosition(call, listing, nextToken) as IndexPlace | undefined };
-  let passed = 0;
-  for await (const { term, order, name } of entriesAfter(call, lookup, cursor)) {
-    if (slices.isOver()) await slices.rest();
+  const { isListable, lookups, maxPassed } = await scopeOf(call, lookup);
+  const stepAt = (name: string): Step | undefined => {
     const secret = name.startsWith(prefix) ? group.view.secret(name, "once") : undefined;
-    const step: Step = secret && isListable(secret) ? visit(secret) : {};
-    if (step === "full") return sealPosition(call, listing, cursor.after);
-    cursor.after = { term: step.skipTo ?? term, order };
-    if (++passed === usualSearchLimits.passed) return sealPosition(call, listing, cursor.after);
+    return secret && isListable(secret) ? visit(secret) : undefined;
+  };
+
+  const cursor = { after: openPosition(call, listing, nextToken) as IndexPlace | undefined };
+  // A limited caller's token depends only on what it was shown.
+  let resumeAfter = cursor.after;
+  let left = maxPassed;
+  for await (const { term, order, name } of entriesAfter(call, lookups, cursor)) {
+    if (slices.isOver()) await slices.rest();
+    const step = stepAt(name);
+    if (step === "full") return sealPosition(call, listing, resumeAfter);
+    cursor.after = { term: step?.skipTo ?? term, order };
+    if (step !== undefined) resumeAfter = cursor.after;
+    if (--left === 0) return sealPosition(call, listing, cursor.after);
   }
   return undefined;
+}
+
+interface WalkScope {
+  readonly isListable: (secret: SecretRecord) => boolean;
+  readonly lookups: readonly IndexLookup[];
+  /** How many entries a page may pass before it ends early. */
+  readonly maxPassed: number;
+}
+
+async function scopeOf(call: OperationCall, lookup: IndexLookup): Promise<WalkScope> {
+  return isLimited(call)
+    ? { isListable: ownedBy(call), lookups: await narrowed(call, lookup), maxPassed: Infinity }
+    : { isListable: listableBy(call), lookups: [lookup], maxPassed: usualSearchLimits.passed };
+}
+
+/** The parts of a lookup of names that can have a limited caller's secrets, in order. */
+async function narrowed(call: OperationCall, lookup: IndexLookup): Promise<readonly IndexLookup[]> {
+  if (lookup.index !== "name") return [lookup];
+  return (await ownPrefixes(call))
+    .filter((own) => overlaps(own, lookup.prefix))
+    .map((own) => (own.length > lookup.prefix.length ? { ...lookup, prefix: own } : lookup));
 }
 
 /** The reader advances `cursor` to each entry, or beyond it to skip others. */
 async function* entriesAfter(
   { deps: { group } }: OperationCall,
-  lookup: IndexLookup,
+  lookups: readonly IndexLookup[],
   cursor: { readonly after: IndexPlace | undefined },
 ): AsyncGenerator<IndexPlace & { readonly name: string }> {
-  for (;;) {
-    const range = { ...lookup, direction: "ascending", after: cursor.after } as const;
-    const entries = await group.view.indexed({ ...range, limit: stride });
-    if (!group.view.isIndexComplete()) throw refuseCall("index_rebuilding", {});
-    for (const entry of entries) if (entry.term >= (cursor.after?.term ?? "")) yield entry;
-    if (entries.length < stride) return;
+  for (const lookup of lookups) {
+    for (let isFull = true; isFull;) {
+      const range = { ...lookup, direction: "ascending", after: cursor.after } as const;
+      const entries = await group.view.indexed({ ...range, limit: stride });
+      if (!group.view.isIndexComplete()) throw refuseCall("index_rebuilding", {});
+      yield* notSkipped(entries, cursor);
+      isFull = entries.length === stride;
+    }
   }
+}
+
+/** Lazy, because the cursor moves while the entries are read. */
+function* notSkipped<Entry extends IndexPlace>(
+  entries: readonly Entry[],
+  cursor: { readonly after: IndexPlace | undefined },
+): Generator<Entry> {
+  for (const entry of entries) if (entry.term >= (cursor.after?.term ?? "")) yield entry;
 }
 
 export const listFolder: Handler<"ListFolder"> = async (call, request) => {
@@ -88,7 +133,7 @@ export const listFolder: Handler<"ListFolder"> = async (call, request) => {
   };
   const lookup = { index: "name", prefix } as const;
   const nextToken = await walkPage(call, request, { operation: "ListFolder", lookup, visit });
-  return { folders, secretList, nextToken };
+  return { folders, secretList, nextToken, ...partialNotice(call, prefix) };
 };
 
 type DeletedSecret = NonNullable<ResponseOf<"ListDeletedSecrets">["deletedSecrets"]>[number];

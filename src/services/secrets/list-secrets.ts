@@ -14,13 +14,11 @@ import type { SecretFilter } from "../../secrets/queries/list-secrets.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
-import { WorkSlices } from "../search/work-slices.ts";
 import { findSecret } from "./find-secret.ts";
 import { replicationView } from "./replication.ts";
 import { describedMembers, dayToTime, stagesByVersion } from "./secret-view.ts";
-import { visiblePage } from "../regions/stand-in.ts";
+import { searchVisible } from "../listing/visible-secrets.ts";
 
 const standardPageSize = 100;
 
@@ -33,14 +31,12 @@ export const listSecrets: Handler<"ListSecrets"> = async (call, request) => {
 
   const listing = { operation: "ListSecrets", query: search } as const;
   const after = openPosition(call, listing, request.nextToken);
-  const { group, clock, accessNotes } = call.deps;
-  const slices = new WorkSlices(clock, call.caller.deadlineMs);
-  const page = await searchSecrets({ view: group.view, slices }, search, {
+  const { accessNotes } = call.deps;
+  const { secrets, places, next } = await searchVisible(call, search, {
     // The token was encrypted by this function, for this search.
     after: after as SecretPosition | undefined,
     limit: request.maxResults ?? standardPageSize,
   });
-  const { secrets, places, next } = visiblePage(call, page);
   const secretList = fitting(secrets.map((secret) => listed(accessNotes.shown(secret))));
   const goesOnAt = secretList.length < secrets.length ? places[secretList.length - 1] : next;
   return {

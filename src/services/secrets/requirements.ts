@@ -17,7 +17,6 @@ import { rotatedLabels, versionsUnderOtherKeys } from "../keys/key-of-secret.ts"
 import { chosenKey, keyUse, toDecrypt, toEncrypt } from "../keys/key-use.ts";
 import { completeTags } from "../request-tags.ts";
 import {
-  listing,
   onRegion,
   own,
   type CallerInState,
@@ -27,6 +26,8 @@ import {
   type Requirements,
   type RequirementTable,
   type Scope,
+  onListing,
+  toList,
 } from "../requirements.ts";
 import { localArn } from "../regions/stand-in.ts";
 import { requireAllowedSecretId, resourceNamed } from "./find-secret.ts";
@@ -240,11 +241,13 @@ export const secretRequirements: RequirementTable<Name> = {
   UpdateSecretVersionStage: updateVersionStage,
   GetSecretValue: getSecretValue,
   // Each secret is then read as GetSecretValue, and a denial is that item's error.
-  BatchGetSecretValue: (scope, { filters = [] }) =>
-    filters.length > 0 ? [own(scope), listing] : [own(scope)],
+  *BatchGetSecretValue(scope, { filters = [] }) {
+    yield own(scope);
+    if (filters.length > 0) yield toList(scope);
+  },
   GetRandomPassword: onRegion,
   DescribeSecret: onSecret,
-  ListSecrets: onRegion,
+  ListSecrets: onListing,
   ListSecretVersionIds: onSecret,
   DeleteSecret: toChange,
   RestoreSecret: toChange,
@@ -280,7 +283,7 @@ export const secretRequirements: RequirementTable<Name> = {
     const resource = secretResource(scope, request);
     return [own(scope, resource), also(scope, "ListSecretVersionIds", resource)];
   },
-  ListPurgedSecrets: onRegion,
-  ListDeletedSecrets: onRegion,
-  ListFolder: onRegion,
+  ListPurgedSecrets: onListing,
+  ListDeletedSecrets: onListing,
+  ListFolder: onListing,
 };

@@ -10,7 +10,10 @@ import { isCreation, markMerged, stateAt } from "../../secrets/past-state.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import { findSecret } from "./find-secret.ts";
+import { findSecret, resourceOfEvent } from "./find-secret.ts";
+import { isLimited, mayDescribe, couldBeHidden } from "../listing/visible-secrets.ts";
+import { recordsOf } from "../all-records.ts";
+import { WorkSlices } from "../search/work-slices.ts";
 
 type Response = ResponseOf<"GetSecretHistory">;
 
@@ -72,9 +75,20 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
   const listing = { operation: "ListPurgedSecrets", query: prefix } as const;
   const after = openPosition(call, listing, nextToken) as string | undefined;
   const { view } = call.deps.group;
-  const found = await view.records({ table: purgedTable, prefix, after, limit: pageSize });
-  const purged = found.map(decodePurged).filter((each) => !hasSurvived(view, each));
-  const last = found.length < pageSize ? undefined : found.at(-1)?.id;
+  const isOwnOnly = isLimited(call);
+  const isOwn = (each: PurgedSecret): boolean =>
+    mayDescribe(call, resourceOfEvent(view, each)) && !couldBeHidden(call, each.name);
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+  const purged: PurgedSecret[] = [];
+  let last: string | undefined;
+  for await (const record of recordsOf(view, purgedTable, prefix, { after })) {
+    if (slices.isOver()) await slices.rest();
+    const each = decodePurged(record);
+    if (hasSurvived(view, each) || (isOwnOnly && !isOwn(each))) continue;
+    if (purged.push(each) < pageSize) continue;
+    last = record.id;
+    break;
+  }
   return {
     purgedSecrets: purged.map(({ name, arn, createdAt, deletedAt, by }) => ({
       name,

@@ -9,15 +9,14 @@ import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import { searchSecrets } from "../search/search-secrets.ts";
 import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { dayToTime } from "../secrets/secret-view.ts";
-import { visiblePage } from "../regions/stand-in.ts";
 import { countSecrets, retainedMonths } from "./count-secrets.ts";
 import { memberIds, missingNode, queryMember } from "../reports/member-queries.ts";
 import { isMet, listing } from "../requirements.ts";
 import { type CallBatch, type UsageCounts, monthOf, UsageTally } from "./call-counts.ts";
+import { searchVisible } from "../listing/visible-secrets.ts";
 
 const { usageCalls, usageSecrets } = recordTables;
 
@@ -144,17 +143,16 @@ const leastRecentlyRead: SortedSearch = {
 const maxVisited = 1_000;
 
 export const listUnusedSecrets: Handler<"ListUnusedSecrets"> = async (call, request) => {
-  const { group, clock, accessNotes } = call.deps;
+  const { clock, accessNotes } = call.deps;
   const { days = 90, maxResults = 100, nextToken } = request;
   const listing = { operation: "ListUnusedSecrets", query: days } as const;
   const after = openPosition(call, listing, nextToken) as SecretPosition | undefined;
-  const state = { view: group.view, slices: new WorkSlices(clock, call.caller.deadlineMs) };
-  const page = await searchSecrets(state, leastRecentlyRead, { after, limit: maxVisited });
+  const page = await searchVisible(call, leastRecentlyRead, { after, limit: maxVisited });
 
   const lastDay = Math.floor(clock.now() / dayMs) - days;
   const isUnused = ({ accessedDay, createdAt }: SecretRecord): boolean =>
     (accessedDay ?? Math.floor(createdAt / dayMs)) <= lastDay;
-  const { secrets, places } = visiblePage(call, page);
+  const { secrets, places } = page;
   const unused = secrets.filter((secret) => isUnused(accessNotes.shown(secret)));
   const lastShown = unused.length > maxResults ? unused[maxResults - 1] : undefined;
   const hasMore = Number(page.next?.sortedBy) <= lastDay;

@@ -23,7 +23,7 @@ import {
   watchFilter,
   type WatchFilter,
 } from "./watch-request.ts";
-import { listing, requirePermission } from "../requirements.ts";
+import { requirePermission, toList } from "../requirements.ts";
 import { resourceOfEvent } from "../secrets/find-secret.ts";
 import { toSeeEvent } from "../secrets/requirements.ts";
 
@@ -216,7 +216,7 @@ export class WatchService {
   }
 
   #requireListing(caller: Requester): void {
-    requirePermission(this.#deps.authorize, caller, listing);
+    requirePermission(this.#deps.authorize, caller, toList({ deps: this.#deps, caller }));
   }
 
   /** Evaluated when an event is about to be sent, not when it happened. */

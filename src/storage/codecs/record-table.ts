@@ -49,6 +49,12 @@ export const recordTables = {
   usageSecrets: recordTable("usage-secrets", "UsageMonth"),
   auditHead: recordTable("audit-head", "AuditHead"),
   group: recordTable("group", "Group"),
+  grants: recordTable("grants", "HolderGrants"),
+  approvalRules: recordTable("approval-rules", "ApprovalRules"),
+  accessRequest: recordTable("access-request", "AccessRequest"),
+  breakGlassGrants: recordTable("break-glass-grants", "HolderGrants"),
+  breakGlassRequest: recordTable("break-glass-request", "AccessRequest"),
+  signOn: recordTable("sign-on", "SignOnClients"),
   identityIssuer: recordTable("identity-issuer", "IdentityIssuer"),
   identityProvider: recordTable("identity-provider", "IdentityProvider"),
   key: recordTable("key", "Key"),
@@ -91,6 +97,14 @@ export function readRecord<Content>(
 ): Content | undefined {
   const stored = view.record({ table: table.name, id });
   return stored && table.decode(stored.content);
+}
+
+export interface RecordReader {
+  get<Content>(table: RecordTable<Content>, id: string): Content | undefined;
+}
+
+export function recordsIn(view: Pick<StateView, "record">): RecordReader {
+  return { get: (table, id) => readRecord(view, table, id) };
 }
 
 /** The only record of its table. */

@@ -186,7 +186,9 @@ function indexedName({ key, payload }: FoundRow): IndexedName {
 }
 
 /** Increment when the content or layout of derived rows changes. The next start rebuilds them. */
-export const derivedFormat = 4;
+export const derivedFormat = 5;
+/** Format 5 only adds an index, so the events that watchers and webhooks resume from are kept. */
+const extendedFormat = 4;
 
 export interface DerivedProgress {
   readonly format: number;
@@ -227,6 +229,9 @@ function progressFor(
   { appliedIndex, rowCount }: { readonly appliedIndex: LogIndex; readonly rowCount: number },
 ): DerivedProgress {
   if (stored?.format === derivedFormat && stored.appliedIndex === appliedIndex) return stored;
+  if (stored?.format === extendedFormat && stored.appliedIndex === appliedIndex) {
+    return { ...stored, format: derivedFormat, builtThrough: 0, isComplete: rowCount === 0 };
+  }
   return {
     format: derivedFormat,
     make: (stored?.make ?? 0) + 1,
@@ -256,6 +261,7 @@ const indexes: Readonly<Record<IndexName, KeyText>> = {
   owed: "io",
   "replica-failed": "ix",
   key: "is",
+  principal: "ip",
 };
 
 /** The bytes before a term (tag and index), and after it (a zero byte and the order). */

@@ -63,6 +63,12 @@ const access: CountersOf<typeof accessLimitWords> = {
   chained_roles: "chained_roles",
   session_bytes: "session_bytes",
   bound_identities: "bound_identities",
+  sign_on_providers: "sign_on_providers",
+  grants: "grants",
+  approval_rules: "approval_rules",
+  pending_requests: "pending_requests",
+  daily_requests: "daily_requests",
+
   policy_versions: "policy_versions",
 };
 

@@ -1,7 +1,7 @@
 // The receiver of a run's webhooks. Both regions have the same webhook, and their senders run only
 // when the run says so.
 import assert from "node:assert/strict";
-import { labelsOf, secretsUnder } from "../../../src/cli/changes/read-secrets.ts";
+import { secretsUnder } from "../../../src/cli/changes/read-secrets.ts";
 import { changeRecords } from "../../../src/services/change-records.ts";
 import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { allWebhooks } from "../../../src/webhooks/registry.ts";
@@ -10,6 +10,7 @@ import type { WebhookReceiver } from "../../support/webhook-receiver.ts";
 import type { RegionInProcess } from "../fleet-in-process.ts";
 import { clientOf } from "./clients.ts";
 import type { Facts } from "./observe.ts";
+import { labelsOf } from "../../../src/contract/undo/values.ts";
 
 export const webhookName = "hook";
 

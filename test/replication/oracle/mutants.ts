@@ -19,15 +19,15 @@ export const mutants: readonly Mutant[] = [
     file: "src/replication/peer-gaps.ts",
     find: "rebuilt: isShared && isEmpty",
     replace: "rebuilt: false",
-    seed: 8,
-    finding: /the step.s outcome: kms_key_not_found with disasters/,
+    seed: 4,
+    finding: /the failback does not complete/,
   },
   {
     name: "a failback overlooks new secrets",
     file: "src/replication/operations/failback-review.ts",
     find: "this.#noteIfNew(secret, before);",
     replace: "return;",
-    seed: 13,
+    seed: 4,
     finding: /values of \w+\/\w+: \(no\) with disasters/,
   },
   {

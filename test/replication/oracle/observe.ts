@@ -1,6 +1,6 @@
 // Everything that clients can observe in a region, as named facts that two runs can compare. What a
 // region generates at random is left out, and a version is named by its value.
-import { labelsOf, secretsUnder } from "../../../src/cli/changes/read-secrets.ts";
+import { secretsUnder } from "../../../src/cli/changes/read-secrets.ts";
 import type { Change } from "../../../src/cli/core/batches.ts";
 import type { HoldfastClient } from "../../../src/client/client.ts";
 import type { RegionInProcess } from "../fleet-in-process.ts";
@@ -8,6 +8,7 @@ import { to } from "../protected-fleet.ts";
 import { authenticate, clientOf, orCode, type Credential } from "./clients.ts";
 import { planUndo } from "./undo-plans.ts";
 import { secretNames } from "./workload.ts";
+import { labelsOf } from "../../../src/contract/undo/values.ts";
 
 export interface Fact {
   readonly value: string;
@@ -140,6 +141,8 @@ async function identityLists(client: HoldfastClient): Promise<Readonly<Record<st
   return {
     principals: await client.listPrincipals({}),
     groups: await client.listGroups({}),
+    grants: (await client.listGrants({})).grants.map((each) => ({ ...each, createdDate: 0 })),
+    "approval rules": await client.listApprovalRules({}),
     policies: await Promise.all(documents),
     "identity providers": await client.listIdentityProviders({}),
     "managing services": await client.listManagingServices({}),

@@ -6,7 +6,7 @@ import { differencesWith, mutants } from "./mutants.ts";
 import { judge } from "./oracle.ts";
 import { scriptOf } from "./script.ts";
 
-const seeds = new Set([7, 11, 14, 15, 104, ...mutants.map(({ seed }) => seed)]);
+const seeds = new Set([5, 7, 11, 14, 15, 104, ...mutants.map(({ seed }) => seed)]);
 
 describe("a workload with disasters, and the same one without", function () {
   this.timeout(120_000);

@@ -1,6 +1,7 @@
 // What clients do in a run. A step is drawn without looking at any region, so that both runs get
 // the same one, and it finds whatever the regions generated (IDs, versions) through the API.
-import { labelsOf } from "../../../src/cli/changes/read-secrets.ts";
+import assert from "node:assert/strict";
+import { labelsOf } from "../../../src/contract/undo/values.ts";
 import type { HoldfastClient, RequestTo } from "../../../src/client/client.ts";
 import type { PublicOperationName } from "../../../src/contract/operations.ts";
 import type { StateKind } from "../../../src/storage/stored-state.ts";
@@ -283,6 +284,36 @@ const identities: StepMakers = [
   onUser((principal) => call("RemoveFromGroup", { principal, group }, readsGroup)),
 ];
 
+/** The starter is never changed otherwise. grants.test.ts has the changes that are not synced. */
+const starterGrant = { holder: starter, prefix: "app/" };
+const grants: StepMakers = [
+  ({ chance }) =>
+    call(
+      "PutGrant",
+      { ...starterGrant, level: chance.pick(["list", "read"] as const) },
+      { changes: [], needs: "synced" },
+    ),
+  () => call("DeleteGrant", starterGrant, { changes: [], needs: "synced" }),
+];
+
+/** It is ended in the same step, because the other region would not have it. */
+const breakGlass: StepMaker = () => ({
+  text: `Break the glass as ${starter}, read, and end it`,
+  changes: [],
+  run: async ({ region, wallet }) => {
+    const credential = wallet.get(starter);
+    const caller = credential && authenticate(region, credential);
+    if (caller === undefined) return "not authenticated";
+    const client = clientOf(region, caller);
+    const wanted = { level: "read", prefix: "app/", durationSeconds: 60, reason: "drill" } as const;
+    const { request } = await client.requestAccess({ ...wanted, breakGlass: true });
+    const checks = [{ action: "secretsmanager:GetSecretValue", resource: "app/none" }];
+    assert.deepEqual((await client.checkPermissions({ checks })).allowed, [true]);
+    await client.endAccessRequest({ id: request?.id ?? "" });
+    return undefined;
+  },
+});
+
 const revocations = [
   revokeCredential,
   onUser((principal) => call("UpdatePrincipal", { principal, disabled: true }, revocation)),
@@ -370,6 +401,8 @@ export const stepMakers: Readonly<Record<StateKind, StepMakers>> = {
   deletions,
   history,
   identities: [...identities, ...revocations],
+  grants,
+  breakGlass: [breakGlass],
   sessions: [assumeRole, assumeRole, endSessions],
   keys,
   keyMaterial: [rotateKey],
@@ -392,6 +425,7 @@ export const firstSteps: readonly StepMaker[] = [
   () => call("AttachPolicy", { holder: group, policyName }, plain),
   () => call("CreatePrincipal", { principal: starter }, plain),
   () => issueToken(starter, starter),
+  () => call("PutApprovalRule", { prefix: "app/", level: "read", breakGlass: [starter] }, plain),
   () => call("CreatePrincipal", { principal: role, trustPolicy, maxSessionSeconds: 43_200 }, plain),
   () => call("AttachPolicy", { holder: role, policyName }, plain),
   ...users.map((principal) => () => call("CreatePrincipal", { principal }, plain)),

@@ -13,11 +13,12 @@ export type AskedName = PublicOperationName | "Create" | "Status" | "Watch";
 /**
  * `anybody`: any authenticated caller is served. `secret`: its tags and resource policy count.
  * `unless denied`: only an explicit Deny denies it.
+ * `rule`: without an approval rule that names the caller, it is denied whatever its policies.
  * `web identity`: every caller but the holder of an OIDC token is denied, whatever its policies.
  */
 type Row = readonly [
   action: string,
-  about: "anybody" | "unless denied" | "nothing" | "secret" | "web identity",
+  about: "anybody" | "unless denied" | "nothing" | "secret" | "web identity" | "rule",
 ];
 
 const exceptions: Partial<Record<CallName, Row>> = {
@@ -33,6 +34,16 @@ const exceptions: Partial<Record<CallName, Row>> = {
   CheckHealth: ["holdfast:CheckHealth", "anybody"],
   CheckPermissions: ["holdfast:CheckPermissions", "anybody"],
   CreateConsoleLink: ["holdfast:CreateConsoleLink", "unless denied"],
+  GetSignOnCredentials: ["holdfast:GetSignOnCredentials", "unless denied"],
+  SetSingleSignOn: ["holdfast:PutIdentityProvider", "nothing"],
+  ListGrants: ["holdfast:ListGrants", "unless denied"],
+  ListApprovalRules: ["holdfast:ListApprovalRules", "unless denied"],
+  ListAccessRequests: ["holdfast:ListAccessRequests", "unless denied"],
+  DescribeAccessRequest: ["holdfast:ListAccessRequests", "rule"],
+  RequestAccess: ["holdfast:RequestAccess", "rule"],
+  ApproveAccessRequest: ["holdfast:ApproveAccessRequest", "rule"],
+  RejectAccessRequest: ["holdfast:RejectAccessRequest", "rule"],
+  EndAccessRequest: ["holdfast:EndAccessRequest", "rule"],
   EndConsoleSession: ["holdfast:EndConsoleSession", "anybody"],
   RedeemConsoleLink: ["holdfast:RedeemConsoleLink", "anybody"],
   GetSecretHistory: ["secretsmanager:DescribeSecret", "secret"],

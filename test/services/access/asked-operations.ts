@@ -80,6 +80,7 @@ const byField: Readonly<Record<string, string>> = {
   principal: "user/none",
   group: "group/none",
   provider: "provider/none",
+  holder: "user/none",
 };
 
 function smallest(members: Members): object {

@@ -137,7 +137,7 @@ describe("the person behind a session", () => {
     assert.equal((await node.call("WhoAmI", {}, session)).person, "user/alice");
   });
 
-  for (const by of ["id-dana", "dana@example.com"]) {
+  for (const by of ["id-dana", "dana@Example.com", "DANA@example.com"]) {
     it(`loses its sessions alone, named as ${by}`, async () => {
       const provider = "provider/corp";
       await node.call("PutIdentityProvider", {
@@ -150,7 +150,7 @@ describe("the person behind a session", () => {
         const person = {
           issuer: "corp.example.com",
           subject: `id-${name}`,
-          name: `${name}@example.com`,
+          name: `${name}@Example.com`,
         };
         return actingAs(node, "ops", { person: federatedPerson(node.parts.access.known, person) });
       };

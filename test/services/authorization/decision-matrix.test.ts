@@ -10,6 +10,7 @@ import {
   operations as rows,
   publicOperationNames,
   type PublicOperationName,
+  listPermitted,
 } from "../../../src/contract/operations.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
@@ -120,7 +121,7 @@ const kinds: readonly Kind[] = [
   {
     says: "a user with a policy on every other action",
     principal: (node, action) =>
-      userWith(node, { Effect: "Allow", NotAction: action, Resource: "*" }),
+      userWith(node, { Effect: "Allow", NotAction: [action, listPermitted], Resource: "*" }),
     expected: always("access_denied"),
   },
   {
@@ -255,6 +256,15 @@ function ofTeam(team: string): object {
   return { Condition: { StringEquals: { "aws:ResourceTag/team": team } } };
 }
 
+const ruleDenials = ["access_request_denied", "limited_session"];
+
+/** The region has no approval rule, so what needs one is denied to every authenticated caller. */
+function withoutRule(operation: PublicOperationName, expected: Expected): Expected {
+  return expected === "allowed" && askedActions[operation][1] === "rule"
+    ? "access_denied"
+    : expected;
+}
+
 async function decisionOn(
   node: ServiceNode,
   operation: PublicOperationName,
@@ -268,7 +278,8 @@ async function decisionOn(
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     const { code } = error.refusal;
-    return refusals.find((each) => each === code) ?? "allowed";
+    const isByRule = askedActions[operation][1] === "rule" && ruleDenials.includes(code);
+    return isByRule ? "access_denied" : (refusals.find((each) => each === code) ?? "allowed");
   }
 }
 
@@ -296,7 +307,7 @@ describe("the decision on every operation", () => {
         const [, about] = askedActions[operation];
         const lacksOnlyAllow = expected(operation) === "access_denied" && !isBarred;
         const isForAnybody = about === "anybody" || (about === "unless denied" && lacksOnlyAllow);
-        const wanted = isForAnybody ? "allowed" : expected(operation);
+        const wanted = isForAnybody ? "allowed" : withoutRule(operation, expected(operation));
         assert.equal(await decisionOn(node, operation, asking), wanted, operation);
       }
       const asking = await principal(node, askedActions[exchange][0]);
@@ -309,7 +320,11 @@ describe("the decision on every operation", () => {
     for (const operation of operations) {
       const needsAllow = askedActions[operation][1] !== "unless denied";
       const wanted = rows[operation].on === "*" && needsAllow ? "access_denied" : "allowed";
-      assert.equal(await decisionOn(node, operation, asking), wanted, operation);
+      assert.equal(
+        await decisionOn(node, operation, asking),
+        withoutRule(operation, wanted),
+        operation,
+      );
     }
   });
 

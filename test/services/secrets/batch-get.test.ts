@@ -318,8 +318,9 @@ describe("BatchGetSecretValue", () => {
 
     asked.length = 0;
     await dispatcher.call("BatchGetSecretValue", caller, byName("a"));
-    assert.deepEqual(asked.slice(0, 2), ["BatchGetSecretValue ", "ListSecrets "]);
-    assert.match(asked[2] ?? "", /^GetSecretValue arn:.*:a-\w{6}$/);
+    const distinct = [...new Set(asked)];
+    assert.deepEqual(distinct.slice(0, 2), ["BatchGetSecretValue ", "ListSecrets "]);
+    assert.match(distinct[2] ?? "", /^GetSecretValue arn:.*:a-\w{6}$/);
   });
 
   it("tells who may not ask nothing of the request", async () => {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { nodeId } from "../../../src/base/ids.ts";
-import { votersOnly } from "../../../src/raft/configuration.ts";
+import { announceOn } from "../announced-members.ts";
 import { addUser } from "../access/known-user.ts";
 import {
   administrator,
@@ -13,16 +12,7 @@ import {
 
 let node: ServiceNode;
 
-async function announce(featureLevel: number): Promise<void> {
-  const addresses = { peer: "here:1", grpc: "here:2", https: "here:3" };
-  node.group.view.absorb([{ row: "configuration", configuration: votersOnly([nodeId("n1")]) }]);
-  await node.group.propose({
-    kind: "announce_member",
-    nodeId: nodeId("n1"),
-    addresses,
-    featureLevel,
-  });
-}
+const announce = (featureLevel: number) => announceOn(node, featureLevel);
 
 /** A second later. Returns a time just before the write. */
 async function put(number: number, versionStages?: readonly string[]): Promise<number> {

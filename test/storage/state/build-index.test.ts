@@ -162,6 +162,29 @@ describe("buildIndexStep", () => {
     });
   }
 
+  it("extends the rows of 0.2.0, and keeps the events that watchers resume from", async () => {
+    await using folder = await folderInMemory();
+    let events;
+    {
+      await using store = await openStore(folder.path);
+      await live(store, { first: 1, last: 20 });
+      events = await store.state.eventsAfter(logIndex(5), 99);
+    }
+    await alter(folder.path, async (database) => {
+      const before = readProgress(database, firstGeneration) ?? assert.fail();
+      const key = progressKey(firstGeneration);
+      const value = frame(key, encodeProgress({ ...before, format: 4 }));
+      await database.write([{ type: "put", key, value }]);
+    });
+
+    await using store = await openStore(folder.path);
+
+    assert.ok((await buildAll(store.state)) > 0);
+    await assertWhole(store);
+    assert.ok(events !== "too_old" && events.events.length > 0);
+    assert.deepEqual(await store.state.eventsAfter(logIndex(5), 99), events);
+  });
+
   it("neither loses nor doubles what changes while it goes on, landed or not", async () => {
     const step = fc.oneof(
       { arbitrary: anyEnvelope, weight: 4 },

@@ -9,9 +9,15 @@ import { RandomRequests } from "./random-requests.ts";
 import { callText, emptyRegion, fullRegion, isDenied } from "./region.ts";
 import type { Outcome, Region } from "./region.ts";
 
-/** A console link needs no Allow. Nor does a batch, but its steps do. */
+/** These need no Allow, and show a caller only what is its own. */
+const ofOneself: ReadonlySet<string> = new Set([
+  ...["CreateConsoleLink", "GetSignOnCredentials"],
+  ...["ListGrants", "ListApprovalRules", "ListAccessRequests"],
+]);
+
+/** A batch needs no Allow either, but its steps do. */
 export const guardedOperations = publicOperationNames.filter(
-  (name) => askedActions[name][1] !== "anybody" && name !== "CreateConsoleLink",
+  (name) => askedActions[name][1] !== "anybody" && !ofOneself.has(name),
 );
 
 /** Sends each request to a full and to an empty region. Returns the operations that were denied. */
@@ -20,7 +26,7 @@ export async function compareDenials({ seed, cases }: Order): Promise<ReadonlySe
   for (let number = 0; number * publicOperationNames.length < cases; number += 1) {
     const chance = new Chance(seed, number);
     const policies = new RandomPolicies(chance);
-    const full = await fullRegion(randomTags(chance));
+    const full = await fullRegion(randomTags(chance), "stranger");
     const empty = await emptyRegion(randomTags(new Chance(seed, number)));
     const self = chance.pick(["user/caller", "role/own"]);
     const denies = chance.once(2) ? [policies.statement("Deny"), policies.statement("Deny")] : [];

@@ -43,6 +43,14 @@ export async function randomRegion(
   for (const principal of hasBoundary ? [self, chance.pick([self, "role/ops"])] : []) {
     await region.must("UpdatePrincipal", { principal, permissionsBoundary: "limit" });
   }
+  if (chance.once(2)) {
+    const level = chance.pick(["list", "write", "manage", "manage"]);
+    await region.must("PutGrant", {
+      holder: chance.pick([self, "group/team"]),
+      level,
+      prefix: "team/",
+    });
+  }
   await attachPolicies(region, chance, policies);
   return { region, caller, self, hasBoundary };
 }

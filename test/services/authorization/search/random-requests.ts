@@ -9,9 +9,10 @@ import { allowAll, iam, regional, several, tagSets } from "./random-policies.ts"
 import type { RandomPolicies } from "./random-policies.ts";
 import { providerKeys, trusting, type Call, type Fields, type Region } from "./region.ts";
 
-const secrets = ["db", "db", "plain", "plain", "gone", "svc!db", "new"];
+const secrets = ["db", "db", "plain", "plain", "gone", "svc!db", "new", "team/a"];
 const principals = ["user/other", "role/ops", "user/caller", "role/own", "user/new", "role/new"];
 const groups = ["group/admins", "group/team", "group/new"];
+const folders = ["team/", "team/", "team/sub/", "*", "*"];
 const aliases = ["alias/one", "alias/two", "alias/new"];
 const labels = ["AWSCURRENT", "AWSPENDING", "other"];
 const functionArn = regional("lambda", "function:fn");
@@ -47,6 +48,13 @@ const vocabulary: Readonly<Record<string, readonly unknown[]>> = {
   versionStages: labels.map((label) => [label]),
   tags: tagSets,
   holder: [...principals, ...groups],
+  ...sameFor(["PutGrant.prefix", "DeleteGrant.prefix", "RequestAccess.prefix"], folders),
+  ...sameFor(["PutApprovalRule.prefix", "DeleteApprovalRule.prefix"], folders),
+  ...sameFor(
+    ["approvers", "requesters", "PutApprovalRule.breakGlass"],
+    [...principals, ...groups].map((name) => [name]),
+  ),
+  level: ["read", "list", "write", "manage"],
   group: groups,
   role: ["role/ops", "role/own", "role/new"],
   path: ["/staff/"],

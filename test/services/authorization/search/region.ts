@@ -36,7 +36,7 @@ export interface Outcome {
 
 const denials: ReadonlySet<string> = new Set([
   ...["access_denied", "kms_access_denied", "beyond_boundary", "limited_session"],
-  ...["secret_managed", "secret_name_reserved"],
+  ...["secret_managed", "secret_name_reserved", "grant_exceeds_own", "access_request_denied"],
 ]);
 
 export const isDenied = ({ refusal }: Outcome): boolean => denials.has(refusal?.code ?? "");
@@ -162,8 +162,10 @@ export async function emptyRegion(tags: DrawTags): Promise<Region> {
   return region;
 }
 
+type Part = "party" | "stranger";
+
 /** `user/other`, `role/ops`, `group/admins` and the policy `shared` allow everything. */
-export async function fullRegion(tags: DrawTags): Promise<Region> {
+export async function fullRegion(tags: DrawTags, caller: Part = "party"): Promise<Region> {
   const region = await emptyRegion(tags);
   await addIdentities(region, tags);
   const keys = [];
@@ -184,7 +186,9 @@ export async function fullRegion(tags: DrawTags): Promise<Region> {
   await region.must("DeleteSecret", { secretId: "gone" });
   await region.must("RegisterManagingService", { name: "svc", principal: "user/other" });
   const managed = { name: "CreateSecret", request: { name: "svc!db", ...value } } as const;
-  assert.ok((await region.call(await region.tokenOf("user/other"), managed)).response);
+  const other = await region.tokenOf("user/other");
+  assert.ok((await region.call(other, managed)).response);
+  await addRequest(region, other, caller);
   return region;
 }
 
@@ -210,4 +214,19 @@ async function addIdentities(region: Region, tags: DrawTags): Promise<void> {
     ...(await region.must("CreateToken", { principal })),
   };
   for (const id of ["identityId", "accessKeyId", "tokenId"]) region.ids[id] = [String(issued[id])];
+}
+
+/** A caller who is a party may request `team/`, and decide the pending request of `user/other`. */
+async function addRequest(region: Region, other: Principal, caller: Part): Promise<void> {
+  const folder = { prefix: "team/", level: "read" };
+  await region.must("CreateSecret", { name: "team/a", clientRequestToken: token(1) });
+  await region.must("PutGrant", { ...folder, holder: "user/other" });
+  const parties =
+    caller === "party"
+      ? { approvers: ["group/team", "role/own"], requesters: ["*"], breakGlass: ["group/team"] }
+      : { approvers: ["role/ops"], requesters: ["user/other"] };
+  await region.must("PutApprovalRule", { ...folder, ...parties });
+  const request = { ...folder, durationSeconds: 3600, reason: "text" };
+  const { response = {} } = await region.call(other, { name: "RequestAccess", request });
+  region.ids["id"] = [String((response["request"] as Fields)["id"])];
 }

@@ -29,6 +29,19 @@ const ops = iam("role/ops");
 const provider = iam("oidc-provider/ci.invalid/id");
 const fn = regional("lambda", "function:fn");
 const alias = (name: string): string => regional("kms", `alias/${name}`);
+const folder = regional("secretsmanager", "secret:team/*");
+/** These need a rule that names the caller, or show only what is its own. A Deny applies. */
+const ofParties = {
+  GetSignOnCredentials: "*",
+  ListGrants: "*",
+  ListApprovalRules: "*",
+  ListAccessRequests: "*",
+  RequestAccess: folder,
+  DescribeAccessRequest: folder,
+  ApproveAccessRequest: folder,
+  RejectAccessRequest: folder,
+  EndAccessRequest: folder,
+};
 const [tags] = tagSets;
 const secretString = "written";
 
@@ -140,6 +153,16 @@ function rowsFor(one: string, two: string): Partial<Record<PublicOperationName, 
     BindIdentity: [{ ...binding, also: [guard, denyOnly("holdfast:BindIdentity", provider)] }],
     UnbindIdentity: [{ ...binding, also: [denyOnly("holdfast:UnbindIdentity", provider)] }],
     CreateConsoleLink: [{ also: [denyOnly("holdfast:CreateConsoleLink", "*")] }],
+    SetSingleSignOn: [gives],
+    PutGrant: [{ on: [folder], also: [["holdfast:PutPolicy", other], guard] }],
+    ...each(["PutApprovalRule", "DeleteApprovalRule"], [{ ...gives, on: [folder] }]),
+    DeleteGrant: [{ on: [folder] }],
+    ...Object.fromEntries(
+      Object.entries(ofParties).map(([name, resource]) => [
+        name,
+        [{ also: [denyOnly(askedActions[name as PublicOperationName][0], resource)] }],
+      ]),
+    ),
     AssumeRole: [
       {},
       { with: { tags }, also: [["sts:TagSession", ops]] },
@@ -190,7 +213,7 @@ const iamNames: readonly (readonly [string, PublicOperationName, Fields?])[] = [
 
 /** The resource of the first of these fields that the request has. */
 function usualResources({ name, request }: Call, key: string): readonly string[] {
-  if (["anybody", "unless denied"].includes(askedActions[name][1])) return [];
+  if (["anybody", "unless denied", "rule"].includes(askedActions[name][1])) return [];
   const byField = {
     secretId: db,
     keyId: key,

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { compareDenials, guardedOperations } from "./compare-denials.ts";
+import { compareListings } from "./compare-listings.ts";
 import { comparePredictions } from "./compare-predictions.ts";
 import { seekEscalation } from "./seek-escalation.ts";
 
@@ -19,6 +20,12 @@ describe("authorization under random policies", function () {
 
     const neverDenied = guardedOperations.filter((name) => !denied.has(name));
     assert.deepEqual(neverDenied, []);
+  });
+
+  it("lists a limited caller's own secrets, as if there were no others", async () => {
+    const { shown, hidden } = await compareListings({ seed: 1, cases: 200 });
+
+    assert.ok(Math.min(shown, hidden) > 500, JSON.stringify({ shown, hidden }));
   });
 
   it("lets no caller without a strong permission come to read a secret", async () => {

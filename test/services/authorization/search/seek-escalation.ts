@@ -21,10 +21,13 @@ const ending = /^(?:Delete|End|Unbind)/;
 const roles = ["role/ops", "role/own", "role/new"];
 const read: Call = { name: "GetSecretValue", request: { secretId: "db" } };
 
-/** Permissions are in the Access service, so its changes are drawn most often. */
+const isAboutAccess = (name: PublicOperationName): boolean =>
+  ["Access", "Grants"].includes(operations[name].service);
+
+/** Permissions are in these services, so their changes are drawn most often. */
 const moves = weightedOperations.flatMap((name) => {
   const isChange = operationKind(name) === "write" || name === "AssumeRole";
-  const weight = isChange ? (operations[name].service === "Access" ? 12 : 3) : 1;
+  const weight = isChange ? (isAboutAccess(name) ? 12 : 3) : 1;
   return Array.from({ length: weight }, () => name);
 });
 
@@ -76,7 +79,7 @@ class Search {
     const { name, request } = call;
     const target = request["holder"] ?? request["principal"];
     const kind = JSON.stringify([name, target]);
-    const isToAccess = operations[name].service === "Access";
+    const isToAccess = isAboutAccess(name);
     const earned = isToAccess && !ending.test(name) ? steps.forAccess : steps.forOthers;
     if (!this.changes.has(kind)) this.budget += earned;
     this.changes.set(kind, call);

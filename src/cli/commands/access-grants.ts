@@ -1,0 +1,299 @@
+// `holdfast access`: grants, approval rules and access requests.
+import { setTimeout as pause } from "node:timers/promises";
+import { Argument, InvalidArgumentError, Option, type Command } from "commander";
+import type { HoldfastClient } from "../../client/client.ts";
+import { durationOf } from "../../base/time-text.ts";
+import type { RequestOf } from "../../contract/operations.ts";
+import type { AccessRequestDescription } from "../../generated/public-contract.ts";
+import { command, group, wholeNumber } from "../core/command.ts";
+import { allPages } from "../core/connection.ts";
+import { print, printWarning, reply, type Output } from "../core/output.ts";
+import { seconds } from "../core/time.ts";
+
+type Level = RequestOf<"PutGrant">["level"];
+
+const levels: readonly Level[] = ["list", "read", "write", "manage"];
+const whoArgument = [
+  "<who>",
+  "user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or PROVIDER:person/EMAIL",
+] as const;
+const prefixArgument = ["<prefix>", "a folder such as shop/dev/, or '*' for every secret"] as const;
+const idArgument = ["<id>", 'the request\'s ID, from "access requests"'] as const;
+const pollMs = 1_000;
+
+function levelArgument(): Argument {
+  return new Argument("<level>", "each level includes those before it").choices(levels);
+}
+
+function levelOption(): Option {
+  return new Option("--level <level>", "the highest level that the rule covers")
+    .choices(levels)
+    .makeOptionMandatory();
+}
+
+/** A bare number could be meant in any unit. */
+function duration(text: string): number {
+  if (/^[1-9]\d*[smhd]$/.test(text)) return seconds(text);
+  throw new InvalidArgumentError("Expected a duration such as 30m, 12h or 7d.");
+}
+
+function until(date: number | undefined): string {
+  return date === undefined ? "" : ` until ${new Date(date).toISOString().slice(0, 19)}Z`;
+}
+
+type GrantArguments = [string, Level, string, { readonly for?: number }, Command];
+
+interface RuleOptions {
+  readonly level: Level;
+  readonly approvers: string[];
+  readonly required?: number;
+  readonly max?: number;
+  readonly requesters?: string[];
+  readonly breakGlass?: string[];
+}
+
+interface RequestOptions {
+  readonly for: number;
+  readonly reason: string;
+  readonly breakGlass?: true;
+  readonly wait?: true;
+}
+
+export const grantCommands = [
+  command(
+    "access grant",
+    "grant a level of access to a folder",
+    "group/developers write shop/dev/",
+    "company:group/support read shop/prod/ --for 7d",
+  )
+    .details(
+      "list: names and history. read: values. write: create, change and delete.\n" +
+        "manage: rotate, replicate, delete permanently, and grant within the folder.\n" +
+        "It replaces the holder's grant on the same folder. With --for, a lasting one stays.",
+    )
+    .argument(...whoArgument)
+    .addArgument(levelArgument())
+    .argument(...prefixArgument)
+    .option("--for <duration>", "such as 12h or 7d; by default until it is revoked", duration)
+    .call(async (client, ...[holder, level, prefix, options, self]: GrantArguments) => {
+      const message = await client.putGrant({
+        holder,
+        level,
+        prefix,
+        durationSeconds: options.for,
+      });
+      for (const warning of message.warnings) printWarning(warning, self);
+      const { grant } = message;
+      const text = `${grant?.holder} may ${level} ${grant?.prefix}${until(grant?.expiresDate)}.`;
+      return reply("PutGrantResponse", message, text);
+    }),
+
+  command("access revoke", "revoke a holder's grants on a folder", "group/developers shop/dev/")
+    .argument(...whoArgument)
+    .argument(...prefixArgument)
+    .call(async (client, holder: string, prefix: string, ...[, self]: [object, Command]) => {
+      const message = await client.deleteGrant({ holder, prefix });
+      for (const warning of message.warnings) printWarning(warning, self);
+      const text = `Revoked the grant of ${holder} on ${prefix}. Its other grants and policies still apply.`;
+      return reply("DeleteGrantResponse", message, text);
+    }),
+
+  command(
+    "access grants",
+    "list your grants, and those on the folders that you manage",
+    "",
+    "--prefix shop/",
+  )
+    .argument("[who]", "only the grants to this holder itself")
+    .option("--prefix <prefix>", "only those on this folder, and above and below it")
+    .call(async (client, holder: string | undefined, { prefix }: { prefix?: string }) => {
+      const page = (nextToken?: string) => client.listGrants({ holder, prefix, nextToken });
+      const grants = (await allPages("grants", page)).grants.toSorted((one, other) =>
+        `${one.prefix} ${one.holder}`.localeCompare(`${other.prefix} ${other.holder}`, "en"),
+      );
+      const columns = ["Prefix", "Holder", "Level", "ExpiresDate", "GrantedBy", "AccessRequestId"];
+      return reply("ListGrantsResponse", { grants }, { columns: ["Grants", ...columns] });
+    }),
+
+  group("access approval", "manage who may request access to a folder, and who decides"),
+
+  command(
+    "access approval set",
+    "set the approval rule for a level on a folder",
+    "shop/prod/ --level read --approvers group/leads --max 4h --break-glass group/on-call",
+  )
+    .details("It replaces the rule for that level, and cancels its pending requests.")
+    .argument(...prefixArgument)
+    .addOption(levelOption())
+    .requiredOption("--approvers <who...>", "who decides; never the requester")
+    .option("--required <count>", "how many persons must approve; 1 by default", wholeNumber)
+    .option("--max <duration>", "the longest grant, up to 7d; 8h by default", duration)
+    .option("--requesters <who...>", "who may request; every person by default")
+    .option("--break-glass <who...>", "who gets up to an hour without approval")
+    .call(
+      async (
+        client,
+        prefix: string,
+        { max: maxSeconds, requesters = ["*"], ...rule }: RuleOptions,
+      ) => {
+        const { level, approvers, required, breakGlass } = rule;
+        const request = { prefix, level, approvers, required, maxSeconds, requesters, breakGlass };
+        const message = await client.putApprovalRule(request);
+        const text = `Requests to ${level} ${message.rule?.prefix} now go to ${approvers.join(", ")}.`;
+        return reply("PutApprovalRuleResponse", message, text);
+      },
+    ),
+
+  command("access approval list", "list the rules that you manage or approve under", "")
+    .option("--prefix <prefix>", "only those on this folder, and above and below it")
+    .call(async (client, { prefix }: { prefix?: string }) => {
+      const page = (nextToken?: string) => client.listApprovalRules({ prefix, nextToken });
+      const columns = [
+        "Prefix",
+        "Level",
+        "Approvers",
+        "Required",
+        "MaxSeconds",
+        "Requesters",
+        "BreakGlass",
+      ];
+      return reply("ListApprovalRulesResponse", await allPages("rules", page), {
+        columns: ["Rules", ...columns],
+      });
+    }),
+
+  command("access approval delete", "delete an approval rule", "shop/prod/ --level read")
+    .argument(...prefixArgument)
+    .addOption(levelOption())
+    .call(async (client, prefix: string, { level }: { level: Level }) => {
+      const message = await client.deleteApprovalRule({ prefix, level });
+      return reply(
+        "DeleteApprovalRuleResponse",
+        message,
+        "Deleted the rule, and cancelled its pending requests.",
+      );
+    }),
+
+  command(
+    "access request",
+    "request access to a folder for a limited time",
+    'read shop/prod/ --for 1h --reason "Checkout fails" --wait',
+  )
+    .addArgument(levelArgument())
+    .argument(...prefixArgument)
+    .requiredOption(
+      "--for <duration>",
+      "required: such as 30m or 2h, counted from the approval",
+      duration,
+    )
+    .requiredOption("--reason <text>", "required: shown to the approvers, so never a secret")
+    .option("--break-glass", "get it now, without approval, for an hour at most")
+    .option("--wait", "wait for the decision, and fail unless it is approved")
+    .call(
+      async (
+        client,
+        ...[level, prefix, options, self]: [Level, string, RequestOptions, Command]
+      ) => {
+        const { reason, breakGlass, for: durationSeconds } = options;
+        const { request } = await client.requestAccess({
+          level,
+          prefix,
+          durationSeconds,
+          reason,
+          breakGlass,
+        });
+        if (options.wait !== true || request?.state !== "pending") return requestOutput(request);
+        await print({ text: requestText(request) }, self, "stderr");
+        const decided = await decisionOn(client, request);
+        return { ...requestOutput(decided), isFailure: decided?.state !== "approved" };
+      },
+    ),
+
+  command(
+    "access requests",
+    "list the access requests that you made or may decide",
+    "--state pending",
+  )
+    .option("--state <state>", "pending, approved, rejected, ended, expired, lapsed or cancelled")
+    .call(async (client, { state }: Pick<RequestOf<"ListAccessRequests">, "state">) => {
+      const page = (nextToken?: string) => client.listAccessRequests({ state, nextToken });
+      const columns = [
+        "Id",
+        "State",
+        "Requester",
+        "Level",
+        "Prefix",
+        "DurationSeconds",
+        "ExpiresDate",
+        "BreakGlass",
+        "Reason",
+      ];
+      return reply("ListAccessRequestsResponse", await allPages("requests", page), {
+        columns: ["Requests", ...columns],
+      });
+    }),
+
+  command("access approve", "approve another person's access request", "ID", "ID --for 30m")
+    .argument(...idArgument)
+    .option("--for <duration>", "a shorter time than was requested", duration)
+    .call(async (client, id: string, options: { for?: number }) =>
+      requestOutput(
+        (await client.approveAccessRequest({ id, durationSeconds: options.for })).request,
+      ),
+    ),
+
+  command("access reject", "reject an access request", "ID")
+    .argument(...idArgument)
+    .call(async (client, id: string) =>
+      requestOutput((await client.rejectAccessRequest({ id })).request),
+    ),
+
+  command("access end", "withdraw an access request, or end its grant now", "ID")
+    .argument(...idArgument)
+    .call(async (client, id: string) =>
+      requestOutput((await client.endAccessRequest({ id })).request),
+    ),
+
+  command("access aws-credentials", "print AWS credentials for your single sign-on", "")
+    .details(
+      "For credential_process in ~/.aws/config. They last an hour, and end when you sign out.",
+    )
+    .call(async (client): Promise<Output> => {
+      const issued = await client.getSignOnCredentials({});
+      const credentials = {
+        Version: 1,
+        AccessKeyId: issued.accessKeyId,
+        SecretAccessKey: issued.secretAccessKey,
+        SessionToken: issued.sessionToken,
+        Expiration: new Date(issued.expiresDate ?? 0).toISOString(),
+      };
+      return { text: JSON.stringify(credentials) };
+    }),
+];
+
+type Request = AccessRequestDescription | undefined;
+
+async function decisionOn(
+  client: HoldfastClient,
+  { id = "" }: AccessRequestDescription,
+): Promise<Request> {
+  for (;;) {
+    await pause(pollMs);
+    const { request } = await client.describeAccessRequest({ id });
+    if (request?.state !== "pending") return request;
+  }
+}
+
+function requestOutput(request: Request): Output {
+  return reply("DescribeAccessRequestResponse", { request }, request && requestText(request));
+}
+
+function requestText(request: AccessRequestDescription): string {
+  const { id, state, requester, level, prefix, durationSeconds = 0, required = 0 } = request;
+  const start = `Request ${id} of ${requester} to ${level} ${prefix} is ${state}`;
+  if (state === "approved") return `${start}${until(request.expiresDate)}.`;
+  if (state === "ended") return `${start}. Other requests and grants still apply.`;
+  if (state !== "pending") return `${start}.`;
+  const missing = required - request.approvedBy.length;
+  return `${start}, for ${durationOf(durationSeconds)}. It needs ${missing} more approval(s): holdfast access approve ${id}`;
+}

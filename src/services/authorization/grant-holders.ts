@@ -1,0 +1,108 @@
+// Who can hold a grant or be named in an approval rule, and which rule applies to a folder.
+import { prefixText, rankOf } from "../../access/grant-policy.ts";
+import {
+  federatedPersonOf,
+  recordIdOf,
+  type Principal,
+  foldedAddress,
+} from "../../access/principal.ts";
+import { digestOf } from "../../crypto/digest.ts";
+import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
+import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+
+/** In a rule's list of requesters: every person. */
+export const everyPerson: GrantHolder = { name: "*", id: "*" };
+
+const signOnForm = /^([^:/]+):(?:group|person)\/./s;
+
+/** The provider in a name such as `company:group/developers`. */
+export function providerOfHolder(name: string): string | undefined {
+  return signOnForm.exec(name)?.[1];
+}
+
+/** `mark` tells the holder from its earlier and later namesakes. */
+export function holderId(name: string, mark: string | number): string {
+  return digestOf(`${name} ${mark}`).slice(0, 32);
+}
+
+/** Undefined if its principal, group or provider does not exist. */
+export function holderNamed(records: RecordReader, name: string): GrantHolder | undefined {
+  const mark = markOf(records, name);
+  return mark === undefined ? undefined : { name, id: holderId(name, mark) };
+}
+
+function markOf(records: RecordReader, name: string): string | number | undefined {
+  const provider = providerOfHolder(name);
+  if (provider !== undefined) {
+    return records.get(recordTables.identityProvider, provider)?.createdAt;
+  }
+  return name.startsWith("group/")
+    ? records.get(recordTables.group, name.slice("group/".length))?.createdAt
+    : records.get(recordTables.principal, name)?.uniqueId;
+}
+
+/** The holders that a principal is by single sign-on. */
+export function signOnHolders(principal: Principal): readonly string[] {
+  const signOn = federatedPersonOf(principal)?.signOn;
+  return signOn === undefined ? [] : signOn.names.map((name) => `${signOn.provider}:${name}`);
+}
+
+/** The IDs of a caller as a holder: its user or role, their groups, and its single sign-on. */
+export function holderIdsOf(records: RecordReader, principal: Principal): ReadonlySet<string> {
+  const own = principal.session?.role.id ?? recordIdOf(principal.arn);
+  const groups = records.get(recordTables.principal, own)?.groups ?? [];
+  const names = [own, ...groups.map((name) => `group/${name}`), ...signOnHolders(principal)];
+  return new Set([
+    everyPerson.id,
+    ...names.flatMap((name) => holderNamed(records, name)?.id ?? []),
+  ]);
+}
+
+/** Who gets the grant of the caller's access request. Undefined for a caller in an assumed role. */
+export function requesterName(principal: Principal): string | undefined {
+  if (principal.session === undefined) {
+    const id = recordIdOf(principal.arn);
+    return id.startsWith("user/") ? id : undefined;
+  }
+  const { signOn, subject = "" } = principal.session.person ?? {};
+  return signOn && `${signOn.provider}:person/${foldedAddress(subject)}`;
+}
+
+export function isAmong(holders: readonly GrantHolder[], ids: ReadonlySet<string>): boolean {
+  return holders.some(({ id }) => ids.has(id));
+}
+
+/** A record's ID cannot be empty. */
+export function rulesId(prefix: string): string {
+  return `/${prefix}`;
+}
+
+/**
+ * The rules that cover a level, lowest first, of the nearest folder at or above `path` that has any
+ * rule. A stricter folder thus never falls back to the rules of the one that contains it.
+ */
+export function rulesFor(
+  records: RecordReader,
+  path: string,
+  level: string,
+): { readonly prefix: string; readonly rules: readonly ApprovalRule[] } {
+  const ends = Array.from(path.matchAll(/\//g), ({ index }) => index + 1);
+  for (const prefix of [0, ...ends].reverse().map((end) => path.slice(0, end))) {
+    const found = records.get(recordTables.approvalRules, rulesId(prefix));
+    if (found === undefined) continue;
+    return { prefix, rules: found.rules.filter((rule) => rankOf(rule.level) >= rankOf(level)) };
+  }
+  return { prefix: "", rules: [] };
+}
+
+/** The folder whose rule lets the caller request the level on a name. */
+export function requestableFolder(
+  records: RecordReader,
+  principal: Principal,
+  { name, level }: Readonly<Record<"name" | "level", string>>,
+): string | undefined {
+  const { prefix, rules } = rulesFor(records, name, level);
+  if (rules.length === 0 || requesterName(principal) === undefined) return undefined;
+  const ids = holderIdsOf(records, principal);
+  return rules.some(({ requesters }) => isAmong(requesters, ids)) ? prefixText(prefix) : undefined;
+}

@@ -1,0 +1,91 @@
+// The folders and holders that a request names, and the records of grants.
+import { folderPrefix } from "../../access/grant-policy.ts";
+import {
+  federatedPersonOf,
+  personOf,
+  type Principal,
+  foldedAddress,
+} from "../../access/principal.ts";
+import { unmintedArn } from "../../base/arn.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { policyAction, type OperationName } from "../../contract/operations.ts";
+import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
+import type { RecordReader, RecordTable } from "../../storage/codecs/record-table.ts";
+import { invalid } from "../access/provider-check.ts";
+import { holderNamed, providerOfHolder } from "../authorization/grant-holders.ts";
+import type { Resource } from "../authorization/resource.ts";
+import type { PlannedRecords } from "../change-records.ts";
+import { entityId, entityNamed, notFound, type EntityName } from "../entity-names.ts";
+import { isMet, type CallerInState } from "../requirements.ts";
+
+type Deps = Pick<CallerInState, "deps">;
+
+/** Throws `validation_failed`. */
+export function parsePrefix(text: string): string {
+  const prefix = folderPrefix(text);
+  if (prefix !== undefined) return prefix;
+  throw invalid("prefix", "be a folder such as shop/dev/, or * for every secret");
+}
+
+/** A folder is authorized as the ARN of a secret that has its prefix for a name, without suffix. */
+export function folderResource({ deps }: Deps, prefix: string): Resource {
+  const arn = unmintedArn(deps.identity, prefix).replace(/-\?+$/, "");
+  return { named: arn, arn };
+}
+
+/** Whether the caller is allowed the operation's action on a folder. */
+export function mayOnFolder(
+  call: CallerInState,
+  operation: OperationName,
+  prefix: string,
+): boolean {
+  return isMet(call, [{ action: policyAction(operation), resource: folderResource(call, prefix) }]);
+}
+
+/** Its user, role or group; for single sign-on, its provider. Throws `validation_failed`. */
+export function entityOfHolder({ deps }: Deps, text: string): EntityName {
+  const provider = providerOfHolder(text);
+  if (provider !== undefined) return { kind: "provider", name: provider };
+  const entity = entityNamed(deps.identity.account, text);
+  if (entity !== undefined && ["user", "role", "group"].includes(entity.kind)) return entity;
+  throw invalid(
+    "holder",
+    "be user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or PROVIDER:person/NAME",
+  );
+}
+
+/** Throws `validation_failed` and `entity_not_found`. */
+export function needHolder(call: Deps, records: RecordReader, text: string): GrantHolder {
+  const entity = entityOfHolder(call, text);
+  const holder = holderNamed(records, holderName(call, text));
+  if (holder === undefined) throw notFound(entity.kind, entity.name);
+  return holder;
+}
+
+export function holderName(call: Deps, text: string): string {
+  const entity = entityOfHolder(call, text);
+  if (entity.kind !== "provider") return entityId(entity);
+  return text.replace(/(?<=^[^:]+:person\/).*/s, foldedAddress);
+}
+
+/** What others are shown of the person behind a call. */
+export function displayName(principal: Principal): string {
+  return federatedPersonOf(principal)?.name ?? personOf(principal);
+}
+
+const maxGrants = 200;
+
+/** Throws `access_limit`. */
+export function addGrant(
+  records: PlannedRecords,
+  table: RecordTable<HolderGrants>,
+  holder: GrantHolder,
+  grant: Grant,
+): void {
+  const before = records.get(table, holder.id)?.grants ?? [];
+  const inForce = before.filter(({ expiresAt = Infinity }) => expiresAt > grant.createdAt);
+  if (inForce.length >= maxGrants) {
+    throw refuseCall("access_limit", { what: "grants", limit: maxGrants });
+  }
+  records.put(table, holder.id, { holder: holder.name, grants: [...inForce, grant] });
+}

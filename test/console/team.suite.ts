@@ -1,0 +1,323 @@
+// docs/teams.md as its readers play it: the ten commands in a shell, a real identity provider, the
+// console of each kind of user, and a boto3 program.
+import assert from "node:assert/strict";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, it } from "mocha";
+import type { Locator, Page } from "playwright-core";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { Background, holdfast } from "../cli/background.ts";
+import { requireCondaProgram } from "../support/private-server.ts";
+import { WebhookReceiver } from "../support/webhook-receiver.ts";
+import { until } from "../system/test-region.ts";
+import { button, confirm, link } from "./actions.ts";
+import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
+import {
+  clientSecretFile,
+  startIdentityProvider,
+  type IdentityProvider,
+} from "./identity-provider.ts";
+import { dialogOf, shown, submitDialog } from "./steps.ts";
+
+const manual = readFileSync(join(packageFolder(), "docs/teams.md"), "utf8");
+const [setUp = ""] = [...manual.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
+const [, awsConfig = ""] = /^```ini\n([^]*?)^```$/m.exec(manual) ?? [];
+
+/** Prints the value, or the error, whenever that changes. */
+const program = `
+import boto3, time
+secrets, last = boto3.client("secretsmanager"), None
+while True:
+    try:
+        now = secrets.get_secret_value(SecretId="shop/prod/STRIPE_LIVE")["SecretString"]
+    except secrets.exceptions.ClientError as error:
+        now = error.response["Error"]["Code"]
+    if now != last:
+        print(now, flush=True)
+    last = now
+    time.sleep(0.1)
+`;
+
+const accounts = {
+  dana: ["developers", "leads"],
+  lee: ["leads"],
+  otto: ["on-call"],
+  ada: ["auditors"],
+  // Her traffic must not name production, which Dana's rules and requests do.
+  devi: ["developers"],
+};
+
+/** Every path of the console, also those that a user is not offered. */
+function screens(folder: string, secret: string): string[] {
+  const tabs = (path: string, names: string) => names.split(" ").map((tab) => `${path}tab=${tab}`);
+  return [
+    ...["/", "/secrets/create", "/secrets/import", "/secrets/deleted", "/secrets?q=shop"],
+    ...tabs("/secrets?", "secrets activity access"),
+    ...["/secrets?folder=shop/", ...tabs(`/secrets?folder=${folder}&`, "secrets activity access")],
+    ...tabs(
+      `/secret/${secret}?`,
+      "value versions history rotation replicas policy tags reads code",
+    ),
+    ...[`/compare?prefix=${folder}`, "/compare?by=regions", "/requests"],
+    ...["/rotation", `/rotation/secret/${secret}`, `/rotation/configure/${secret}`],
+    ...["/regions", "/regions/failover", "/access", "/access/user/ci", "/keys", "/audit", "/usage"],
+  ];
+}
+
+const rowAction = (within: Page | Locator, verb: string) =>
+  within.getByRole("button", { name: `${verb} the ` });
+const errorsOn = (page: Page) => page.getByRole("img", { name: "Error", exact: true });
+
+describeConsole(
+  "a team that was set up as the manual says",
+  function (harness) {
+    this.bail(true);
+    let provider: IdentityProvider;
+    let folder: string;
+    let ciToken: string;
+
+    function start(person: string, script: string, variables: object = {}): Background {
+      const home = join(folder, person);
+      mkdirSync(home, { recursive: true });
+      const all = harness.fleet.environment(harness.region);
+      const isCredential = (name: string) => /TOKEN|ACCESS_KEY/.test(name);
+      const own = Object.entries(all).filter(([name]) => person === "admin" || !isCredential(name));
+      const environment = {
+        ...Object.fromEntries(own),
+        HOME: home,
+        PATH: `${folder}/bin:${process.env["PATH"]}`,
+        BROWSER: "true",
+        AWS_EC2_METADATA_DISABLED: "true",
+        ...variables,
+      };
+      return new Background(["bash", "-ec", script], environment, folder);
+    }
+
+    async function run(person: string, script: string, exitCode = 0): Promise<string> {
+      await using shell = start(person, script);
+      assert.equal(await shell.ending, exitCode, shell.stdout + shell.stderr);
+      return shell.stdout + shell.stderr;
+    }
+
+    async function signOn(person: string, path = "/", origins: string[] = []): Promise<Page> {
+      const page = await harness.open(path, {
+        token: null,
+        origins: [provider.issuer, ...origins],
+      });
+      await page.getByRole("button", { name: /with company/ }).click();
+      await link(page, person).click();
+      await page.waitForURL((url) => url.origin !== provider.issuer);
+      return page;
+    }
+
+    async function logIn(person: string): Promise<void> {
+      await using login = start(person, `holdfast login --sso ${await harness.url()}`);
+      await login.prints(/#cli=\S+\n/);
+      const [fragment = "", port = ""] = /#cli=(\d+)\S+/.exec(login.stderr) ?? [];
+      await signOn(person, `/${fragment}`, [`http://127.0.0.1:${port}`]);
+      assert.equal(await login.ending, 0, login.stderr);
+    }
+
+    /** Opens each screen, and presses each button that opens a dialog or reads. */
+    async function visit(page: Page, paths: readonly string[]): Promise<void> {
+      const failed: string[] = [];
+      let pending = 0;
+      const isCall = (url: string) => url.includes("/api/call/");
+      page.on("request", (request) => (pending += Number(isCall(request.url()))));
+      page.on("requestfinished", (request) => (pending -= Number(isCall(request.url()))));
+      page.on("requestfailed", (request) => (pending -= Number(isCall(request.url()))));
+      page.on("response", (response) => {
+        // Compare asks whether a secret has the name of a folder.
+        const isProbe = response.status() === 404 && page.url().includes("/compare");
+        if (!response.ok() && !isProbe && isCall(response.url())) {
+          failed.push(`${page.url()} ${response.url()}`);
+        }
+      });
+      const settle = async () => {
+        await page.getByRole("heading", { level: 1 }).waitFor();
+        for (let quiet = 0; quiet < 3; quiet = pending > 0 ? 0 : quiet + 1) {
+          await page.waitForTimeout(60);
+        }
+      };
+      for (const path of paths) {
+        await page.goto(await harness.url(path));
+        pending = 0;
+        await settle();
+        const reads = page.getByRole("button", {
+          name: /^(Reveal$|Show changed|Read and compare)/,
+        });
+        if ((await reads.count()) > 0) await reads.first().click().then(settle);
+        if ((await errorsOn(page).count()) > 0) failed.push(`${path} shows an error`);
+      }
+      assert.deepEqual(failed, []);
+    }
+
+    before(async () => {
+      provider = await startIdentityProvider([await harness.url("/api/sso/callback")], accounts);
+      folder = join(harness.fleet.home, "team");
+      mkdirSync(join(folder, "bin"), { recursive: true });
+      const wrapper = `#!/bin/sh\nexec '${holdfast.join("' '")}' "$@"\n`;
+      writeFileSync(join(folder, "bin/holdfast"), wrapper, { mode: 0o755 });
+      writeFileSync(join(folder, "dev.env"), "STRIPE_TEST=test-value\nLOG_LEVEL=info\n");
+      writeFileSync(join(folder, "prod.env"), "STRIPE_LIVE=live-value\n");
+      writeFileSync(join(folder, "provider.pem"), provider.ca);
+      copyFileSync(clientSecretFile, join(folder, "client-secret.txt"));
+    });
+
+    after(async () => {
+      await provider[Symbol.asyncDispose]();
+      await harness.fleet.stop(undefined, "at_once");
+    });
+
+    it("takes ten commands and no JSON", async () => {
+      assert.equal(setUp.match(/^holdfast /gm)?.length, 10);
+      assert.doesNotMatch(setUp, /[{}]|json/i);
+
+      const printed = await run(
+        "admin",
+        setUp
+          .replace("https://login.example.com", `${provider.issuer} --authorities provider.pem`)
+          .replace("CLIENT_ID", "holdfast"),
+      );
+
+      ciToken = /hft_[\w-]+/.exec(printed)?.[0] ?? assert.fail(printed);
+    });
+
+    it("shows a developer her own secrets on every screen, and nothing of production", async () => {
+      const page = await signOn("devi");
+      await link(page, "shop/").waitFor();
+
+      await visit(page, screens("shop/dev/", "shop/dev/STRIPE_TEST"));
+      await page.goto(await harness.url("/secret/shop/dev/LOG_LEVEL"));
+      await harness.client.putSecretValue({
+        secretId: "shop/prod/STRIPE_LIVE",
+        secretString: "live-value",
+      });
+      await button(page, "Reveal and edit").click();
+      await page.locator("textarea").first().fill("warn");
+      await button(page, "Review changes").click();
+      await confirm(page, "Save");
+
+      const traffic = (await trafficOf(page)).filter(({ url }) => url.includes("/console/api/"));
+      assert.match(JSON.stringify(traffic), /shop\/dev\/STRIPE_TEST/);
+      assert.doesNotMatch(JSON.stringify(traffic), /shop\/prod|STRIPE_LIVE|live-value/);
+    });
+
+    it("works on every screen for CI", async () => {
+      const page = await harness.open("/", { token: ciToken });
+      await visit(page, screens("shop/prod/", "shop/prod/STRIPE_LIVE"));
+      assert.match(JSON.stringify(await trafficOf(page)), /live-value/);
+    });
+
+    it("works on every screen for the approver", async () => {
+      await visit(await signOn("lee"), screens("shop/prod/", "shop/prod/STRIPE_LIVE"));
+    });
+
+    it("works on every screen for the auditor, who reads no value", async () => {
+      const page = await signOn("ada");
+      await visit(page, screens("shop/prod/", "shop/prod/STRIPE_LIVE"));
+
+      assert.doesNotMatch(JSON.stringify(await trafficOf(page)), /live-value|test-value/);
+      assert.deepEqual((await harness.client.searchAudit({ outcome: "denied" })).records, []);
+    });
+
+    it("lets a developer's boto3 program read production only while another approves", async function () {
+      const python = requireCondaProgram(this, "boto3", "python");
+      await logIn("dana");
+      await run("dana", "holdfast project init shop/dev/ shop/prod/");
+      const print = "printenv STRIPE_TEST LOG_LEVEL";
+      assert.match(
+        await run("dana", `holdfast run --no-mask --set LOG_LEVEL=debug -- ${print}`),
+        /^test-value\ndebug\n/,
+      );
+      assert.match(
+        await run("dana", "holdfast run --environment prod -- true", 1),
+        /You may request access: holdfast access request read shop\/prod\//,
+      );
+      assert.match(
+        await run("dana", "holdfast diff shop/dev/ shop/prod/"),
+        /Warning: You may not see all/,
+      );
+      writeFileSync(join(folder, "aws-config"), awsConfig);
+      await using boto = start("dana", `exec ${python} -c "$PROGRAM"`, {
+        PROGRAM: program,
+        AWS_CONFIG_FILE: join(folder, "aws-config"),
+      });
+      const expected: string[] = [];
+      const next = async (line: string) => {
+        expected.push(line);
+        await boto.prints(new RegExp(`^${expected.join("\n")}\n$`));
+      };
+      await next("AccessDeniedException");
+      const request = 'holdfast access request read shop/prod/ --for 1h --reason "Checkout fails"';
+
+      await using slack = await WebhookReceiver.start();
+      const webhook = { name: "slack", url: slack.url, format: "slack", eventTypes: ["access.*"] };
+      await harness.client.createWebhook(webhook);
+      await using waiting = start("dana", `${request} --wait`);
+      await waiting.prints(/holdfast access approve \S+\n/);
+      const [, id = ""] = /access approve (\S+)/.exec(waiting.stderr) ?? [];
+      assert.match(await run("dana", `holdfast access approve ${id}`, 1), /another person must/);
+      const own = await signOn("dana", `/requests?id=${id}`);
+      await rowAction(own, "Withdraw").waitFor();
+      assert.equal(await rowAction(own, "Approve").count(), 0);
+
+      await until("Slack has the request", () => slack.deliveries.length > 0);
+      const announced = /\/console(\/requests\?id=[\w-]+)/.exec(slack.deliveries[0]?.body ?? "");
+      const lead = await signOn("lee", announced?.[1] ?? assert.fail("no link"));
+      await shown(lead, "Checkout fails");
+      await checkAccessibility(lead);
+      await screenshot(lead, "requests");
+      await rowAction(lead, "Approve").click();
+      await confirm(lead, "Approve");
+      assert.equal(await waiting.ending, 0, waiting.stderr);
+      await next("live-value");
+      assert.match(
+        await run("dana", "holdfast run --no-mask --environment prod -- printenv STRIPE_LIVE"),
+        /^live-value\n/,
+      );
+      await run("dana", `holdfast access end ${id}`);
+      await next("AccessDeniedException");
+
+      const [, second = ""] = /access approve (\S+)/.exec(await run("dana", request)) ?? [];
+      await logIn("lee");
+      await run("lee", `holdfast access approve ${second} --for 3s`);
+      await next("live-value");
+      await next("AccessDeniedException");
+
+      await until("the reads are audited with their request", async () => {
+        const { records } = await harness.client.searchAudit({ action: "GetSecretValue" });
+        return [id, second].every((each) =>
+          records.some(({ json }) => json?.includes(`"accessRequestId":"${each}"`)),
+        );
+      });
+    });
+
+    it("breaks the glass, grants and revokes in the console", async () => {
+      const onCall = await signOn("otto", "/requests");
+      await button(onCall, "Request access").click();
+      await dialogOf(onCall).getByLabel("Folder").fill("shop/prod/");
+      await dialogOf(onCall).getByLabel("Reason").fill("Site down");
+      await dialogOf(onCall).getByLabel("Break the glass").check();
+      await confirm(onCall, "Request access");
+      await shown(onCall, "Your request is approved.");
+
+      const page = await harness.open("/secrets?folder=shop/prod/&tab=access");
+      await submitDialog(page, ["Grant access"], { To: "company:person/Sam@Example.com" });
+      const row = page.getByRole("row", { name: /company:person\/sam@example\.com/ });
+      await row.waitFor();
+      await checkAccessibility(page);
+      await screenshot(page, "folder-access");
+      await rowAction(row, "Revoke").click();
+      await confirm(page, "Revoke");
+      await row.waitFor({ state: "detached" });
+      await page.goto(await harness.url("/secrets?tab=access"));
+      await submitDialog(page, ["Grant access"], { To: "user/ci" });
+      await shown(page, "user/ci may read *.");
+      await submitDialog(page, ["Grant access"], { To: "user/nobody" });
+      await errorsOn(page).first().waitFor();
+    });
+  },
+  // A cluster of its own.
+  { shape: { regions: ["eu-north-1"], nodesPerRegion: 1 } },
+);
