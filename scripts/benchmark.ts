@@ -19,7 +19,8 @@
 //   --rush N        N clients instead, which connect concurrently to nodes that have just started
 //   --listing N     one node with N secrets instead: its pages of ListSecrets
 //   --console N     one node with N secrets instead: the console's first list, and its search
-//   --failover N    the leader killed N times instead: how long writes are unavailable
+//   --team N        one node with N secrets instead: a limited user's list, and many grants
+//   --failover N     the leader killed N times instead: how long writes are unavailable
 import { writeFileSync } from "node:fs";
 import { measureFirstReads, measureRush } from "./benchmark/after-outage.ts";
 import { measureAgainst } from "./benchmark/against.ts";
@@ -46,12 +47,19 @@ import {
 } from "./benchmark/report.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
 import { measureFill } from "./benchmark/sustained-fill.ts";
+import { measureTeam } from "./benchmark/team.ts";
 
 const withGoals = {
   large: measureLargeStore,
   fill: measureFill,
   "first-reads": measureFirstReads,
   rush: measureRush,
+};
+
+const withExitCode = {
+  console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
+  soak: soakFor,
+  team: measureTeam,
 };
 
 process.exitCode = await main(process.argv.slice(2));
@@ -72,6 +80,7 @@ async function main(words: readonly string[]): Promise<number> {
     console.log(`\n${await measureAgainst(flags.against, means)}`);
     return 0;
   }
+
   if (flags.instead !== undefined) return await measureInstead(flags.instead, means);
   return report(await measureAll(flags.length, means), flags);
 }
@@ -98,6 +107,7 @@ async function measureInstead(
   means: Means,
 ): Promise<number> {
   console.log(`${describeConditions(conditionsOf(process.cwd()))}\n`);
+  if (isIn(withExitCode, what)) return await withExitCode[what](count, means);
   switch (what) {
     case "catch-up":
       console.log(`\n${describeCatchUps(await measureCatchUps({ ...means, secrets: count }))}`);
@@ -105,13 +115,11 @@ async function measureInstead(
     case "listing":
       console.log(`\n${describeListing(await measureListing(count))}`);
       return 0;
-    case "console":
-      return await (await import("./benchmark/console.ts")).measureConsole(count);
+
     case "failover":
       await measureKills(count, means);
       return 0;
-    case "soak":
-      return await soakFor(count, means);
+
     case "large":
     case "fill":
     case "first-reads":
@@ -119,6 +127,10 @@ async function measureInstead(
       console.log(`\n${describeGoals(await withGoals[what](count, means))}`);
       return 0;
   }
+}
+
+function isIn<Table extends object>(table: Table, key: PropertyKey): key is keyof Table {
+  return key in table;
 }
 
 async function soakFor(minutes: number, means: Means): Promise<number> {

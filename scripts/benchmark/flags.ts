@@ -17,6 +17,8 @@ const others = [
   "catch-up",
   "listing",
   "console",
+  "team",
+
   "failover",
   "soak",
   "first-reads",
@@ -53,6 +55,7 @@ export function parseFlags(words: readonly string[]): Flags {
       "catch-up": { type: "string" },
       listing: { type: "string" },
       console: { type: "string" },
+      team: { type: "string" },
       failover: { type: "string" },
       soak: { type: "string" },
       "first-reads": { type: "string" },
