@@ -75,10 +75,14 @@ export class GrpcWire implements Disposable {
     return new Promise((resolve) => {
       const settle = (error: grpc.ServiceError | null): void => {
         const code = String(error?.metadata.get("holdfast-refusal")[0] ?? "");
-        const refusal = code === "access_request_denied" ? "access_denied" : code;
         const isExplained = / \(decision [\w-]+\/[0-9a-f]{16}\)$/.test(error?.details ?? "");
-        if (refusal === "access_denied" && !isExplained) resolve("denied without a decision");
-        else resolve(refusals.has(refusal) ? refusal : "allowed");
+        // No policy decides these, so there is no decision to explain.
+        const isByRule =
+          code === "access_request_denied" ||
+          (code === "limited_session" && path.endsWith("/RequestAccess"));
+        if (isByRule) resolve("access_denied");
+        else if (code === "access_denied" && !isExplained) resolve("denied without a decision");
+        else resolve(refusals.has(code) ? code : "allowed");
       };
       if (!method.responseStream) {
         this.#client.makeUnaryRequest(path, requestSerialize, responseDeserialize, ...rest, settle);

@@ -8,11 +8,14 @@ function optionsOf(command: Command): Option[] {
   return [...command.options, ...command.commands.flatMap(optionsOf)];
 }
 
+/** These go into a node's configuration, which parses them. */
+const storedAsText = ["--bootstrap-until", "--backup-every"];
+
 describe("times and durations in options", () => {
   it("are accepted by every option that takes one", async () => {
     const options = optionsOf(await buildProgram(() => true)).filter(
-      ({ flags, long }) =>
-        /[<[](time|month|days|seconds|duration)[>\]]/.test(flags) && long !== "--bootstrap-until",
+      ({ flags, long = "" }) =>
+        /[<[](time|month|days|seconds|duration)[>\]]/.test(flags) && !storedAsText.includes(long),
     );
 
     assert.ok(options.length > 15);

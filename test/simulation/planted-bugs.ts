@@ -244,8 +244,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "list forgets rows on their way to the disk",
     file: "src/storage/state/overlaid-rows.ts",
-    find: "const unlanded = this.#overlayIn(range);",
-    replace: "const unlanded = this.#overlayIn({ gte: range.lt, lt: range.lt });",
+    find: "const unflushed = this.#overlayIn(range);",
+    replace: "const unflushed = this.#overlayIn({ gte: range.lt, lt: range.lt });",
   },
   {
     name: "compaction past what is durable",
