@@ -2,7 +2,7 @@
 import type { ContextTag } from "./access-attributes.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { Claims, WebIdentity } from "./web-identity.ts";
-import { memoized } from "../base/lru-cache.ts";
+import { memoized, maxCachedCallers } from "../base/lru-cache.ts";
 import { recordNamed } from "./policy-principal.ts";
 
 export interface Principal {
@@ -95,7 +95,7 @@ export function personId({ issuer, subject }: Pick<FederatedPerson, "issuer" | "
 }
 
 /** The ID of the record that an ARN names, such as `user/alice`. */
-export const recordIdOf = memoized(recordNamed);
+export const recordIdOf = memoized(recordNamed, maxCachedCallers);
 
 /** A grant only restricts access: `credential` is still that of the original authentication. */
 export interface ConsoleGrant {

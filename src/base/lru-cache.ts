@@ -100,11 +100,17 @@ export class LruCache<Key, Kept> {
 
 // Memoization of pure functions of recurring strings, such as a header or a principal.
 
-const maxCachedStrings = 10_000;
+const maxCachedStrings = 1_000;
+
+/** For strings of authenticated callers, of whom a large team has thousands. */
+export const maxCachedCallers = 10_000;
 
 /** Memoizes `make`. Exceptions are not cached. The caller must bound the string's length. */
-export function memoized<Made>(make: (text: string) => Made): (text: string) => Made {
-  const known = new LruCache<string, { readonly made: Made }>(maxCachedStrings);
+export function memoized<Made>(
+  make: (text: string) => Made,
+  limit = maxCachedStrings,
+): (text: string) => Made {
+  const known = new LruCache<string, { readonly made: Made }>(limit);
   return (text) => {
     const found = known.get(text);
     if (found !== undefined) return found.made;

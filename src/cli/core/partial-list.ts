@@ -10,7 +10,7 @@ export async function partialListWarning(
   prefix: string,
 ): Promise<string | undefined> {
   try {
-    const { isPartial, requestablePrefix } = await client.listFolder({ prefix, maxResults: 1 });
+    const { isPartial, requestablePrefix } = await client.listFolder({ prefix, maxResults: 0 });
     if (isPartial !== true) return undefined;
     const folder = requestablePrefix === "*" ? "'*'" : requestablePrefix;
     const advice =

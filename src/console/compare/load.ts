@@ -27,7 +27,7 @@ async function columnOf(prefix: string, signal: AbortSignal): Promise<Column> {
     }
   } while (nextToken !== undefined);
   const named = found.map((secret) => [secret.name ?? "", secret] as const);
-  const { isPartial } = await read("ListFolder", { prefix: `${prefix}/`, maxResults: 1 }, signal);
+  const { isPartial } = await read("ListFolder", { prefix: `${prefix}/`, maxResults: 0 }, signal);
   return { prefix, isPartial, secrets: new Map(named.filter(([name]) => isUnder(prefix, name))) };
 }
 

@@ -1,6 +1,6 @@
 // Builds the input of the policy engine (access/) for one request: the context keys that conditions
 // can test, and the policies that apply.
-import { memoized } from "../../base/lru-cache.ts";
+import { memoized, maxCachedCallers } from "../../base/lru-cache.ts";
 import type {
   CallerAttributes,
   RequestContext,
@@ -206,7 +206,7 @@ function tagsOf(
   return isNew === true ? tags : ((secret ?? key ?? role ?? entity)?.tags ?? keptTags);
 }
 
-const userNameOf = memoized((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1]);
+const userNameOf = memoized((arn) => /:user\/(?:.*\/)?([^/]+)$/.exec(arn)?.[1], maxCachedCallers);
 
 /** The actions needed to repair a resource policy or key policy. */
 const repairActions: ReadonlySet<string> = new Set([

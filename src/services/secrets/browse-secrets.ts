@@ -114,6 +114,8 @@ function* notSkipped<Entry extends IndexPlace>(
 
 export const listFolder: Handler<"ListFolder"> = async (call, request) => {
   const { prefix = "", maxResults = defaultPageSize } = request;
+  const notice = partialNotice(call, prefix);
+  if (maxResults === 0) return notice;
   const room = new PageBudget("ListFolder");
   const folders: string[] = [];
   const secretList: ReturnType<typeof listed>[] = [];
@@ -133,7 +135,7 @@ export const listFolder: Handler<"ListFolder"> = async (call, request) => {
   };
   const lookup = { index: "name", prefix } as const;
   const nextToken = await walkPage(call, request, { operation: "ListFolder", lookup, visit });
-  return { folders, secretList, nextToken, ...partialNotice(call, prefix) };
+  return { folders, secretList, nextToken, ...notice };
 };
 
 type DeletedSecret = NonNullable<ResponseOf<"ListDeletedSecrets">["deletedSecrets"]>[number];

@@ -240,7 +240,7 @@ describe("a list of one's own secrets", () => {
     const notices = [];
 
     for (const prefix of ["shop/dev/", "shop/", "none/", "shop/prod/pci/"]) {
-      const page = await t.node.call("ListFolder", { prefix }, t.dana);
+      const page = await t.node.call("ListFolder", { prefix, maxResults: 0 }, t.dana);
       notices.push([page.isPartial, page.requestablePrefix].join());
     }
 
