@@ -33,6 +33,14 @@ const refusals: ReadonlySet<string> = new Set([
   "unrecognized_client",
 ]);
 
+/** No policy decides these, so there is no decision to explain. */
+function isDeniedByRule(path: string, code: string): boolean {
+  return (
+    code === "access_request_denied" ||
+    (code === "limited_session" && path.endsWith("/RequestAccess"))
+  );
+}
+
 type Method = grpc.MethodDefinition<object, object>;
 
 /** Every method that the node serves, by its name. */
@@ -76,11 +84,7 @@ export class GrpcWire implements Disposable {
       const settle = (error: grpc.ServiceError | null): void => {
         const code = String(error?.metadata.get("holdfast-refusal")[0] ?? "");
         const isExplained = / \(decision [\w-]+\/[0-9a-f]{16}\)$/.test(error?.details ?? "");
-        // No policy decides these, so there is no decision to explain.
-        const isByRule =
-          code === "access_request_denied" ||
-          (code === "limited_session" && path.endsWith("/RequestAccess"));
-        if (isByRule) resolve("access_denied");
+        if (isDeniedByRule(path, code)) resolve("access_denied");
         else if (code === "access_denied" && !isExplained) resolve("denied without a decision");
         else resolve(refusals.has(code) ? code : "allowed");
       };
