@@ -240,7 +240,10 @@ describe("a list of one's own secrets", () => {
     const notices = [];
 
     for (const prefix of ["shop/dev/", "shop/", "none/", "shop/prod/pci/"]) {
-      const page = await t.node.call("ListFolder", { prefix, maxResults: 0 }, t.dana);
+      const page = await t.node.call("ListFolder", { prefix }, t.dana);
+      const alone = await t.node.call("ListFolder", { prefix, maxResults: 0 }, t.dana);
+      assert.equal(alone.isPartial, page.isPartial);
+      assert.equal(alone.requestablePrefix, page.requestablePrefix);
       notices.push([page.isPartial, page.requestablePrefix].join());
     }
 
