@@ -180,6 +180,10 @@ function describeCondition(condition: PolicyCondition, found: readonly string[])
   return `${key} ${state}, and ${operatorName(condition)} ${wants} ${listed(values)}`;
 }
 
+export function conditionText(condition: PolicyCondition): string {
+  return `${condition.key} ${operatorName(condition)} ${listed(condition.values)}`;
+}
+
 const prefixes = { one_value: "", for_all_values: "ForAllValues:", for_any_value: "ForAnyValue:" };
 
 function operatorName({ operator, quantifier, whenMissing }: PolicyCondition): string {

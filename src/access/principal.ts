@@ -195,3 +195,8 @@ export function sessionCaller(
 export function foldedAddress(name: string): string {
   return name.includes("@") ? name.replace(/[A-Z]/g, (letter) => letter.toLowerCase()) : name;
 }
+
+/** A person's name as their session and their audit records have it. */
+export function signOnName(name: string): string {
+  return name.replace(/[^\w+=,.@-]/g, "-").slice(0, 64);
+}

@@ -4,6 +4,7 @@
 import { open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { auditMatcher, plainAction, type AuditFilter } from "../contract/audit-search.ts";
+import { ActivityCounter, type ActivityFilter } from "./activity.ts";
 import type { AuditEvent } from "./audit-event.ts";
 import { recordLines } from "./chain.ts";
 import { filesOfNode, parseTrailFileName, trailFileName } from "./trail-files.ts";
@@ -73,6 +74,62 @@ export async function scanTrail(
       return { found: page.found, rest: { cursor, time, why: "bound" } };
     }
   }
+}
+
+export interface ActivityScan extends Pick<TrailScan, "from" | "maxMs"> {
+  readonly filter: ActivityFilter;
+  /** Of the result. One chunk's records may exceed it. */
+  readonly maxBytes: number;
+}
+
+export interface TrailSummary {
+  readonly activities: ActivityCounter["rows"];
+  readonly scanned: number;
+  /** The last record that was read. */
+  readonly oldest?: Readonly<Record<"at" | "seq", number> & { chainId: string }> | undefined;
+  /** The time of the newest record whose predecessor is missing or unreadable. */
+  readonly brokenAt?: number | undefined;
+  /** Absent if the scan is complete. */
+  readonly rest?: TrailCursor | undefined;
+}
+
+/** Rejects if the directory or a file cannot be read. */
+export async function summarizeTrail(
+  directory: string,
+  nodeId: string,
+  { filter, from, maxMs, maxBytes }: ActivityScan,
+): Promise<TrailSummary> {
+  const deadline = performance.now() + maxMs;
+  const files = new TrailFiles(directory, nodeId, await readdir(directory));
+  const counter = new ActivityCounter(filter);
+  const end = shifted(filter.since, -disorderMs) ?? "";
+  let [scanned, seq] = [0, 0];
+  let last: FoundLine | undefined;
+  let brokenAt: number | undefined;
+  const take = (line: FoundLine): void => {
+    // A page starts at the last record of the one before, so that a hole between them is seen.
+    const isCounted = last === undefined && String(line.cursor) === String(from);
+    if (!isCounted && !counter.add(line.text)) return;
+    const own = parseInt(line.text.slice(line.text.lastIndexOf('"seq":') + '"seq":'.length));
+    if (last !== undefined && seq > 1 && own !== seq - 1) brokenAt ??= Date.parse(last.time);
+    [scanned, seq, last] = [scanned + Number(!isCounted), own, line];
+  };
+  const summary = (rest?: TrailCursor): TrailSummary => {
+    const chainId = /.*"chainId":"([^"]*)"/s.exec(last?.text ?? "")?.[1] ?? "";
+    const oldest = last && { at: Date.parse(last.time), seq, chainId };
+    return { activities: counter.rows, scanned, oldest, brokenAt, rest };
+  };
+  const isFull = (): boolean =>
+    scanned > 0 && (counter.bytes >= maxBytes || performance.now() >= deadline);
+  for (let cursor = from ?? (await files.seek(undefined)); !isFull();) {
+    const chunk = await files.chunkBefore(cursor);
+    if (chunk === undefined) return summary();
+    const lines = newestFirst(chunk);
+    lines.forEach(take);
+    if (lines.length > 0 && lines.every(({ time }) => time < end)) return summary();
+    cursor = chunk.start;
+  }
+  return summary(last?.cursor);
 }
 
 function newestFirst({ bytes, start: [file, start] }: Chunk): readonly FoundLine[] {

@@ -44,6 +44,8 @@ export interface Row<Input extends string = string, Output extends string = stri
   readonly nearOnly?: true;
   /** The client tries other regions if the nearest is down, or does not manage identities. */
   readonly anyRegion?: true;
+  /** CallRegion may pass it to another region. It must be safe to repeat, and return no value. */
+  readonly isRelayed?: true;
 
   /**
    * The operation, or only its `newFields`, need this feature level. The node that receives the
@@ -77,6 +79,7 @@ export const serviceDefaults = {
   Webhooks: { prefix: "holdfast", rate: "cluster" },
   Access: { prefix: "holdfast", rate: "access" },
   Grants: { prefix: "holdfast", rate: "access" },
+  Incidents: { prefix: "holdfast", rate: "access" },
   Watch: { prefix: "holdfast", rate: "watch" },
 } as const;
 
@@ -199,6 +202,7 @@ export const publicRows: {
       "externalSecretRotationRoleArn",
       "rotateImmediately",
     ],
+    isRelayed: true,
     retry: "token",
   },
   CancelRotateSecret: { kind: "write", on: "secret", rate: "rotateSecret", audit: ["secretId"] },
@@ -620,6 +624,39 @@ export const publicRows: {
   ApproveAccessRequest: { ...requestChange, audit: ["id", "durationSeconds"] },
   RejectAccessRequest: { ...requestChange, audit: ["id"] },
   EndAccessRequest: { ...requestChange, audit: ["id"] },
+
+  // Incidents
+  ListSecretAccess: { kind: "read", on: "secret", audit: ["secretId", "action"], isRelayed: true },
+  SummarizeAudit: {
+    kind: "read",
+    on: "*",
+    audit: ["who", "secretName", "view", "since"],
+    action: "holdfast:SearchAudit",
+    isRelayed: true,
+  },
+  CompareVersions: {
+    kind: "read",
+    on: "*",
+    audit: ["versions"],
+    action: "holdfast:SearchAudit",
+    isRelayed: true,
+  },
+  TracePermissions: {
+    kind: "read",
+    on: "arn",
+    audit: ["who"],
+    action: "holdfast:TestAccess",
+    isRelayed: true,
+  },
+  Offboard: {
+    kind: "write",
+    on: "arn",
+    audit: ["who", "dryRun", "withoutSource"],
+    since: 14,
+    isRelayed: true,
+  },
+  Reinstate: { kind: "write", on: "arn", audit: ["who"], since: 14 },
+  CallRegion: { kind: "read", on: "*", audit: ["region", "operation"], retry: "once" },
 
   // Watch
   Watch: {

@@ -6,6 +6,7 @@ import { checkHandlers } from "../rotation/check-rotation.ts";
 import { functionAt } from "../rotation/function-at.ts";
 import { AccessNotes, noteLimits } from "../services/usage/access-notes.ts";
 import { accessOn } from "../services/authorization/authorization.ts";
+import { incidentHandlers } from "../services/incidents/handlers.ts";
 import { nodeHandlers } from "../services/jobs/node-handlers.ts";
 import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
 import { serviceHandlers } from "../services/dispatch/handlers.ts";
@@ -54,6 +55,7 @@ export function servicesOn({
 export function handlersOf({ functionRules: rules }: Pick<ServiceDeps, "functionRules">): Handlers {
   return {
     ...serviceHandlers,
+    ...incidentHandlers,
     ...rotationHandlers,
     ...checkHandlers((place) => functionAt(place, rules)),
     ...nodeHandlers,

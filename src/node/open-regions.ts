@@ -17,6 +17,7 @@ import { RegionProtection } from "../replication/protection/region-protection.ts
 import { lagOf, type RegionLag } from "../replication/sending/failed-replicas.ts";
 import { listRegions, regionHandlers } from "../replication/operations/region-handlers.ts";
 import type { RegionWire } from "../replication/region-wire.ts";
+import { callRegion } from "../replication/relayed-calls.ts";
 import { RegionLinks } from "../replication/sending/region-links.ts";
 import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";
@@ -83,6 +84,7 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
     handlers: {
       ...regionHandlers({ service, links, wire, join }),
       ...protectionHandlers(protection),
+      CallRegion: callRegion(wire),
       ...identityHandlers,
       ...listenerHandlers,
     },
@@ -101,7 +103,7 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
           isEnrollmentCall(received)
             ? serveEnrollment(services, received)
             : (deps.serveDiscovery?.(services, received) ??
-              serveLinkCall({ ...service, onContact }, received)),
+              serveLinkCall({ ...service, onContact, dispatcher }, received)),
         onInternalError: (error) => {
           log.error("A request from another region failed with an internal error", { error });
         },

@@ -15,6 +15,7 @@ import type { ServiceDeps } from "../services/deps.ts";
 import type { Fields } from "../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../storage/codecs/message-fields.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 
 /** The most regions that one region links to. */
 export const maxKnownRegions = 32;
@@ -129,6 +130,8 @@ export interface RegionServiceDeps {
   readonly caller: (options: WaitOptions) => Caller;
   /** Called on each contact from another region. */
   readonly onContact: (region: string) => void;
+  /** Serves relayed calls. */
+  readonly dispatcher?: Pick<Dispatcher, "call">;
   /** Aborts when the calling region disconnects; read-only work may then stop. */
   readonly signal?: EndSignal | undefined;
 }

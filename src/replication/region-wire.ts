@@ -62,6 +62,7 @@ const calls = {
   offer: [internal.RegionOffer, internal.RegionOfferAnswer],
   deliver: [internal.RegionParcel, internal.RegionParcelAnswer],
   compare: [internal.RegionDigests, internal.RegionDigestsAnswer],
+  relay: [internal.RelayedCall, internal.RelayedResponse],
   reads: [internal.RegionReads, internal.RegionReadsAnswer],
   readiness: [internal.RegionReadiness, internal.RegionReadinessAnswer],
   rules: [internal.RegionRules, internal.RegionRulesAnswer],
@@ -74,6 +75,7 @@ export interface LinkMessages {
   readonly offer: [Fields<"RegionOffer">, Fields<"RegionOfferAnswer">];
   readonly deliver: [Fields<"RegionParcel">, Fields<"RegionParcelAnswer">];
   readonly compare: [Fields<"RegionDigests">, Fields<"RegionDigestsAnswer">];
+  readonly relay: [Fields<"RelayedCall">, Fields<"RelayedResponse">];
   readonly reads: [Fields<"RegionReads">, Fields<"RegionReadsAnswer">];
   readonly readiness: [Fields<"RegionReadiness">, Fields<"RegionReadinessAnswer">];
   readonly rules: [Fields<"RegionRules">, Fields<"RegionRulesAnswer">];

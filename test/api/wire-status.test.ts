@@ -163,6 +163,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   region_ambiguous: "InvalidParameterException",
   region_unreachable: ["ServiceUnavailableException", 503],
   identities_not_shared: "InvalidRequestException",
+  region_identities_differ: "InvalidRequestException",
   too_many_rules: "LimitExceededException",
   region_ticket_refused: "AccessDeniedException",
   region_join_impossible: "InvalidRequestException",

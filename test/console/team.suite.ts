@@ -61,6 +61,7 @@ function screens(folder: string, secret: string): string[] {
     ...[`/compare?prefix=${folder}`, "/compare?by=regions", "/requests"],
     ...["/rotation", `/rotation/secret/${secret}`, `/rotation/configure/${secret}`],
     ...["/regions", "/regions/failover", "/access", "/access/user/ci", "/keys", "/audit", "/usage"],
+    ...tabs("/incidents?", "who-can offboard"),
   ];
 }
 
@@ -316,6 +317,33 @@ describeConsole(
       await shown(page, "user/ci may read *.");
       await submitDialog(page, ["Grant access"], { To: "user/nobody" });
       await errorsOn(page).first().waitFor();
+    });
+
+    it("names groups as readers, and offboards a person of single sign-on", async () => {
+      await logIn("ada");
+      const access = await run("ada", "holdfast access who-can shop/dev/STRIPE_TEST -o text");
+      assert.match(access, /^company:group\/developers\t\tgrant write shop\/dev\/ to /m);
+      const live = await run("ada", "holdfast access who-can shop/prod/STRIPE_LIVE -o text");
+      assert.match(live, /^company:group\/on-call\t.*if they break the glass/m);
+      assert.doesNotMatch(live, /developers/);
+
+      const command = "holdfast access offboard company:person/Dana@example.com -o text";
+      assert.match(await run("ada", `${command} --dry-run`), /^shop\/prod\/STRIPE_LIVE\t/m);
+      assert.match(await run("ada", command, 1), /not authorized to perform: holdfast:Offboard/);
+      const read = "holdfast secret get shop/dev/STRIPE_TEST";
+      await run("dana", read);
+      await run("dana", "holdfast access request read shop/prod/ --for 1h --reason Again");
+      const report = await run("admin", command);
+      assert.match(report, /^access request\tread shop\/prod\//m);
+      await run("dana", read, 1);
+      await shown(await signOn("dana"), /offboarded/);
+
+      const names = [...report.matchAll(/^sign-in and sessions\t(\S+)/gm)].map(([, name]) => name);
+      assert.equal(names.length, 2);
+      await run("admin", `holdfast access reinstate ${names.join(" ")}`);
+      await run("dana", read, 1);
+      await logIn("dana");
+      await run("dana", read);
     });
   },
   // A cluster of its own.

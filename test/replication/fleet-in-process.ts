@@ -61,6 +61,7 @@ import { webhookHandlers } from "../../src/webhooks/handlers.ts";
 import { RegionMachine } from "./region-machine.ts";
 import { requireNotOnHold } from "../../src/storage/recovery-hold.ts";
 import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
+import { incidentHandlers } from "../../src/services/incidents/handlers.ts";
 
 const account = "000000000000";
 const administrator: Principal = {
@@ -187,6 +188,7 @@ export class RegionInProcess {
       ...protectionHandlers(this.protection),
       ...this.health.handlers,
       ...webhookHandlers,
+      ...incidentHandlers,
       ...identityHandlers,
       ...listenerHandlers,
       ResumeCluster: resumeCluster,

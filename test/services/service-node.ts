@@ -27,6 +27,8 @@ import { SoloRaftGroup } from "../support/solo-raft-group.ts";
 import { servicePartsOf, type ServedParts } from "../support/service-parts.ts";
 import { ConsoleCredentials, consoleHandlers } from "../../src/api/sign-in/console-credentials.ts";
 import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
+import { incidentHandlers } from "../../src/services/incidents/handlers.ts";
+import { callRegion } from "../../src/replication/relayed-calls.ts";
 
 const identity = { region: "us-east-1", account: "000000000000" };
 const consoleSettings = {
@@ -101,6 +103,8 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     ...rotationHandlers,
     ...nodeHandlers,
     ...webhookHandlers,
+    ...incidentHandlers,
+    CallRegion: callRegion({ ask: () => Promise.reject(new Error("No region is linked.")) }),
     ...consoleHandlers(new ConsoleCredentials(parts, consoleSettings)),
     ...checkHandlers((place) => functionAt(place, parts.functionRules)),
   };

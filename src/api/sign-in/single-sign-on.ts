@@ -2,7 +2,7 @@
 // nonce. The issuer and the bindings are those of an identity provider in the region's records.
 import { readFile } from "node:fs/promises";
 import type { Configuration, CustomFetch } from "openid-client";
-import type { Principal } from "../../access/principal.ts";
+import { signOnName, type Principal } from "../../access/principal.ts";
 import { epochMs } from "../../base/ids.ts";
 import { RefusedError, refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
 import type {
@@ -18,6 +18,7 @@ import {
   principalFor,
   type OutsideIdentity,
   federatedPerson,
+  issuerOf,
 } from "../../services/authorization/outside-identity.ts";
 import type { FunctionRules } from "../../services/outbound-hosts.ts";
 import { type ServiceDeps, requireKeyring } from "../../services/deps.ts";
@@ -169,6 +170,8 @@ export class SingleSignOn {
     const { provider, claims, expiresAt } = identity;
 
     const fullName = nameIn(claims, client.nameClaim);
+    const name = signOnName(fullName ?? "");
+    requireNotOffboarded(access, identity, name);
     const { names, isKnown } = await signOnNames(this.#deps, identity, {
       name: fullName,
       groupsClaim: client.groupsClaim,
@@ -187,7 +190,6 @@ export class SingleSignOn {
     if (second !== undefined) throw ssoFailure("ambiguous", [...candidates.keys()].join(" "));
     const [id, principal] = first;
     const record = access.known.principal(id)?.record;
-    const name = (fullName ?? "").replace(/[^\w+=,.@-]/g, "-").slice(0, 64);
     const person = principal.person && {
       ...federatedPerson(access.known, { ...principal.person, name }),
       signOn: { provider: provider.name, names },
@@ -249,6 +251,15 @@ export function ssoFailure(
   detail = "",
 ): RefusedError {
   return refuseCall("sso_failed", { cause, detail });
+}
+
+function requireNotOffboarded(
+  { known }: ServiceDeps["access"],
+  { provider, claims }: OutsideIdentity,
+  name: string,
+): void {
+  const person = { issuer: issuerOf(provider), subject: claims.get("sub")?.[0] ?? "", name };
+  if (known.isPersonDisabled(person)) throw ssoFailure("offboarded");
 }
 
 /** A person whom no binding matches gets the default one, if a grant or a rule names them. */

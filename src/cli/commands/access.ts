@@ -17,6 +17,7 @@ import { policyCommands, principalArgument } from "./access-policies.ts";
 import { grantCommands } from "./access-grants.ts";
 import { printEscaped } from "../../base/terminal.ts";
 import { seconds } from "../core/time.ts";
+import { incidentCommands } from "./incidents.ts";
 
 const overview = `Examples:
   holdfast access grant group/developers write shop/dev/
@@ -42,6 +43,7 @@ export const commands = [
   ),
 
   ...grantCommands,
+  ...incidentCommands,
 
   group("access user", "manage users, the principals for people"),
   ...principalCommands("user", "alice"),

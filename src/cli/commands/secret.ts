@@ -23,6 +23,7 @@ import { historyCommands } from "./changes.ts";
 import { searchCommands } from "./secret-search.ts";
 import { collectReplica, settingsCommands, tokenOption } from "./secret-settings.ts";
 import { valueInJson } from "../../base/json-value.ts";
+import { readersCommand } from "./incidents.ts";
 
 interface WriteOptions {
   readonly valueFile?: string;
@@ -229,6 +230,7 @@ export const commands = [
     ),
 
   ...historyCommands,
+  readersCommand,
   ...settingsCommands,
 
   command("random-password", "generate a random password; nothing is stored", "--length 24")

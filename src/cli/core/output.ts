@@ -98,7 +98,7 @@ export function printWarning(message: string, command: Command): void {
 }
 
 /** A line for each row of the list that `columns` names, then a line for each other field. */
-function tabSeparated(json: Json, columns: Output["columns"]): string {
+export function tabSeparated(json: Json, columns: Output["columns"]): string {
   const [name = "", ...fields] = columns ?? [];
   const { [name]: list = [], ...others } = json;
   const rows = (list as readonly Json[]).map((row) => fields.map((field) => row[field]));

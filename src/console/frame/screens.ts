@@ -30,6 +30,7 @@ export const screens: readonly ScreenRow[] = [
   { path: "/keys/*", title: "Keys", needs: ["ListKeys"], load: () => import("../keys/screen.tsx") },
 
   // Records
+  { path: "/incidents", title: "Incidents", needs: ["SearchAudit", "ListSecretAccess"], load: () => import("../incidents/screen.tsx") },
   { path: "/audit", title: "Audit", needs: ["SearchAudit"], load: () => import("../audit/screen.tsx") },
   { path: "/usage", title: "Usage", needs: ["GetUsage"], load: () => import("../usage/screen.tsx") },
 ];

@@ -42,6 +42,7 @@ const notices = new Map<string | undefined, Notice>(
       "The identity provider failed to respond correctly. The node's log has the cause.",
     ],
     sso_unconfigured: ["error", "Single sign-on is not set up for this identity provider."],
+    sso_offboarded: ["error", "Your account has been offboarded. Ask an administrator."],
     sso_unbound: [
       "error",
       "Your account has no role in this region. Ask an administrator to give you or one of your groups access.",

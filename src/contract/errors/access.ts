@@ -64,6 +64,7 @@ const ssoCauses = {
   denied: "the identity provider denied it",
   provider: "the identity provider did not respond correctly; see the node's log",
   unbound: "the identity is not bound to an enabled principal",
+  offboarded: "this person has been offboarded",
   ambiguous: "the identity is bound to several principals",
 };
 

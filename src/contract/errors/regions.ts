@@ -59,6 +59,10 @@ export const regionErrors = {
       ? "This region is not peered with any other region."
       : `Specify the region that is unavailable: one of ${regions.join(", ")}.`,
   ),
+  region_identities_differ: error(
+    ["FAILED_PRECONDITION", "InvalidRequestException"],
+    "The two regions do not share identities. Run the command in the other region, with its own credentials.",
+  ),
   region_unreachable: error<{ reason: string }>(
     unavailable,
     ({ reason }) => `The other region cannot be reached: ${reason}`,

@@ -12,6 +12,7 @@ import {
   type BatchAddress,
 } from "../../crypto/region-batch.ts";
 import type { KnownRegion, RegionCursor } from "../../generated/record-types.ts";
+import { serveRelayed } from "../relayed-calls.ts";
 import { listReads } from "../replica-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
 import { forgottenFrom } from "../forgotten-times.ts";
@@ -147,6 +148,11 @@ export const linkHandlers: {
     const { view } = await prepareLeaderCall(deps);
     const different = await differentBuckets(view, from.region, digests, deps.signal);
     return { ...different, tellsReads: true };
+  },
+
+  relay: async (deps, request, from) => {
+    await prepareLeaderCall(deps);
+    return serveRelayed(deps, request, from.region);
   },
 
   reads: async (deps, request, from) => {

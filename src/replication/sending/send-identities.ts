@@ -155,7 +155,10 @@ async function mergeRetained(
 
 /** Deletes the oldest revocations over the limit, one batch per call. Deletions replicate. */
 async function pruneRevocations(call: PushDeps["call"], { rows }: Listing): Promise<void> {
-  const kept = rows.filter(({ table }) => table.name === revocations.name);
+  // No other record says that a person is offboarded, so deleting this one would reinstate them.
+  const kept = rows.filter(
+    ({ table, id }) => table.name === revocations.name && !id.startsWith("person-disabled "),
+  );
   if (kept.length < maxRevocations + revocationBatch) return;
   const oldest = kept
     .map(({ id, content }) => ({ id, at: revocations.decode(content).at }))

@@ -42,7 +42,7 @@ const defaultSeconds = 3_600;
 /** The maximum duration of a session started from another session (AWS: role chaining). */
 const maxChainedSeconds = 3_600;
 /** Bounds the length of a role chain, because every request looks up each role in it. */
-const maxChainLength = 5;
+export const maxChainLength = 5;
 
 export const assumeRole: Handler<"AssumeRole"> = (call, request) =>
   beginSession(call, withInherited(request, call.caller.principal.session));
@@ -258,7 +258,7 @@ function initiatorsOf(
   return record === undefined ? [] : [sessionRoleOf(record)];
 }
 
-function sessionRoleOf(record: PrincipalRecord): SessionRole {
+export function sessionRoleOf(record: PrincipalRecord): SessionRole {
   const { uniqueId, sessionsEnded = 0 } = record;
   return { id: entityId(record), uniqueId, sessionsEnded };
 }

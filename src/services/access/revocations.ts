@@ -124,6 +124,20 @@ export function endPersonSessions(records: PlannedRecords, person: string, at: E
   putRevocation(records, { kind, subject, holder: "", count, at });
 }
 
+/** Returns whether the state changed. A disabled person can neither authenticate nor act. */
+export function setPersonState(
+  records: PlannedRecords,
+  person: string,
+  state: "disabled" | "enabled",
+  at: EpochMs,
+): boolean {
+  const { kind, subject } = personRevocation(person, "person-disabled");
+  const before = revocationCount(records, { kind, subject });
+  const count = (state === "disabled" ? revoked : lifted)(before);
+  putRevocation(records, { kind, subject, holder: "", count, at });
+  return count !== before;
+}
+
 /**
  * Applies another region's revocation, unless the local count is already at least as high. `level`
  * is this region's feature level.

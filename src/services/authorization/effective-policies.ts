@@ -6,6 +6,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import type { ConsoleRevocations, AccessTag } from "../../generated/record-types.ts";
 import type { ContextTag } from "../../access/access-attributes.ts";
 import {
+  federatedPersonOf,
   shareOf,
   type ConsoleGrant,
   type Principal,
@@ -57,6 +58,8 @@ export function effectivePolicies(
   known: KnownPrincipals,
   now: EpochMs,
 ): EffectivePolicies | InvalidPrincipal {
+  const person = federatedPersonOf(principal) ?? principal.token?.identity;
+  if (person !== undefined && known.isPersonDisabled(person)) return "revoked";
   const end = principal.console && grantEndReason(principal.console, principal, known, now);
   return end ?? policiesByKind(principal, known, now);
 }

@@ -42,6 +42,8 @@ export interface EvaluationState {
   readonly effective: EffectivePolicies;
   readonly region: string;
   readonly now: EpochMs;
+  /** For a prediction, which has to assume what only a real request knows. */
+  readonly rewrite?: (policies: AccessPolicies) => AccessPolicies;
 }
 
 export interface Evaluation {
@@ -65,6 +67,8 @@ function evaluationIn(
     secret: resource && secretAttributesOf(resource, context, { here: state.region, region }),
   });
   const attached = isRepair(requester, action) ? undefined : policyOf(known, resource);
+  const { identity, boundary, session } = effective;
+  const policies = { identity, boundary, session, resource: attached };
   return {
     request: {
       caller: principal,
@@ -75,12 +79,7 @@ function evaluationIn(
       otherResource: resource?.otherArn,
       needsResourcePolicy: requiresResourcePolicy(resource, attached),
     },
-    policies: {
-      identity: effective.identity,
-      boundary: effective.boundary,
-      session: effective.session,
-      resource: attached,
-    },
+    policies: state.rewrite ? state.rewrite(policies) : policies,
   };
 }
 

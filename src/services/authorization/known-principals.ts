@@ -139,17 +139,24 @@ export class KnownPrincipals {
 
   /** A counter that increases when a person's sessions are revoked, by subject or by name. */
   sessionsEndedOfPerson({ issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">): number {
-    const countOf = (id: string): number =>
-      this.#cached(
-        this.#persons,
-        id,
-        (view) => readRecord(view, recordTables.revocation, personRevocation(id).id)?.count,
-      ) ?? 0;
-    const names = name === undefined ? [] : new Set([name, foldedAddress(name)]);
-    return [subject, ...names].reduce(
-      (sum, each) => sum + countOf(personId({ issuer, subject: each })),
-      0,
-    );
+    const names = name === undefined ? [subject] : [subject, name];
+    return names
+      .flatMap((each) => [...new Set([each, foldedAddress(each)])])
+      .reduce((sum, each) => sum + this.#personCount("person-sessions-ended", issuer, each), 0);
+  }
+
+  /** Whether the person was offboarded, by subject or by name. */
+  isPersonDisabled({ issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">): boolean {
+    const isDisabled = (each: string): boolean =>
+      this.#personCount("person-disabled", issuer, foldedAddress(each)) % 2 === 1;
+    return isDisabled(subject) || (name !== undefined && isDisabled(name));
+  }
+
+  #personCount(kind: PersonRevocation, issuer: string, subject: string): number {
+    const id = personId({ issuer, subject });
+    const read = (view: RecordsView): number | undefined =>
+      readRecord(view, recordTables.revocation, personRevocation(id, kind).id)?.count;
+    return this.#cached(this.#persons, `${kind} ${id}`, read) ?? 0;
   }
 
   /** Whether another principal has taken over from the configuration file's administrator. */
@@ -286,11 +293,14 @@ export class KnownPrincipals {
   }
 }
 
-/** Identifies the record in table `revocation` that holds a person's session revocation counter. */
+type PersonRevocation = "person-sessions-ended" | "person-disabled";
+
+/** Identifies the record in table `revocation` that holds one of a person's counters. */
 export function personRevocation(
   person: string,
+  kind: PersonRevocation = "person-sessions-ended",
 ): Readonly<Record<"id" | "kind" | "subject", string>> {
-  const [kind, subject] = ["person-sessions-ended", digestOf(person)];
+  const subject = digestOf(person);
   return { id: `${kind} ${subject}`, kind, subject };
 }
 

@@ -45,6 +45,7 @@ export function principalFor(
     issuer: issuerOf(provider),
     subject: subjectOf(identity, best),
   });
+  if (known.isPersonDisabled(person)) return undefined;
   return { arn: record.arn, kind: "user", userId: record.uniqueId, account, credential, person };
 }
 

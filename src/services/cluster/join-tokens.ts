@@ -1,6 +1,6 @@
 // Join tokens and peering tokens give their holder the region's keys or secret values. So a token
 // is valid only while its creator is still allowed to create it, and has not been signed out.
-import { personOf } from "../../access/principal.ts";
+import { personOf, type Principal } from "../../access/principal.ts";
 import { hex } from "../../base/bytes.ts";
 import { epochMs, nodeId } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -153,6 +153,17 @@ async function unexpiredTokens(deps: ServiceDeps): Promise<ReadonlyMap<string, T
       ];
     }),
   );
+}
+
+/** The public IDs of the unexpired tokens whose creator matches. */
+export async function tokensCreatedBy(
+  deps: ServiceDeps,
+  matches: (creator: Principal) => boolean,
+): Promise<readonly string[]> {
+  return [...(await unexpiredTokens(deps)).keys()].flatMap((digest) => {
+    const creator = readRecord(deps.group.view, creators, digest);
+    return creator && matches(decodePrincipal(creator.principal)) ? [publicId(digest)] : [];
+  });
 }
 
 export const listJoinTokens: Handler<"ListJoinTokens"> = async ({ deps }) => ({

@@ -1,6 +1,7 @@
 // The requirement function of every operation. An operation without one does not compile.
 import type { CallName, OperationName } from "../../contract/operations.ts";
 import { accessRequirements } from "../access/requirements.ts";
+import { incidentRequirements } from "../access/incident-requirements.ts";
 import { orphanRequirements } from "../cluster/orphan-requirements.ts";
 import { clusterRequirements } from "../cluster/requirements.ts";
 import { keyRequirements } from "../keys/requirements.ts";
@@ -13,6 +14,7 @@ export const requirements: RequirementTable<CallName | OperationName, PendingReq
   ...accessRequirements,
   ...clusterRequirements,
   ...grantRequirements,
+  ...incidentRequirements,
   ...keyRequirements,
   ...orphanRequirements,
   ...rotationRequirements,

@@ -160,6 +160,7 @@ const otherTargetFields = [
   "accessKeyId",
   "provider",
   "principal",
+  "who",
   "role",
   "group",
   "name",

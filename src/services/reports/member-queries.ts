@@ -1,6 +1,13 @@
 // Queries for data that only one node has. They are sent as JSON over the peer connection, which
 // admits only members. The node that serves the caller has authorized and audited the request.
-import { scanTrail, type ScannedTrail, type TrailScan } from "../../audit/scan-trail.ts";
+import {
+  scanTrail,
+  summarizeTrail,
+  type ActivityScan,
+  type TrailSummary,
+  type ScannedTrail,
+  type TrailScan,
+} from "../../audit/scan-trail.ts";
 import { textOf, utf8 } from "../../base/bytes.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { ForwardedResponse, ReceivedRequest } from "../../consensus/raft-group.ts";
@@ -17,6 +24,7 @@ interface Queries {
   readonly NodeReport: { readonly query: object; readonly result: NodeReport };
   readonly FindDecision: { readonly query: string; readonly result: StoredDecision | null };
   readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };
+  readonly CountActivity: { readonly query: ActivityScan; readonly result: TrailSummary };
   readonly PendingCalls: { readonly query: object; readonly result: readonly CallBatch[] };
 }
 
@@ -100,16 +108,23 @@ export class MemberQueries {
   /** Undefined if the request is not one of the queries that this class serves. */
   serve({ operation, body }: ReceivedRequest): Promise<ForwardedResponse> | undefined {
     if (operation === "PendingCalls") return Promise.resolve(responseOf(this.#calls.pending()));
-    if (operation !== "ScanAudit") return undefined;
-    return this.#scan(JSON.parse(textOf(body) ?? "") as TrailScan).then(responseOf);
+    if (operation === "CountActivity") return this.#scan(summarizeTrail, body).then(responseOf);
+    return operation === "ScanAudit" ? this.#scan(scanTrail, body).then(responseOf) : undefined;
   }
 
-  async #scan(scan: TrailScan): Promise<ScannedTrail | MissingReason> {
+  async #scan(
+    scan: (directory: string, nodeId: string, query: never) => Promise<object>,
+    query: Uint8Array,
+  ): Promise<object | MissingReason> {
     if (this.#auditDirectory === undefined) return "disabled";
     if (this.#scans === maxScans) return "busy";
     this.#scans += 1;
     try {
-      return await scanTrail(this.#auditDirectory, this.#nodeId, scan);
+      return await scan(
+        this.#auditDirectory,
+        this.#nodeId,
+        JSON.parse(textOf(query) ?? "") as never,
+      );
     } catch (error) {
       if (error instanceof Error && "syscall" in error) return "unreadable";
       throw error;

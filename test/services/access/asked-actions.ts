@@ -51,6 +51,10 @@ const exceptions: Partial<Record<CallName, Row>> = {
   ListFolder: ["secretsmanager:ListSecrets", "nothing"],
   ListPurgedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   ListUnusedSecrets: ["secretsmanager:ListSecrets", "nothing"],
+  SummarizeAudit: ["holdfast:SearchAudit", "nothing"],
+  CompareVersions: ["holdfast:SearchAudit", "nothing"],
+  TracePermissions: ["holdfast:TestAccess", "nothing"],
+  CallRegion: ["holdfast:CallRegion", "unless denied"],
   LintPolicy: ["holdfast:LintPolicy", "anybody"],
   PreviewRotation: ["holdfast:DescribeRotation", "secret"],
   Status: ["holdfast:Status", "anybody"],
@@ -76,5 +80,6 @@ export const askedActions = Object.fromEntries(
 /** What else has to be allowed before an operation is done. */
 export const furtherActions: Partial<Record<AskedName, string>> = {
   GetSecretHistory: "secretsmanager:ListSecretVersionIds",
+  ListSecretAccess: "secretsmanager:GetResourcePolicy",
   ValidateResourcePolicy: "secretsmanager:PutResourcePolicy",
 };

@@ -81,6 +81,7 @@ const byField: Readonly<Record<string, string>> = {
   group: "group/none",
   provider: "provider/none",
   holder: "user/none",
+  who: "user/none",
 };
 
 function smallest(members: Members): object {

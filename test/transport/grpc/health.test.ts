@@ -11,6 +11,7 @@ const services = [
   "holdfast.v1.SecretsManager",
   "holdfast.v1.Access",
   "holdfast.v1.Grants",
+  "holdfast.v1.Incidents",
   "holdfast.v1.Keys",
   "holdfast.v1.Cluster",
   "holdfast.v1.Regions",

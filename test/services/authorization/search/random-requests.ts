@@ -47,6 +47,7 @@ const vocabulary: Readonly<Record<string, readonly unknown[]>> = {
   secretString: ["written"],
   versionStages: labels.map((label) => [label]),
   tags: tagSets,
+  who: principals,
   holder: [...principals, ...groups],
   ...sameFor(["PutGrant.prefix", "DeleteGrant.prefix", "RequestAccess.prefix"], folders),
   ...sameFor(["PutApprovalRule.prefix", "DeleteApprovalRule.prefix"], folders),

@@ -21,6 +21,7 @@ import { administrator, callerOf, serviceNode, token } from "../../service-node.
 import type { ServiceNode } from "../../service-node.ts";
 import { account, allowAll, iam } from "./random-policies.ts";
 import { rotationHandlers } from "../../../../src/rotation/operations/handlers.ts";
+import { incidentHandlers } from "../../../../src/services/incidents/handlers.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -64,6 +65,7 @@ export class Region {
     this.#dispatcher = new Dispatcher(node.parts, {
       ...Object.fromEntries(publicOperationNames.map((name) => [name, succeed])),
       ...serviceHandlers,
+      ...incidentHandlers,
       ...rotationHandlers,
       ...webhookHandlers,
       ...checkHandlers((place) => functionAt(place, node.parts.functionRules)),

@@ -33,6 +33,7 @@ const folder = regional("secretsmanager", "secret:team/*");
 /** These need a rule that names the caller, or show only what is its own. A Deny applies. */
 const ofParties = {
   GetSignOnCredentials: "*",
+  CallRegion: "*",
   ListGrants: "*",
   ListApprovalRules: "*",
   ListAccessRequests: "*",
@@ -101,6 +102,21 @@ function rowsFor(one: string, two: string): Partial<Record<PublicOperationName, 
     ReplicateSecretToRegions: [
       { with: replicas, also: [...kms(one, "Decrypt"), ...kms(two, "GenerateDataKey", "Encrypt")] },
     ],
+    ListSecretAccess: [{ also: [sm("GetResourcePolicy")] }],
+    TracePermissions: [{ on: [other] }],
+    Offboard: [
+      {
+        on: [other],
+        also: [
+          "UpdatePrincipal",
+          "EndSessions",
+          "DeleteAccessKey",
+          "DeleteToken",
+          "UnbindIdentity",
+        ].map((step) => denyOnly(`holdfast:${step}`, other)),
+      },
+    ],
+    Reinstate: [{ on: [other], also: [guard, denyOnly("holdfast:UpdatePrincipal", other)] }],
     ValidateResourcePolicy: [{ with: { secretId: "db" }, also: [sm("PutResourcePolicy")] }],
     GetSecretHistory: [{ also: [sm("ListSecretVersionIds")] }],
     RecreateSecret: [

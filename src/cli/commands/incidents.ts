@@ -1,0 +1,144 @@
+// The questions of an incident: `access who-can`, `offboard` and `suggest`, and `secret readers`.
+import { Option, type Command } from "commander";
+import type { HoldfastClient } from "../../client/client.ts";
+import type { Inquiry, Report } from "../../contract/incidents/inquiry.ts";
+import type { OffboardOptions } from "../../contract/incidents/offboarding.ts";
+import { command, secretArgument } from "../core/command.ts";
+import {
+  formatOf,
+  isStructured,
+  printWarning,
+  reply,
+  showProgress,
+  tableOf,
+  tabSeparated,
+  type Output,
+} from "../core/output.ts";
+import { pastTime, timeExamples } from "../core/time.ts";
+
+const questions = () => import("../../contract/incidents/questions.ts");
+const localOnly = new Option("--local-only", "leave out the linked regions");
+const personArgument = [
+  "<who>",
+  "user/NAME, or PROVIDER:person/NAME by address or subject",
+] as const;
+/** A relayed call tries each node of a region that is down. */
+const connection = { otherRegions: [], deadlineMs: 30_000 };
+
+function sinceOption(fallback: string): Option {
+  const description = `the start of the period, ${timeExamples} (default: ${fallback})`;
+  return new Option("--since <time>", description).argParser(pastTime);
+}
+
+interface Options extends OffboardOptions {
+  readonly action?: string;
+  readonly failIfStale?: true;
+}
+
+export const incidentCommands = [
+  command(
+    "access who-can",
+    "list who may read a secret, and why",
+    "prod/db",
+    "prod/db --action PutSecretValue",
+  )
+    .argument(...secretArgument)
+    .option("--action <action>", "another action than GetSecretValue")
+    .addOption(localOnly)
+    .call(
+      inquire(async (inquiry, id, { action }) => (await questions()).whoCan(inquiry, id, action)),
+      connection,
+    ),
+
+  command(
+    "access offboard",
+    "end a person's access, and list the secrets whose value they know",
+    "user/alice --dry-run",
+    "company:person/alice@example.com --rotate",
+  )
+    .argument(...personArgument)
+    .option("--dry-run", "change nothing; also accepts role/NAME")
+    .option("--rotate", "start the rotation of each listed secret that has one")
+    .addOptions([sinceOption("all records"), localOnly])
+    .call(
+      inquire(async (...args) =>
+        (await import("../../contract/incidents/offboarding.ts")).offboard(...args),
+      ),
+      connection,
+    ),
+
+  command("access reinstate", "let an offboarded person authenticate again", "user/alice")
+    .argument("<who...>", "each name whose sign-in was revoked")
+    .call(async (client, names: readonly string[]) => {
+      for (const who of names) await client.reinstate({ who });
+      return reply("ReinstateResponse", {});
+    }),
+
+  command(
+    "access suggest",
+    "print a policy of the permissions that were used",
+    "role/ci --since 30d",
+  )
+    .argument("<who>", "user/NAME, role/NAME or PROVIDER:person/NAME")
+    .addOptions([sinceOption("90d"), localOnly])
+    .call(
+      inquire(async (inquiry, who, { since = pastTime("90d") }) =>
+        (await questions()).suggest(inquiry, who, since),
+      ),
+      connection,
+    ),
+];
+
+export const readersCommand = command(
+  "secret readers",
+  "list who has read a secret",
+  "prod/db --since 7d",
+)
+  .argument(...secretArgument)
+  .option("--fail-if-stale", "exit with 1 if a reader last fetched a version that is not current")
+  .addOptions([sinceOption("30d"), localOnly])
+  .call(
+    inquire(async (inquiry, id, { since = pastTime("30d") }) =>
+      (await questions()).readers(inquiry, id, since),
+    ),
+    connection,
+  );
+
+function inquire(question: (inquiry: Inquiry, name: string, options: Options) => Promise<Report>) {
+  return async (client: HoldfastClient, name: string, options: Options, self: Command) => {
+    const inquiries = await import("../../contract/incidents/inquiry.ts");
+    using progress = showProgress("Reading audit records");
+    const inquiry = new inquiries.Inquiry({
+      localOnly: self.getOptionValue("localOnly") === true,
+      onProgress: progress.update.bind(progress),
+      call: (operation, request) => {
+        const method = operation.replace(/^./, (first) => first.toLowerCase());
+        return client[method as Uncapitalize<typeof operation>](request);
+      },
+    });
+    const report = await question(inquiry, name, options);
+    for (const problem of report.problems) printWarning(`Incomplete. ${problem}`, self);
+    const isStale = options.failIfStale && report.tables[0]?.rows.some((row) => row["Stale"]);
+    return { ...outputOf(report, self), isFailure: report.problems.length > 0 || isStale === true };
+  };
+}
+
+function outputOf(
+  { tables, policy, regions, period, notes, problems }: Report,
+  self: Command,
+): Output {
+  const lists = Object.fromEntries(tables.map(({ name, rows }) => [name, rows]));
+  const scope = { Regions: regions, Period: period, Notes: notes, Problems: problems };
+  if (isStructured(self)) return { json: { Policy: policy, ...lists, ...scope } };
+  const sections = tables.map(({ title, rows }) => {
+    // Laying out a table takes far more time and memory than its rows do.
+    const draw = formatOf(self) === "text" || rows.length > 5_000 ? tabSeparated : tableOf;
+    const [first] = rows;
+    return first
+      ? `${title}\n${draw({ rows }, ["rows", ...Object.keys(first)])}`
+      : `${title}: none\n`;
+  });
+  const covered = `Covers ${regions.join(", ")}${period ? ` from ${period.From} to ${period.Until}` : ""}.`;
+  const document = policy === undefined ? [] : [`${JSON.stringify(policy, undefined, 2)}\n`];
+  return { text: [...document, ...sections, covered, ...notes].join("\n") };
+}

@@ -1,0 +1,92 @@
+// The result of a question: what it could not cover comes first.
+import Alert from "@cloudscape-design/components/alert";
+import Header from "@cloudscape-design/components/header";
+import Pagination from "@cloudscape-design/components/pagination";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import Table from "@cloudscape-design/components/table";
+import Textarea from "@cloudscape-design/components/textarea";
+import { useState, type ReactNode } from "react";
+import { csvText } from "../../contract/csv.ts";
+import type { Report, Row } from "../../contract/incidents/inquiry.ts";
+import { CsvButton } from "../ui/csv-button.tsx";
+
+const pageSize = 50;
+
+export function ReportView({ report }: { readonly report: Report }): ReactNode {
+  const { tables, policy, regions, period, notes, problems } = report;
+  return (
+    <SpaceBetween size="l">
+      {problems.length > 0 && (
+        <Alert type="error" header="Incomplete">
+          {lines(problems)}
+        </Alert>
+      )}
+      <Alert type={notes.length > 0 ? "warning" : "info"}>
+        Covers {regions.join(", ")}
+        {period && ` from ${period.From} to ${period.Until}`}.{lines(notes)}
+      </Alert>
+      {policy && (
+        <Textarea
+          readOnly
+          rows={16}
+          ariaLabel="Suggested policy"
+          value={JSON.stringify(policy, undefined, 2)}
+        />
+      )}
+      {tables.map((table) => (
+        <Rows key={table.name} {...table} />
+      ))}
+    </SpaceBetween>
+  );
+}
+
+function lines(texts: readonly string[]): ReactNode {
+  return texts.map((text, at) => <div key={at}>{text}</div>);
+}
+
+function textsOf(cell: Row[string] | undefined): readonly string[] {
+  if (typeof cell === "boolean") return [cell ? "Yes" : "No"];
+  return [cell ?? []].flat().map(String);
+}
+
+function Rows({ name, title, rows }: Report["tables"][number]): ReactNode {
+  const [page, setPage] = useState(1);
+  const fields = Object.keys(rows[0] ?? {});
+  const csv = (): string =>
+    csvText([fields, ...rows.map((row) => fields.map((each) => textsOf(row[each]).join("; ")))]);
+  const header = (
+    <Header
+      counter={`(${rows.length})`}
+      actions={rows.length > 0 && <CsvButton name={name.toLowerCase()} csv={csv} />}
+    >
+      {title}
+    </Header>
+  );
+  if (rows.length === 0) return header;
+  return (
+    <Table
+      wrapLines
+      header={header}
+      ariaLabels={{ tableLabel: title }}
+      items={rows.slice((page - 1) * pageSize, page * pageSize)}
+      columnDefinitions={fields.map((field, at) => ({
+        header: field
+          .replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+          .replace(/id$/, "ID"),
+        isRowHeader: at === 0,
+        cell: (row: Row) => lines(textsOf(row[field])),
+      }))}
+      pagination={
+        rows.length > pageSize && (
+          <Pagination
+            currentPageIndex={page}
+            pagesCount={Math.ceil(rows.length / pageSize)}
+            onChange={({ detail }) => {
+              setPage(detail.currentPageIndex);
+            }}
+          />
+        )
+      }
+    />
+  );
+}

@@ -1,0 +1,178 @@
+// The questions of an incident. Each reads whole audit logs, so it runs only when it is submitted.
+import Button from "@cloudscape-design/components/button";
+import Checkbox from "@cloudscape-design/components/checkbox";
+import FormField from "@cloudscape-design/components/form-field";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useMutation } from "@tanstack/react-query";
+import { useState, type ReactNode } from "react";
+import { Inquiry, type Report } from "../../contract/incidents/inquiry.ts";
+import { offboard } from "../../contract/incidents/offboarding.ts";
+import { readers, suggest, whoCan } from "../../contract/incidents/questions.ts";
+import { call } from "../api.ts";
+import { useCan } from "../ui/can.ts";
+import { Dialog } from "../ui/dialog.tsx";
+import { Choice } from "../ui/fields.tsx";
+import { PrincipalInput, SecretInput } from "../ui/name-inputs.tsx";
+import { Actions, Page } from "../ui/page.tsx";
+import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
+import { ErrorAlert, Loading } from "../ui/states.tsx";
+import { ReportView } from "./report.tsx";
+
+type Work = (inquiry: Inquiry) => Promise<Report>;
+
+interface Question extends Omit<Tab, "content"> {
+  readonly about: "Secret" | "Person or principal";
+  readonly choice: readonly [label: string, options: Record<string, string>, initial: string];
+  readonly run: (inquiry: Inquiry, name: string, choice: string) => Promise<Report>;
+}
+
+const periods = { 1: "1 day", 7: "7 days", 30: "30 days", 90: "90 days", all: "All records" };
+const startOf = (days: string): number => (days === "all" ? 0 : Date.now() - Number(days) * 864e5);
+const actions = {
+  GetSecretValue: "Read the value",
+  PutSecretValue: "Write a value",
+  DeleteSecret: "Delete",
+  PutResourcePolicy: "Change the policy",
+};
+
+const questions: readonly Question[] = [
+  {
+    id: "who-can",
+    label: "Who can",
+    needs: "ListSecretAccess",
+    about: "Secret",
+    choice: ["Action", actions, "GetSecretValue"],
+    run: whoCan,
+  },
+  {
+    id: "readers",
+    label: "Readers",
+    needs: "SummarizeAudit",
+    about: "Secret",
+    choice: ["Period", periods, "30"],
+    run: (inquiry, name, days) => readers(inquiry, name, startOf(days)),
+  },
+  {
+    id: "offboard",
+    label: "Offboard",
+    needs: "SummarizeAudit",
+    about: "Person or principal",
+    choice: ["Period", periods, "all"],
+    run: (inquiry, who, days) => offboard(inquiry, who, { dryRun: true, since: startOf(days) }),
+  },
+  {
+    id: "suggest",
+    label: "Suggest a policy",
+    needs: "TracePermissions",
+    about: "Person or principal",
+    choice: ["Period", periods, "90"],
+    run: (inquiry, who, days) => suggest(inquiry, who, startOf(days)),
+  },
+];
+
+export function Screen(): ReactNode {
+  const tabs = questions.map((each) => ({ ...each, content: <Form key={each.id} {...each} /> }));
+  return (
+    <Page title="Incidents" description="Each question covers all nodes and linked regions.">
+      <PermittedTabs tabs={tabs} />
+    </Page>
+  );
+}
+
+function Form({ id, about, choice: [label, options, initial], run }: Question): ReactNode {
+  const [typed, setTyped] = useState("");
+  const [choice, setChoice] = useState(initial);
+  const [records, onProgress] = useState(0);
+  const report = useMutation({
+    networkMode: "always",
+    mutationFn: (work: Work) => {
+      onProgress(0);
+      return work(new Inquiry({ call, onProgress }));
+    },
+  });
+  const name = typed.trim();
+  const Input = about === "Secret" ? SecretInput : PrincipalInput;
+  const hint = about !== "Secret" && "user/NAME, role/NAME or PROVIDER:person/ADDRESS";
+  const edit = (value: string): void => {
+    // A report must not stay under another name, least of all beside the Offboard button.
+    if (report.isPending) return;
+    report.reset();
+    setTyped(value);
+  };
+  return (
+    <SpaceBetween size="l">
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (name !== "" && !report.isPending) report.mutate((each) => run(each, name, choice));
+        }}
+      >
+        <SpaceBetween size="s">
+          <FormField label={about} constraintText={hint}>
+            <Input value={typed} onChange={edit} />
+          </FormField>
+          <FormField label={label}>
+            <Choice options={options} value={choice} onChange={setChoice} />
+          </FormField>
+          <Actions>
+            <Button variant="primary" disabled={name === ""} loading={report.isPending}>
+              {id === "offboard" ? "Preview" : "Show"}
+            </Button>
+            {id === "offboard" && report.isSuccess && (
+              <OffboardButton who={name} since={startOf(choice)} start={report.mutate} />
+            )}
+          </Actions>
+        </SpaceBetween>
+      </form>
+      {report.isPending && records > 0 && (
+        <Loading>{`Read ${records.toLocaleString("en-US")} audit records`}</Loading>
+      )}
+      {report.error && <ErrorAlert error={report.error} />}
+      {report.data && <ReportView report={report.data} />}
+    </SpaceBetween>
+  );
+}
+
+interface OffboardProps {
+  readonly who: string;
+  readonly since: number;
+  readonly start: (work: Work) => void;
+}
+
+function OffboardButton({ who, since, start }: OffboardProps): ReactNode {
+  const [isOpen, setOpen] = useState(false);
+  const [rotate, setRotate] = useState(false);
+  const toggle = (): void => {
+    setOpen(!isOpen);
+  };
+  const confirm = (): void => {
+    start((inquiry) => offboard(inquiry, who, { rotate, since }));
+  };
+  if (useCan("Offboard", undefined, { who }) !== true || who.startsWith("role/")) return null;
+  return (
+    <>
+      <Button formAction="none" onClick={toggle}>
+        Offboard
+      </Button>
+      {isOpen && (
+        <Dialog
+          title={`Offboard ${who}`}
+          action="Offboard"
+          phrase={who}
+          onConfirm={confirm}
+          onDismiss={toggle}
+        >
+          <span>Their credentials, sessions and grants are revoked permanently.</span>
+          <Checkbox
+            checked={rotate}
+            onChange={({ detail }) => {
+              setRotate(detail.checked);
+            }}
+          >
+            Rotate the listed secrets that have a rotation
+          </Checkbox>
+        </Dialog>
+      )}
+    </>
+  );
+}

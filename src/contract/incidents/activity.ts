@@ -1,0 +1,31 @@
+// What the nodes and their clients agree on about summarized audit records.
+import type * as messages from "../../generated/public-contract.ts";
+import { callNames, operations } from "../operations.ts";
+
+export type Activity = {
+  readonly [Field in keyof messages.Activity]?: messages.Activity[Field] | undefined;
+};
+
+/** The operations that return or accept one value. A batch is recorded as several of them. */
+const withValue = (side: "input" | "output"): readonly string[] =>
+  callNames.filter((name) => "secretString" in operations[name][side]);
+export const valueReads = withValue("output");
+export const valueWrites = withValue("input");
+
+/** Equal for the rows that differ only in their count and time. */
+export function activityKey(activity: Activity): string {
+  const { person, personName, principal, operation, target, id, request } = activity;
+  return [person, personName, principal, operation, target, id, request].join("\n");
+}
+
+/** The states of CompareVersions in which a value still needs changing, the most urgent first. */
+export const exposedStates = {
+  current: "the current value",
+  partial: "a field of the current value",
+  pending: "the pending value",
+  previous: "the previous login, whose user may still work",
+  unknown: "a version that cannot be decrypted for comparison",
+  denied: "a version that you may not check without DescribeSecret",
+} as const;
+
+export type VersionState = keyof typeof exposedStates | "replaced" | "absent";

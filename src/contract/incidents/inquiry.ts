@@ -1,0 +1,188 @@
+// One question put to every region, for the command line and the console. It collects what could
+// not be covered, so that no report looks complete when it is not.
+import type { Activity, OperationMethods } from "../../generated/public-contract.ts";
+import type { PublicOperationName } from "../operations.ts";
+import { activityKey } from "./activity.ts";
+
+type Method<Name extends PublicOperationName> = OperationMethods[Uncapitalize<Name>];
+type Request<Name extends PublicOperationName> = NonNullable<Parameters<Method<Name>>[0]>;
+export type Response<Name extends PublicOperationName> = Awaited<ReturnType<Method<Name>>>;
+
+export interface InquiryOptions {
+  /** Calls the nearest region. A failed call rejects with an error that has a `code`. */
+  readonly call: (operation: PublicOperationName, request: never) => Promise<unknown>;
+  /** Leaves the other regions out. */
+  readonly localOnly?: boolean | undefined;
+  /** Receives the number of audit records read so far. */
+  readonly onProgress: (records: number) => void;
+}
+
+export type Row = Readonly<Record<string, string | number | boolean | readonly string[]>>;
+
+export interface Report {
+  /** `name` is the table's field in JSON. */
+  readonly tables: readonly { name: string; title: string; rows: readonly Row[] }[];
+  readonly policy?: object | undefined;
+  readonly regions: readonly string[];
+  /** In which the audit logs that were read are complete. Absent if none was read. */
+  readonly period: Readonly<Record<"From" | "Until", string>> | undefined;
+  readonly notes: readonly string[];
+  /** What was not checked or not done. */
+  readonly problems: readonly string[];
+}
+
+export interface RegionActivity extends Activity {
+  readonly region: string;
+  count: number;
+  lastDate: number;
+}
+
+/** Bounds the client's memory. */
+const maxActivities = 200_000;
+
+const causes: Readonly<Record<string, string>> = {
+  retention: "has deleted its audit records",
+  gone: "was removed or replaced, and the region lacks its audit records",
+  damage: 'lacks some audit records (see "holdfast audit verify")',
+};
+
+export function isoTime(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+export function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+export class Inquiry {
+  readonly notes = new Set<string>();
+  readonly problems = new Set<string>();
+  readonly #options: InquiryOptions;
+  readonly #startedAt = Date.now();
+  /** The nearest first. Empty until it has responded. */
+  #regions: readonly string[] = [];
+  readonly #unreachable = new Set<string>();
+  #scanned = 0;
+  #oldest = Infinity;
+  #completeFrom = 0;
+
+  constructor(options: InquiryOptions) {
+    this.#options = options;
+  }
+
+  get nearest(): string {
+    return this.#regions[0] ?? "";
+  }
+
+  /** Waits out the rate limit. `region` is empty for the nearest, as long as that has no name. */
+  async call<Name extends PublicOperationName>(
+    region: string,
+    operation: Name,
+    request: Request<Name>,
+  ): Promise<Response<Name>> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return (await this.#send(region, operation, request)) as Response<Name>;
+      } catch (error) {
+        if (codeOf(error) !== "rate_exceeded" || attempt === 10) throw error;
+        await pause(100 * attempt);
+      }
+    }
+  }
+
+  /** Only a failure of the very first call is thrown. Later ones become problems of the report. */
+  async inEachRegion(work: (region: string) => Promise<void>): Promise<void> {
+    const attempt = (region: string) =>
+      work(region).catch((error: unknown) => {
+        if (this.#regions.length === 0) throw error;
+        this.fail(region || this.nearest, error);
+        if (/unreachable|timed_out/.test(codeOf(error) ?? "")) this.#unreachable.add(region);
+      });
+    await attempt(this.nearest);
+    const others = this.#regions.slice(1).filter((each) => !this.#unreachable.has(each));
+    await Promise.all(others.map(attempt));
+  }
+
+  /** Rethrows anything but the error of a call. */
+  fail(subject: string, error: unknown): void {
+    if (codeOf(error) === undefined) throw error;
+    const isOlder = codeOf(error) === "unknown_operation";
+    const cause = isOlder ? "It runs an earlier release: upgrade it." : (error as Error).message;
+    this.problems.add(`${subject}: ${cause}`);
+  }
+
+  /** The matching activity in the audit logs of all nodes and regions. */
+  async activities(request: Request<"SummarizeAudit">): Promise<readonly RegionActivity[]> {
+    const rows = new Map<string, RegionActivity>();
+    this.#completeFrom = Math.max(this.#completeFrom, request.since ?? 0);
+    await this.inEachRegion(async (named) => {
+      let nextToken: string | undefined;
+      do {
+        const page = await this.call(named, "SummarizeAudit", { ...request, nextToken });
+        const region = named || this.nearest;
+        for (const each of page.activities) merge(rows, region, each);
+        this.#noteCoverage(region, page);
+        ({ nextToken } = page);
+      } while (nextToken !== undefined && rows.size < maxActivities);
+      if (nextToken === undefined) return;
+      this.problems.add(`Stopped at ${maxActivities} distinct calls. Choose a shorter period.`);
+    });
+    return [...rows.values()].sort((one, other) => one.lastDate - other.lastDate);
+  }
+
+  report(tables: Report["tables"], policy?: object): Report {
+    const from = Math.max(this.#oldest, this.#completeFrom);
+    const Until = isoTime(this.#startedAt);
+    return {
+      tables,
+      policy,
+      regions: this.#regions.filter((each) => !this.#unreachable.has(each)),
+      period: from === Infinity ? undefined : { From: isoTime(from), Until },
+      notes: [...this.notes],
+      problems: [...this.problems],
+    };
+  }
+
+  async #send(region: string, operation: PublicOperationName, request: object): Promise<unknown> {
+    const { call, localOnly } = this.#options;
+    if (region === "" || region === this.nearest) {
+      const response = await call(operation, request as never);
+      const { regions = [] } = response as { readonly regions?: readonly string[] };
+      if (this.nearest === "") this.#regions = localOnly ? regions.slice(0, 1) : regions;
+      return response;
+    }
+    const relayed = { region, operation, request: JSON.stringify(request) };
+    const { response } = (await call("CallRegion", relayed as never)) as Response<"CallRegion">;
+    return JSON.parse(response ?? "");
+  }
+
+  #noteCoverage(region: string, page: Response<"SummarizeAudit">): void {
+    for (const { message = "" } of page.missingNodes) this.problems.add(`${region}: ${message}`);
+    for (const { nodeId = "", reason = "", untilDate = 0 } of page.missingRecords) {
+      this.#completeFrom = Math.max(this.#completeFrom, untilDate);
+      const cause = causes[reason] ?? "lacks audit records";
+      this.notes.add(`${region}: Node ${nodeId} ${cause} up to ${isoTime(untilDate)}.`);
+    }
+    const { oldestDate = Infinity, scanned = 0 } = page;
+    this.#oldest = Math.min(this.#oldest, oldestDate);
+    this.#scanned += scanned;
+    this.#options.onProgress(this.#scanned);
+  }
+}
+
+function merge(rows: Map<string, RegionActivity>, region: string, activity: Activity): void {
+  const key = `${region} ${activityKey(activity)}`;
+  const row = rows.get(key) ?? Object.assign({ region }, activity, { count: 0, lastDate: 0 });
+  row.count += activity.count ?? 0;
+  row.lastDate = Math.max(row.lastDate, activity.lastDate ?? 0);
+  rows.set(key, row);
+}
+
+export function codeOf(error: unknown): string | undefined {
+  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  return typeof code === "string" ? code : undefined;
+}
+
+export function* batchesOf<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
+  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
+}

@@ -1,0 +1,215 @@
+// Offboards a person in every region. Access ends first, so the audit logs that are read afterwards
+// have every value that they saw.
+import type { ComparedVersion, Holding } from "../../generated/public-contract.ts";
+import { exposedStates, valueReads, valueWrites } from "./activity.ts";
+import {
+  batchesOf,
+  codeOf,
+  isoTime,
+  pause,
+  type Inquiry,
+  type RegionActivity,
+  type Report,
+  type Row,
+} from "./inquiry.ts";
+
+export interface OffboardOptions {
+  readonly dryRun?: boolean | undefined;
+  readonly rotate?: boolean | undefined;
+  readonly since?: number | undefined;
+}
+
+/** How long a follower may take to receive the revocations, before it makes them itself. */
+const replication = { attempts: 12, intervalMs: 250 };
+
+interface Findings {
+  /** The person's names. More are added while they are being offboarded. */
+  readonly names: Set<string>;
+  readonly revoked: Map<string, Row>;
+  readonly remaining: Map<string, Row>;
+  isKnown: boolean;
+}
+
+export async function offboard(
+  inquiry: Inquiry,
+  who: string,
+  options: OffboardOptions,
+): Promise<Report> {
+  const { dryRun, since } = options;
+  const names = new Set([who]);
+  const found: Findings = { names, revoked: new Map(), remaining: new Map(), isKnown: false };
+  let activities: readonly RegionActivity[] = [];
+  for (const name of names) {
+    await revoke(inquiry, found, { who: name, dryRun });
+    const own = await inquiry.activities({ who: name, since, view: "exposure" });
+    activities = activities.concat(own);
+    // An address can pass to another person, so the aliases of an alias are not followed.
+    if (name === who) for (const alias of aliasesIn(who, own)) names.add(alias);
+  }
+  if (!found.isKnown && activities.length === 0) {
+    inquiry.problems.add(`No grant, request or audit record names ${who}. Check the spelling.`);
+  }
+  const secrets = [];
+  for (const exposure of await exposures(inquiry, activities)) {
+    secrets.push(exposureRow(exposure, await rotation(inquiry, exposure, options)));
+  }
+  const created = await creations(inquiry, activities, found);
+  return inquiry.report([
+    {
+      name: "Revoked",
+      title: dryRun ? "Would be revoked" : "Revoked",
+      rows: [...found.revoked.values()],
+    },
+    {
+      name: "Remaining",
+      title: "Created by them, and not removed",
+      rows: [...found.remaining.values(), ...created],
+    },
+    { name: "Secrets", title: "Secrets to change", rows: secrets },
+  ]);
+}
+
+async function revoke(
+  inquiry: Inquiry,
+  found: Findings,
+  request: { readonly who: string; readonly dryRun: boolean | undefined },
+): Promise<void> {
+  const pending = new Set<string>();
+  const send = async (named: string, more: { readonly withoutSource?: true } = {}) => {
+    const response = await inquiry.call(named, "Offboard", { ...request, ...more });
+    const Region = named || inquiry.nearest;
+    const add = (rows: Map<string, Row>, scope: string, { kind = "", name = "" }: Holding) => {
+      const key = `${scope}${kind} ${name}`;
+      if (!rows.has(key)) rows.set(key, { Kind: kind, Name: name, Region });
+    };
+    for (const each of response.revoked) add(found.revoked, "", each);
+    for (const each of response.remaining) add(found.remaining, Region, each);
+    for (const each of response.aliases) found.names.add(each);
+    found.isKnown ||=
+      response.isKnown === true || response.revoked.some(({ kind }) => kind === "grant");
+    if (response.isPartial) inquiry.problems.add("Their webhooks need holdfast:ListWebhooks.");
+    if (response.isPending) pending.add(Region);
+    else pending.delete(Region);
+  };
+  await inquiry.inEachRegion(send);
+  await inquiry.inEachRegion(async (region) => {
+    for (let attempt = 0; pending.has(region) && attempt < replication.attempts; attempt += 1) {
+      await pause(replication.intervalMs);
+      await send(region);
+    }
+    if (pending.has(region)) await send(region, { withoutSource: true });
+    if (pending.has(region)) inquiry.problems.add(`${region}: They still have access. Try again.`);
+  });
+}
+
+/** A person has a subject and a name, and a grant or a token may have only one of them. */
+function aliasesIn(who: string, activities: readonly RegionActivity[]): readonly string[] {
+  const prefix = /^[^:/]+:person\//.exec(who)?.[0];
+  const { person = "", personName } = activities.findLast((each) => each.personName) ?? {};
+  if (prefix === undefined || personName === undefined) return [];
+  return [person.slice(person.indexOf("#") + 1), personName]
+    .map((name) => prefix + name)
+    .filter((name) => name.toLowerCase() !== who.toLowerCase());
+}
+
+interface Exposure {
+  readonly seen: RegionActivity;
+  readonly version: ComparedVersion;
+}
+
+const urgency = Object.keys(exposedStates);
+
+/** Every region is checked, because a secret may have moved, and a replica may be behind. */
+async function exposures(
+  inquiry: Inquiry,
+  activities: readonly RegionActivity[],
+): Promise<readonly Exposure[]> {
+  const operations = [...valueReads, ...valueWrites];
+  const all = activities.filter(({ id, operation = "" }) => id && operations.includes(operation));
+  const found = new Map<string, Exposure>();
+  const rank = ({ state = "" }: ComparedVersion): number => urgency.indexOf(state);
+  const add = (seen: RegionActivity, version: ComparedVersion = {}): void => {
+    const key = [seen.target, version.primaryRegion].join(" ");
+    if (rank(version) < 0 || rank(version) > rank(found.get(key)?.version ?? version)) return;
+    found.set(key, { seen, version });
+  };
+  await inquiry.inEachRegion(async (region) => {
+    for (const batch of batchesOf(all, 200)) {
+      const versions = batch.map(({ target = "", id = "" }) => ({ name: target, versionId: id }));
+      const compared = await inquiry.call(region, "CompareVersions", { versions });
+      for (const [at, seen] of batch.entries()) add(seen, compared.versions[at]);
+    }
+  });
+  return [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
+}
+
+function exposureRow({ seen, version }: Exposure, Rotation: string): Row {
+  return {
+    Name: seen.target ?? "",
+    Region: version.primaryRegion ?? seen.region,
+    Knows: exposedStates[version.state as keyof typeof exposedStates],
+    How: valueReads.includes(seen.operation ?? "") ? "read" : "written",
+    When: isoTime(seen.lastDate),
+    Rotation,
+  };
+}
+
+async function rotation(
+  inquiry: Inquiry,
+  { seen: { target: secretId = "" }, version }: Exposure,
+  { rotate, dryRun }: OffboardOptions,
+): Promise<string> {
+  if (version.primaryRegion === undefined) {
+    inquiry.problems.add("Some secrets could not be checked: you may not describe them.");
+    return "unknown";
+  }
+  if (version.isDeleted) return "scheduled for deletion";
+  if (!version.hasRotation) return "none";
+  if (!rotate || dryRun) return "available";
+  try {
+    const clientRequestToken = crypto.randomUUID();
+    await inquiry.call(version.primaryRegion, "RotateSecret", { secretId, clientRequestToken });
+    return "started";
+  } catch (error) {
+    inquiry.fail(`Cannot rotate ${secretId}`, error);
+    return "failed to start";
+  }
+}
+
+const createdKinds: Readonly<Record<string, string>> = {
+  CreateAccessKey: "access key",
+  CreateToken: "token",
+  BindIdentity: "binding",
+  CreateBackup: "backup",
+  RotateSecret: "rotation",
+};
+
+async function creations(
+  inquiry: Inquiry,
+  activities: readonly RegionActivity[],
+  { names }: Findings,
+): Promise<readonly Row[]> {
+  const rows = new Map<string, Row>();
+  for (const activity of activities) {
+    const { operation = "", target, id, region: Region } = activity;
+    const Kind = createdKinds[operation];
+    if (Kind === undefined || target === undefined || names.has(target)) continue;
+    if (await isGone(inquiry, activity)) continue;
+    const Name = id === undefined ? `of ${target}` : `${id} of ${target}`;
+    rows.set(Kind + Name, { Kind, Name, Region });
+  }
+  return [...rows.values()];
+}
+
+/** A credential that the caller may not look up is listed. */
+async function isGone(inquiry: Inquiry, activity: RegionActivity): Promise<boolean> {
+  const { operation, target: principal = "", id } = activity;
+  if (id === undefined || operation === "BindIdentity") return false;
+  try {
+    const { credentials } = await inquiry.call("", "ListCredentials", { principal });
+    return !credentials.some((each) => each.id === id);
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return codeOf(error) === "entity_not_found";
+  }
+}

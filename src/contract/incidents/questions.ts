@@ -1,0 +1,105 @@
+// Who can read a secret, who has read it, and which permissions a principal really uses.
+import {
+  batchesOf,
+  isoTime,
+  type Inquiry,
+  type RegionActivity,
+  type Report,
+  type Row,
+} from "./inquiry.ts";
+
+export async function whoCan(inquiry: Inquiry, secretId: string, action?: string): Promise<Report> {
+  const rows = new Map<string, Row & { readonly Regions: string[] }>();
+  // An ARN is valid in one region only.
+  let named = secretId;
+  await inquiry.inEachRegion(async (region) => {
+    let nextToken: string | undefined;
+    do {
+      const request = { secretId: named, action, nextToken };
+      const page = await inquiry.call(region, "ListSecretAccess", request);
+      ({ nextToken, name: named = secretId } = page);
+      if (page.isPartial === true) {
+        inquiry.problems.add(
+          "Some principals are left out. Seeing all needs holdfast:TestAccess, ListIdentityProviders, ListGrants and ListApprovalRules.",
+        );
+      }
+      for (const { principal = "", through, reasons, conditions } of page.entries) {
+        const fields = {
+          Principal: principal,
+          Through: through,
+          Reasons: reasons,
+          Conditions: conditions,
+        };
+        const key = JSON.stringify(fields);
+        const Regions = [...(rows.get(key)?.Regions ?? []), region || inquiry.nearest];
+        rows.set(key, { ...fields, Regions });
+      }
+    } while (nextToken !== undefined);
+  });
+  const title = `May call ${action ?? "GetSecretValue"} on ${named}`;
+  return inquiry.report([{ name: "Access", title, rows: [...rows].sort().map(([, row]) => row) }]);
+}
+
+/** A reader is stale unless the last version that it fetched is current. */
+export async function readers(inquiry: Inquiry, secretId: string, since: number): Promise<Report> {
+  const { name = "", versionIdsToStages } = await inquiry.call("", "DescribeSecret", { secretId });
+  const stagesOf = ({ id = "" }: RegionActivity) => versionIdsToStages[id] ?? [];
+  const byPerson = new Map<string, RegionActivity[]>();
+  for (const read of await inquiry.activities({ secretName: name, since })) {
+    const { person = "" } = read;
+    if (!byPerson.get(person)?.push(read)) byPerson.set(person, [read]);
+  }
+  const rows = [...byPerson].flatMap(([person, reads]) =>
+    reads.slice(-1).map((last) => ({
+      Person: last.personName ?? person,
+      As: [...new Set(reads.map(({ principal = "" }) => principal))],
+      Reads: reads.reduce((sum, { count }) => sum + count, 0),
+      LastRead: isoTime(last.lastDate),
+      VersionId: last.id ?? "",
+      Stale: !stagesOf(last).includes("AWSCURRENT"),
+      Regions: [...new Set(reads.map(({ region }) => region))],
+    })),
+  );
+  rows.sort((one, other) => (one.LastRead < other.LastRead ? 1 : -1));
+  return inquiry.report([{ name: "Readers", title: `Readers of ${name}`, rows }]);
+}
+
+export async function suggest(inquiry: Inquiry, who: string, since: number): Promise<Report> {
+  const { statements } = await inquiry.call("", "TracePermissions", { who });
+  const unused = new Set(statements.map(({ name = "" }) => name));
+  const activities = await inquiry.activities({ who, since, view: "calls" });
+  const resources = new Map<string, Set<string>>();
+  await inquiry.inEachRegion(async (region) => {
+    const made = activities
+      .filter((each) => each.region === region)
+      .map(({ operation = "", request }) => ({ operation, request }));
+    for (const calls of batchesOf(made, 100)) {
+      const traced = await inquiry.call(region, "TracePermissions", { who, calls });
+      for (const { name = "", isUsed } of traced.statements) if (isUsed) unused.delete(name);
+      for (const { action = "", resource = "" } of traced.permissions) {
+        // A policy that names its region stops working after a failover.
+        const anywhere = resource.replace(`:${region}:`, ":*:");
+        resources.set(action, (resources.get(action) ?? new Set<string>()).add(anywhere));
+      }
+    }
+  });
+  inquiry.notes.add(
+    resources.size === 0
+      ? `${who} made no call that needs a permission.`
+      : "The policy has none of the conditions and Deny statements that apply today. Keep those.",
+  );
+  const rows = [...unused].map((Statement) => ({ Statement }));
+  const policy = resources.size === 0 ? undefined : policyOf(resources);
+  return inquiry.report([{ name: "Unused", title: "Never used", rows }], policy);
+}
+
+/** One statement for the actions that have the same resources. */
+function policyOf(resources: ReadonlyMap<string, ReadonlySet<string>>): object {
+  const statements = new Map<string, { Effect: string; Action: string[]; Resource: string[] }>();
+  for (const [action, arns] of [...resources].sort()) {
+    const Resource = arns.has("*") ? ["*"] : [...arns].sort();
+    const Action = [...(statements.get(Resource.join())?.Action ?? []), action];
+    statements.set(Resource.join(), { Effect: "Allow", Action, Resource });
+  }
+  return { Version: "2012-10-17", Statement: [...statements.values()] };
+}

@@ -1,0 +1,104 @@
+// CompareVersions: whether a value that a person saw is still in use. A new version does not prove
+// a new value: an undo or a deployment writes the old one again, and an edit changes one field.
+import { textOf } from "../../base/bytes.ts";
+import { jsonIfAny } from "../../base/json-object.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { VersionState } from "../../contract/incidents/activity.ts";
+import { homeRegionOf } from "../../secrets/placement.ts";
+import {
+  currentLabel,
+  pendingLabel,
+  previousLabel,
+  type SecretRecord,
+} from "../../secrets/secret.ts";
+import { mayDescribe } from "../listing/visible-secrets.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
+import { WorkSlices } from "../search/work-slices.ts";
+import { resourceNamed } from "../secrets/find-secret.ts";
+import { openStored } from "../secrets/read-secret.ts";
+
+export const compareVersions: Handler<"CompareVersions"> = async (call, request) => {
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+  const versions = [];
+  for (const { name, versionId } of request.versions ?? []) {
+    if (slices.isOver()) await slices.rest();
+    const { secret, resource } = resourceNamed(call.deps, name);
+    if (!mayDescribe(call, resource)) versions.push({ state: "denied" });
+    else if (secret === undefined) versions.push({ state: "absent" });
+    else {
+      versions.push({
+        state: stateOf(call, secret, versionId),
+        primaryRegion: homeRegionOf(secret),
+        hasRotation: secret.rotation?.isEnabled === true,
+        isDeleted: secret.deletion !== undefined,
+      });
+    }
+  }
+  return { versions };
+};
+
+function stateOf(call: OperationCall, secret: SecretRecord, seen: string): VersionState {
+  const overlap = (label: string) => overlapOf(call, secret, [seen, secret.labels.get(label)]);
+  try {
+    const current = overlap(currentLabel);
+    if (current === "all") return "current";
+    if (overlap(pendingLabel) === "all") return "pending";
+    if (current === "field") return "partial";
+    return current === "other user" && overlap(previousLabel) === "all" ? "previous" : "replaced";
+  } catch (error) {
+    if (error instanceof RefusedError && error.refusal.code === "decryption_failed") {
+      return "unknown";
+    }
+    throw error;
+  }
+}
+
+function overlapOf(
+  call: OperationCall,
+  secret: SecretRecord,
+  [seen, other = ""]: readonly [string, string | undefined],
+): "all" | "field" | "other user" | "none" {
+  if (seen === other) return "all";
+  const open = (versionId: string) => {
+    const stored = call.deps.group.view.sealedValue(secret.name, versionId);
+    return stored && openStored(call, { secret, versionId, stored });
+  };
+  if (!secret.versions.has(seen) || !secret.versions.has(other)) return "none";
+  using before = open(seen);
+  using after = open(other);
+  if (before === undefined || after === undefined) return "none";
+  if (isSameSecret(before.reveal(), after.reveal())) return "all";
+  return fieldOverlap(fieldsOf(before.reveal()), fieldsOf(after.reveal()));
+}
+
+type Fields = readonly (readonly [name: string, value: string])[];
+
+/** Fields that say where to connect, and stay the same through a rotation. */
+const locating =
+  /(engine|host|hostname|port|dbname|database|user|username|arn|id|identifier)$|^ssl/i;
+const credential = /pass|secret|token|key/i;
+const minLength = 12;
+
+function fieldOverlap(before: Fields, after: Fields): "field" | "other user" | "none" {
+  const kept = new Set(after.map(([, value]) => value));
+  const isKept = ([name, value]: Fields[number]): boolean =>
+    kept.has(value) &&
+    !locating.test(name) &&
+    value.length >= (credential.test(name) ? 1 : minLength);
+  if (before.some(isKept)) return "field";
+  const [one, other] = [before, after].map((fields) => new Map(fields).get("username"));
+  return one === other ? "none" : "other user";
+}
+
+/** The strings of a JSON value at any depth. Any other text is one field. */
+function fieldsOf(bytes: Uint8Array): Fields {
+  const text = textOf(bytes) ?? "";
+  const fields: [string, string][] = [];
+  const pending: [string, unknown][] = [["", jsonIfAny(text) ?? text.trim()]];
+  for (const [name, value] of pending) {
+    if (typeof value === "string") fields.push([name, value]);
+    else if (value instanceof Object) pending.push(...Object.entries(value));
+  }
+  return fields;
+}

@@ -1,0 +1,179 @@
+// Offboard and Reinstate. Offboarding only revokes, so it is safe to repeat, and a region that is
+// cut off from the source of its identities may do it too.
+import { prefixText } from "../../access/grant-policy.ts";
+import { foldedAddress, personId } from "../../access/principal.ts";
+import type { AccessRequest } from "../../generated/record-types.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { changeAccess } from "../access/change-access.ts";
+import { removeCredential, removeGrants } from "../access/plan-entities.ts";
+import { invalid } from "../access/provider-check.ts";
+import {
+  endPersonSessions,
+  nextMark,
+  recordRevocations,
+  setPersonState,
+} from "../access/revocations.ts";
+import { allOf, contentsOf } from "../all-records.ts";
+import { holderNamed } from "../authorization/grant-holders.ts";
+import { changeRecords, PlannedRecords } from "../change-records.ts";
+import { revokeJoinToken, tokensCreatedBy } from "../cluster/join-tokens.ts";
+import { needPrincipal } from "../entity-names.ts";
+import { allTables, closeRequest, stateOf, stepOf } from "../grants/request-records.ts";
+import type { AuthorizedCall, Handler } from "../operation-call.ts";
+import { decodePrincipal } from "../principal-codec.ts";
+import { decidesHere, resetIdentityCursor } from "../regions/identity-home.ts";
+import { isMet, own } from "../requirements.ts";
+import { allRegions, isBehind, parseWho, type Who } from "./who.ts";
+
+type Holdings = readonly { readonly kind: string; readonly name: string }[];
+
+/** What takes a scan to find. A plan reads each of these records again. */
+interface Leaver extends Who {
+  readonly call: AuthorizedCall;
+  readonly requests: readonly AccessRequest[];
+  readonly providers: readonly string[];
+}
+
+const { accessKey, accessToken, identityProvider, principal: principals } = recordTables;
+const [shared, regional] = allTables;
+
+export const offboard: Handler<"Offboard"> = async (call, request) => {
+  const { group, identity, access, clock } = call.deps;
+  const { dryRun = false, withoutSource = false } = request;
+  const who = parseWho(call, request.who);
+  if (!dryRun) requireOther(call, who);
+  const leaver = await findLeaver(call, who);
+  const plan = (records: PlannedRecords): Holdings => {
+    const local = revokeGrants(records, leaver, regional);
+    const isSource = decidesHere(records, identity.region);
+    if (!isSource && !withoutSource && !dryRun) return local;
+    const revoked = revokeShared(records, leaver);
+    // The source merges the revocations of a follower that has no cursor before it sends to it.
+    if (!isSource) resetIdentityCursor(records);
+    recordRevocations(records, group.view, clock.now());
+    return [...revoked, ...local];
+  };
+  const revoked = dryRun ? plan(new PlannedRecords(group.view)) : await changeRecords(call, plan);
+  const tokens = await tokensCreatedBy(call.deps, (creator) => isBehind(who, creator));
+  for (const tokenId of dryRun ? [] : tokens) await revokeJoinToken(call, { tokenId });
+  const holders = new Set(leaver.requests.map(({ holder }) => holder?.name ?? ""));
+  return {
+    revoked: [...revoked, ...named("join token", tokens)],
+    ...(await webhooksOf(leaver)),
+    isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
+    isKnown: access.known.principal(who.holder) !== undefined || holders.size > 0,
+    aliases: [...holders].filter((name) => name.startsWith(`${who.entity.name}:`)),
+    regions: await allRegions(call),
+  };
+};
+
+export const reinstate: Handler<"Reinstate"> = async (call, request) => {
+  const { holder, person } = parseWho(call, request.who);
+  await changeAccess(call, (records, { now }) => {
+    if (person === undefined) {
+      records.put(principals, holder, { ...needPrincipal(records, holder), disabled: false });
+      return;
+    }
+    const changed = idsOf(person).filter((id) => setPersonState(records, id, "enabled", now));
+    if (changed.length === 0) throw invalid("who", "be a name under which a person was offboarded");
+  });
+  return {};
+};
+
+function requireOther({ caller }: AuthorizedCall, who: Who): void {
+  if (who.entity.kind === "role") {
+    throw invalid("who", 'be a user or a person; for a role, use a dry run and "role disable"');
+  }
+  if (isBehind(who, caller.principal)) {
+    throw invalid("who", "not be the caller, who could not finish the offboarding");
+  }
+}
+
+function named(kind: string, names: readonly string[]): Holdings {
+  return names.map((name) => ({ kind, name }));
+}
+
+function idsOf({ issuer, subject, name }: NonNullable<Who["person"]>): readonly string[] {
+  const spellings = new Set([subject, name].map(foldedAddress));
+  return [...spellings].map((each) => personId({ issuer, subject: each }));
+}
+
+async function findLeaver(call: AuthorizedCall, who: Who): Promise<Leaver> {
+  const { view } = call.deps.group;
+  const requests: AccessRequest[] = [];
+  for (const tables of allTables) {
+    for await (const [each] of contentsOf(view, tables.requests)) {
+      if (isRequestOf(who, each)) requests.push(each);
+    }
+  }
+  const providers = (await allOf(view, identityProvider)).map(([{ name }]) => name);
+  return { ...who, call, requests, providers };
+}
+
+/** A person's request is held by their subject, which the caller may not know. */
+function isRequestOf(who: Who, { holder, requested }: AccessRequest): boolean {
+  const { name = "" } = holder ?? {};
+  if (name === who.holder) return true;
+  if (who.person === undefined || !name.startsWith(`${who.entity.name}:`)) return false;
+  return foldedAddress(requested?.name ?? "") === foldedAddress(who.person.name);
+}
+
+function revokeShared(records: PlannedRecords, leaver: Leaver): Holdings {
+  const { person, holder, call } = leaver;
+  const grants = revokeGrants(records, leaver, shared);
+  if (person === undefined) return [...revokeUser(records, leaver), ...grants];
+  const now = call.deps.clock.now();
+  const disabled = idsOf(person).filter((id) => setPersonState(records, id, "disabled", now));
+  for (const id of disabled) endPersonSessions(records, id, now);
+  return [...named("sign-in and sessions", disabled.length > 0 ? [holder] : []), ...grants];
+}
+
+function revokeUser(records: PlannedRecords, { holder, call, providers }: Leaver): Holdings {
+  const user = records.get(principals, holder);
+  if (user === undefined) return [];
+  const sessionsEnded = nextMark(user.sessionsEnded, call.deps.clock.now());
+  records.put(principals, holder, { ...user, disabled: true, sessionsEnded });
+  for (const id of user.accessKeys) removeCredential(records, accessKey, { id, principal: holder });
+  for (const id of user.tokens) removeCredential(records, accessToken, { id, principal: holder });
+  const bindings = providers.flatMap((name) => {
+    const provider = records.get(identityProvider, name);
+    const bound = provider?.identities.filter((each) => each.principal === holder) ?? [];
+    if (provider === undefined || bound.length === 0) return [];
+    const identities = provider.identities.filter((each) => !bound.includes(each));
+    records.put(identityProvider, name, { ...provider, identities });
+    return bound.map(({ id }) => `${id} of provider/${name}`);
+  });
+  return [
+    ...named("sign-in and sessions", user.disabled ? [] : [holder]),
+    ...named("access key", user.accessKeys),
+    ...named("token", user.tokens),
+    ...named("binding", bindings),
+  ];
+}
+
+function revokeGrants(
+  records: PlannedRecords,
+  { call, holder, requests }: Leaver,
+  tables: typeof shared,
+): Holdings {
+  const now = call.deps.clock.now();
+  const open = requests
+    .flatMap(({ id }) => records.get(tables.requests, id) ?? [])
+    .filter((each) => ["pending", "approved"].includes(stateOf(records, each, now)));
+  for (const each of open) closeRequest(records, each, { state: "ended", closed: stepOf(call) });
+  const id = holderNamed(records, holder)?.id;
+  const grants = id === undefined ? [] : removeGrants(records, tables.grants, id, () => true);
+  const terms = ({ level, prefix }: Pick<AccessRequest, "level" | "prefix">): string =>
+    `${level} ${prefixText(prefix)}`;
+  return [...named("access request", open.map(terms)), ...named("grant", grants.map(terms))];
+}
+
+async function webhooksOf(leaver: Leaver): Promise<{ remaining: Holdings; isPartial: boolean }> {
+  const { call } = leaver;
+  const isPartial = !isMet(call, [own({ operation: "ListWebhooks", context: {} })]);
+  const webhooks = isPartial ? [] : await allOf(call.deps.group.view, recordTables.webhook);
+  const names = webhooks
+    .filter(([{ creator }]) => isBehind(leaver, decodePrincipal(creator)))
+    .map(([{ name, origin }]) => `${name} to ${origin}`);
+  return { remaining: named("webhook", names), isPartial };
+}

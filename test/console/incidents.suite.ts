@@ -1,0 +1,279 @@
+// A person leaves: two real regions, the command line, and the console.
+import assert from "node:assert/strict";
+import { after, before, it } from "mocha";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
+import { policyText } from "../access/example-policy.ts";
+import { runHoldfast } from "../cli/run-holdfast.ts";
+import { WebhookReceiver } from "../support/webhook-receiver.ts";
+import { until } from "../system/test-region.ts";
+import { button } from "./actions.ts";
+import { checkAccessibility, describeConsole, screenshot } from "./browser.ts";
+import { shown, submitDialog } from "./steps.ts";
+
+const [primary, second] = ["ap-south-1", "ap-south-2"];
+const iam = "arn:aws:iam::000000000000:";
+const fields = (password: string, note: string) =>
+  JSON.stringify({ host: "db.internal.example.com", password, note });
+const succeeds = (call: Promise<unknown>) => call.then(Boolean, () => false);
+
+type Report = Record<string, Record<string, unknown>[] | undefined>;
+const column = (report: Report, table: string, ...names: string[]) =>
+  report[table]?.map((row) => names.map((name) => String(row[name])).join(": "));
+
+describeConsole(
+  "the questions of an incident",
+  function (harness) {
+    this.bail(true);
+    const clients: HoldfastClient[] = [];
+    const tokens = { admin: "", auditor: "", alice: "", bob: "", carol: "", session: "" };
+
+    const environmentOf = (who: keyof typeof tokens, region: string) => ({
+      ...harness.fleet.environment(region),
+      HOLDFAST_OTHER_REGIONS: "",
+      ...(tokens[who] !== "" && { HOLDFAST_TOKEN: tokens[who] }),
+    });
+
+    function as(who: keyof typeof tokens, region = primary): HoldfastClient {
+      const client = new HoldfastClient(optionsFromEnvironment(environmentOf(who, region)));
+      clients.push(client);
+      return client;
+    }
+
+    async function holdfast(who: keyof typeof tokens, line: string, code = 0, region = primary) {
+      const environment = environmentOf(who, region);
+      const run = await runHoldfast([...line.split(" "), "-o", "json"], { environment });
+      assert.equal(run.exitCode, code, run.stdout + run.stderr);
+      return JSON.parse(run.stdout || "{}") as Report;
+    }
+
+    before(async () => {
+      const { client } = harness;
+      await client.shareIdentities({ region: second });
+      await as("admin", second).followIdentities({ region: primary });
+      tokens.admin = harness.fleet.environment(primary)["HOLDFAST_TOKEN"] ?? "";
+      for (const name of ["auditor", "alice", "bob", "carol"] as const) {
+        const principal = `user/${name}`;
+        await client.createPrincipal({ principal });
+        tokens[name] = (await client.createToken({ principal })).token ?? "";
+        if (name !== "auditor") {
+          await client.putGrant({ holder: principal, level: "write", prefix: "app/" });
+        }
+      }
+      await client.attachPolicy({ holder: "user/auditor", policyName: "auditor" });
+      const Principal = { AWS: `${iam}user/alice` };
+      const trustPolicy = policyText({ Effect: "Allow", Principal, Action: "sts:AssumeRole" });
+      await client.createPrincipal({ principal: "role/ops", trustPolicy });
+      const policyDocument = policyText({ Effect: "Allow", Action: "*", Resource: "*" });
+      await client.putPolicy({ holder: "role/ops", policyName: "all", policyDocument });
+      for (const name of "direct batch console changed rewritten edited unread remote".split(" ")) {
+        const addReplicaRegions = name === "remote" ? [{ region: second }] : undefined;
+        await client.createSecret({
+          name: `app/${name}`,
+          secretString: fields(name, "a"),
+          addReplicaRegions,
+        });
+      }
+      for (const name of ["ops/role", "ops/rotated"]) {
+        await client.createSecret({ name, secretString: name });
+      }
+      const remote = as("alice", second);
+      await until("she reads the replica", () =>
+        succeeds(remote.getSecretValue({ secretId: "app/remote" })),
+      );
+    });
+
+    before("she reads and writes, and some values change", async () => {
+      const [alice, { client }] = [as("alice"), harness];
+      for (const name of ["direct", "changed", "rewritten", "edited"]) {
+        await alice.getSecretValue({ secretId: `app/${name}` });
+      }
+      await alice.batchGetSecretValue({ secretIdList: ["app/batch", "ops/rotated"] });
+      await alice.describeSecret({ secretId: "app/unread" });
+      await alice.createSecret({ name: "app/written", secretString: "hers" });
+      tokens.session =
+        (await alice.assumeRole({ role: "role/ops", sessionName: "bob" })).token ?? "";
+      const ops = as("session");
+      await ops.getSecretValue({ secretId: "ops/role" });
+      await ops.createAccessKey({ principal: "user/bob" });
+      await using receiver = await WebhookReceiver.start();
+      await ops.createWebhook({
+        name: "hers",
+        url: receiver.url,
+        eventTypes: ["access.break_glass"],
+      });
+      await ops.inviteMember({ nodeId: "hers" });
+      const far = as("session", second);
+      await far.createSecret({ name: "ops/far", secretString: "far" });
+      for (const [by, secretId] of [
+        [ops, "ops/rotated"],
+        [far, "ops/far"],
+      ] as const) {
+        const { versionId = "" } = await by.rotateSecret({
+          secretId,
+          rotationLambdaArn: "random-value",
+        });
+        await until("it is rotated", async () => {
+          const { versionIdsToStages } = await by.describeSecret({ secretId });
+          return versionIdsToStages[versionId]?.includes("AWSCURRENT") === true;
+        });
+      }
+      await far.getSecretValue({ secretId: "ops/far" });
+      const values = {
+        changed: fields("new", "a"),
+        rewritten: fields("rewritten", "a"),
+        edited: fields("edited", "b"),
+      };
+      for (const [name, secretString] of Object.entries(values)) {
+        await client.putSecretValue({ secretId: `app/${name}`, secretString });
+      }
+      for (const secretId of ["app/unread", "app/changed"]) {
+        await as("bob").getSecretValue({ secretId });
+      }
+    });
+
+    after(async () => {
+      for (const each of clients) each.close();
+      await harness.fleet.stop(undefined, "at_once");
+    });
+
+    it("tells an auditor who can read and who has, and tells a developer nothing", async () => {
+      const access = await holdfast("auditor", "access who-can app/remote");
+      assert.ok(
+        column(access, "Access", "Principal", "Through", "Regions")?.includes(
+          `user/alice: role/ops: ${primary},${second}`,
+        ),
+      );
+      const remote = await holdfast("auditor", "secret readers app/remote --fail-if-stale");
+      assert.deepEqual(column(remote, "Readers", "Person", "Reads", "Regions"), [
+        `user/alice: 1: ${second}`,
+      ]);
+      const changed = await holdfast("auditor", "secret readers app/changed --fail-if-stale", 1);
+      assert.deepEqual(column(changed, "Readers", "Person", "Stale"), [
+        "user/bob: false",
+        "user/alice: true",
+      ]);
+
+      for (const line of [
+        "access who-can app/remote",
+        "secret readers app/remote",
+        "access suggest user/alice",
+        "access offboard user/alice --dry-run",
+      ]) {
+        assert.deepEqual(await holdfast("bob", line, 1), {});
+      }
+      const relayed = (operation: string) => as("bob").callRegion({ region: second, operation });
+      await assert.rejects(relayed("SummarizeAudit"), { code: "access_denied" });
+      await assert.rejects(relayed("GetSecretValue"), { code: "validation_failed" });
+    });
+
+    it("suggests a policy that allows the calls that were made, and no others", async () => {
+      const { client } = harness;
+      const holder = "user/bob";
+      await client.putGrant({ holder, level: "read", prefix: "ops/" });
+      const report = await holdfast("auditor", `access suggest ${holder}`);
+      assert.deepEqual(column(report, "Unused", "Statement"), ["grant read ops/ to user/bob"]);
+
+      for (const prefix of ["app/", "ops/"]) await client.deleteGrant({ holder, prefix });
+      await client.putPolicy({
+        holder,
+        policyName: "used",
+        policyDocument: JSON.stringify(report["Policy"]),
+      });
+      await as("bob").getSecretValue({ secretId: "app/unread" });
+      await assert.rejects(as("bob").getSecretValue({ secretId: "app/direct" }), {
+        code: "access_denied",
+      });
+    });
+
+    it("lists exactly the values that she knows, and ends her access in both regions", async () => {
+      const page = await harness.open("/secret/app/console", { token: tokens.alice });
+      await button(page, "Reveal").click();
+      await shown(page, "password");
+      await page.goto("about:blank");
+      const preview = await holdfast("auditor", "access offboard user/alice --dry-run");
+      await as("alice").whoAmI();
+
+      const report = await holdfast("admin", "access offboard user/alice --rotate", 0, second);
+
+      assert.deepEqual(column(report, "Secrets", "Name", "Knows", "Rotation"), [
+        "app/batch: the current value: none",
+        "app/console: the current value: none",
+        "app/direct: the current value: none",
+        "app/edited: a field of the current value: none",
+        "app/remote: the current value: none",
+        "app/rewritten: the current value: none",
+        "app/written: the current value: none",
+        "ops/far: the current value: started",
+        "ops/role: the current value: none",
+      ]);
+      assert.deepEqual(column(preview, "Secrets", "Name"), column(report, "Secrets", "Name"));
+      assert.deepEqual(column(report, "Revoked", "Kind"), [
+        "sign-in and sessions",
+        "token",
+        "grant",
+        "join token",
+      ]);
+      assert.deepEqual(column(report, "Remaining", "Kind"), [
+        "webhook",
+        "access key",
+        "rotation",
+        "rotation",
+      ]);
+      for (const client of [primary, second].flatMap((each) => [
+        as("alice", each),
+        as("session", each),
+      ])) {
+        await assert.rejects(client.getSecretValue({ secretId: "app/remote" }), {
+          code: "unrecognized_client",
+        });
+      }
+      assert.deepEqual((await harness.client.listJoinTokens()).tokens, []);
+      harness.expectErrors(/401/);
+      await page.goto(await harness.url("/secret/app/console"));
+      await button(page, "Sign in").waitFor();
+      await until("the rotated secret leaves the list", async () => {
+        const again = await holdfast("auditor", "access offboard user/alice --dry-run");
+        return again["Secrets"]?.length === 8;
+      });
+      await holdfast("admin", "access offboard user/alicia", 1);
+    });
+
+    it("answers in the console", async () => {
+      const page = await harness.open("/incidents");
+      const submit = async (tab: string, name: string, expected: string) => {
+        await page.getByRole("tab", { name: tab }).click();
+        await page.getByRole("tabpanel", { name: tab }).getByRole("combobox").fill(name);
+        await page.keyboard.press("Tab");
+        await button(page, tab === "Offboard" ? "Preview" : "Show").click();
+        await shown(page, expected);
+        await checkAccessibility(page);
+      };
+      await submit("Who can", "app/direct", "grant write app/ to user/carol");
+      await submit("Readers", "ops/role", "user/alice");
+      await submit("Suggest a policy", "user/bob", "Never used");
+      await submit("Offboard", "user/bob", "app/unread");
+      await screenshot(page, "incidents");
+      await submitDialog(page, ["Offboard"], { "To confirm": "user/bob" });
+      await shown(page, /^Revoked/);
+      await assert.rejects(as("bob", second).whoAmI(), { code: "unrecognized_client" });
+    });
+
+    it("revokes in a region that is cut off, says what it missed, and passes that on", async () => {
+      const part = { kind: "region", region: primary } as const;
+      await harness.fleet.stop(part, "at_once");
+      const report = await holdfast("admin", "access offboard user/carol", 1, second);
+      assert.match(JSON.stringify(report["Problems"]), /ap-south-1 is unreachable/);
+      await assert.rejects(as("carol", second).whoAmI(), { code: "unrecognized_client" });
+
+      await harness.fleet.start(part);
+      await harness.fleet.waitReady({ part });
+      await until("the source has the revocations", async () => {
+        const { credentials } = await harness.client.listCredentials({ principal: "user/carol" });
+        return credentials.length === 0;
+      });
+      assert.deepEqual((await holdfast("admin", "access offboard user/carol"))["Revoked"], []);
+    });
+  },
+  { shape: { regions: [primary, second], nodesPerRegion: 1 } },
+);
