@@ -1,0 +1,165 @@
+// Reads the values for a scan with the caller's permissions, and records what it could not read.
+import type { OperationMethods } from "../../generated/public-contract.ts";
+import {
+  isSearchable,
+  maxValueMiB,
+  maxValues,
+  minBytes,
+  type KnownValues,
+  type Origin,
+} from "./values.ts";
+
+export interface LoadDeps {
+  readonly client: Pick<
+    OperationMethods,
+    "listSecrets" | "listFolder" | "checkPermissions" | "getSecretValue"
+  >;
+  readonly concurrency: number;
+  /** The code of an error that concerns one request. Rethrows any other, such as an outage. */
+  readonly codeOf: (error: unknown) => string;
+  readonly onProgress: (secrets: number) => void;
+}
+
+/** Something that was not checked. Only `skipped` is outside what a scan promises to check. */
+export interface Gap {
+  readonly kind: "denied" | "failed" | "skipped";
+  readonly name: string;
+  readonly reason: string;
+}
+
+export interface Coverage {
+  /** How many secrets were read. */
+  readonly secrets: number;
+  readonly gaps: readonly Gap[];
+}
+
+/** A filter would read a leading "!" as a negation. */
+export const prefixForm = /^(?!!)[\w/+=.@!-]{0,512}$/;
+const labels = ["AWSCURRENT", "AWSPREVIOUS", "AWSPENDING"];
+const maxChecks = 100;
+
+export class ValueLoader {
+  readonly #deps: LoadDeps;
+  readonly #values: KnownValues;
+  readonly #requested = new Set<string>();
+  readonly #read = new Set<string>();
+  readonly #gaps: Gap[] = [];
+
+  constructor(values: KnownValues, deps: LoadDeps) {
+    this.#values = values;
+    this.#deps = deps;
+  }
+
+  async load(prefixes: readonly string[], names: readonly string[] = []): Promise<Coverage> {
+    await this.#readAll(names.flatMap((secret) => labels.map((label) => ({ secret, label }))));
+    for (const prefix of prefixes) {
+      await this.#readPrefix(prefix).catch((error: unknown) => {
+        if (this.#deps.codeOf(error) !== "access_denied") throw error;
+        this.#gap("failed", `${prefix}*`, "you may not list secrets");
+      });
+    }
+    for (const [value, origins] of this.#values.origins) {
+      for (const origin of isSearchable(value) ? [] : origins) {
+        this.#gap("skipped", nameOf(origin), `shorter than ${minBytes} bytes, or mostly blank`);
+      }
+    }
+    if (this.#values.isFull) {
+      const limit = `${maxValues} values or ${maxValueMiB} MiB`;
+      this.#gap("failed", "further secrets", `a scan holds ${limit}; use a longer prefix`);
+    }
+    if (this.#read.size === 0) this.#gap("failed", "all values", "no secret was read");
+    return { secrets: this.#read.size, gaps: this.#gaps };
+  }
+
+  async #readPrefix(prefix: string): Promise<void> {
+    const { client } = this.#deps;
+    const filters = prefix === "" ? undefined : [{ key: "name", values: [prefix] }];
+    const request = { filters, includePlannedDeletion: true, maxResults: 100, sortBy: "name" };
+    let nextToken: string | undefined;
+    let count = 0;
+    do {
+      const page = await client.listSecrets({ ...request, nextToken });
+      const listed = page.secretList.filter(({ name = "" }) => name.startsWith(prefix));
+      const origins = listed.flatMap(
+        ({ name: secret = "", deletedDate, secretVersionsToStages }) => {
+          if (deletedDate !== undefined) {
+            this.#gap("skipped", secret, "scheduled for deletion");
+            return [];
+          }
+          const present = Object.values(secretVersionsToStages).flat();
+          return labels
+            .filter((label) => present.includes(label))
+            .map((label) => ({ secret, label }));
+        },
+      );
+      await this.#readAll(await this.#permitted(origins));
+      count += listed.length;
+      ({ nextToken } = page);
+    } while (nextToken !== undefined && !this.#values.isFull);
+    const { isPartial } = await client.listFolder({ prefix, maxResults: 0 });
+    if (isPartial === true) {
+      this.#gap("denied", `${prefix}*`, "you may not see all of these secrets");
+    } else if (count === 0) this.#gap("failed", `${prefix}*`, "no secret has this prefix");
+  }
+
+  /** Checks first, because a denied read is audited and could raise an alarm. */
+  async #permitted(origins: readonly Origin[]): Promise<Origin[]> {
+    const checks = origins.map(({ secret, label }) => ({
+      action: "holdfast:GetSecretValue",
+      resource: secret,
+      request: JSON.stringify({ versionStage: label }),
+    }));
+    const allowed: boolean[] = [];
+    for (let at = 0; at < checks.length; at += maxChecks) {
+      const request = { checks: checks.slice(at, at + maxChecks) };
+      allowed.push(...(await this.#deps.client.checkPermissions(request)).allowed);
+    }
+    for (const origin of origins.filter((_, at) => allowed[at] === false)) this.#deny(origin);
+    return origins.filter((_, at) => allowed[at] !== false);
+  }
+
+  async #readAll(origins: readonly Origin[]): Promise<void> {
+    const { concurrency, onProgress } = this.#deps;
+    for (let at = 0; at < origins.length && !this.#values.isFull; at += concurrency) {
+      await Promise.all(origins.slice(at, at + concurrency).map((each) => this.#readOne(each)));
+      onProgress(this.#read.size);
+    }
+  }
+
+  async #readOne(origin: Origin): Promise<void> {
+    if (this.#requested.has(nameOf(origin))) return;
+    this.#requested.add(nameOf(origin));
+    const { secret: secretId, label } = origin;
+    try {
+      const value = await this.#deps.client.getSecretValue({ secretId, versionStage: label });
+      const { name: secret = secretId } = value;
+      this.#values.add({ secret, label }, value);
+      this.#read.add(secret);
+    } catch (error) {
+      const code = this.#deps.codeOf(error);
+      if (code === "access_denied") this.#deny(origin);
+      else if (code !== "label_not_found") this.#gap("failed", nameOf(origin), code);
+    }
+  }
+
+  #deny(origin: Origin): void {
+    this.#gap("denied", nameOf(origin), "you may not read the value");
+  }
+
+  #gap(kind: Gap["kind"], name: string, reason: string): void {
+    this.#gaps.push({ kind, name, reason });
+  }
+}
+
+export function nameOf({ secret = "", label = "", field }: Partial<Origin>): string {
+  return `${secret} ${label}${field === undefined ? "" : ` field ${field}`}`;
+}
+
+/** A sentence for each reason, with the first few names. */
+export function describeGaps(gaps: readonly Gap[]): string[] {
+  return Array.from(new Set(gaps.map(({ reason }) => reason)), (reason) => {
+    const names = gaps.filter((gap) => gap.reason === reason).map(({ name }) => name);
+    const more = names.length > 5 ? ` and ${names.length - 5} more` : "";
+    return `Not checked (${reason}): ${names.slice(0, 5).join(", ")}${more}`;
+  });
+}

@@ -1,0 +1,133 @@
+// Finds many values in text without blanks. Each form of a value is indexed by the hash of eight of
+// its bytes, its anchor, so the time for a byte of text hardly depends on the number of values.
+import { anchorBytes, isSearchable, textOf, withoutBlanks, type ByteString } from "./values.ts";
+
+interface Pattern {
+  readonly value: ByteString;
+  /** What the text must equal, or decode to. */
+  readonly bytes: ByteString;
+  /** For base64: how many bits of the first character precede the value. */
+  readonly skippedBits: number | undefined;
+  /** From the start of a match to the last byte of the anchor. */
+  readonly offset: number;
+  /** Another pattern with the same hash. */
+  readonly next: Pattern | undefined;
+}
+
+const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+/** Maps the URL-safe alphabet of base64 to the standard one. */
+const folded = Uint8Array.from({ length: 256 }, (_, byte) => ({ 45: 43, 95: 47 })[byte] ?? byte);
+const sextets = Int8Array.from(folded, (byte) => alphabet.indexOf(String.fromCharCode(byte)));
+
+export class Patterns {
+  /** No match is longer. */
+  maxLength = 0;
+  readonly #byHash = new Map<number, Pattern>();
+  /** Two bits for each hash. It fits the CPU's cache, and rules most positions out. */
+  readonly #filter = new Int32Array(2 ** 17);
+
+  constructor(values: Iterable<ByteString>) {
+    for (const value of [...values].filter(isSearchable)) {
+      const spellings = [...new Set(spellingsOf(value))].flatMap(encodingsOf);
+      for (const bytes of new Set(spellings.map(withoutBlanks))) {
+        if (bytes.length >= anchorBytes) this.#add(value, bytes, bytes);
+      }
+      const lines = value.split(/\r?\n/);
+      for (const bytes of new Set([value, lines.join("\n"), lines.join("\r\n")])) {
+        for (const lead of [0, 1, 2]) {
+          const encoded = btoa(" ".repeat(lead) + bytes);
+          const end = Math.floor(((lead + bytes.length) * 4) / 3);
+          this.#add(value, bytes, encoded.slice(lead, end), 2 * lead);
+        }
+      }
+    }
+  }
+
+  search(text: Uint8Array, onMatch: (value: ByteString, start: number) => void): void {
+    const filter = this.#filter;
+    for (let at = 0, high = 0, low = 0; at < text.length; at += 1) {
+      high = (high << 8) | (low >>> 24);
+      low = (low << 8) | (folded[text[at] ?? 0] ?? 0);
+      const hash = hashOf(high, low);
+      if ((~(filter[hash >> 13] ?? 0) & bitsOf(hash)) !== 0) continue;
+      for (let each = this.#byHash.get(hash); each !== undefined; each = each.next) {
+        if (matches(each, text, at - each.offset)) onMatch(each.value, at - each.offset);
+      }
+    }
+  }
+
+  /** Prefers an unused anchor, because many values share a prefix such as `postgres://`. */
+  #add(value: ByteString, bytes: ByteString, text: ByteString, skippedBits?: number): void {
+    // The first character of base64 may depend on the byte before the value.
+    const minOffset = skippedBits === undefined ? anchorBytes - 1 : anchorBytes;
+    let [offset, high, low, hash] = [-1, 0, 0, 0];
+    while (offset < minOffset || (this.#byHash.has(hash) && offset < text.length - 1)) {
+      offset += 1;
+      high = (high << 8) | (low >>> 24);
+      low = (low << 8) | (folded[text.charCodeAt(offset)] ?? 0);
+      hash = hashOf(high, low);
+    }
+    this.#byHash.set(hash, { value, bytes, skippedBits, offset, next: this.#byHash.get(hash) });
+    this.#filter[hash >> 13] = (this.#filter[hash >> 13] ?? 0) | bitsOf(hash);
+    this.maxLength = Math.max(this.maxLength, text.length + 1);
+  }
+}
+
+/** 30 bits, which V8 stores without allocating. */
+function hashOf(high: number, low: number): number {
+  const sum = Math.imul(high, 0x9e37_79b1) ^ low;
+  return Math.imul(sum ^ (sum >>> 15), 0x85eb_ca6b) >>> 2;
+}
+
+function bitsOf(hash: number): number {
+  return (1 << (hash >> 3)) | (1 << (hash >> 8));
+}
+
+function matches({ bytes, skippedBits }: Pattern, text: Uint8Array, start: number): boolean {
+  for (let at = 0; at < bytes.length; at += 1) {
+    const byte =
+      skippedBits === undefined
+        ? text[start + at]
+        : decodedByte(text, 6 * start + skippedBits + 8 * at);
+    if (byte !== bytes.charCodeAt(at)) return false;
+  }
+  return true;
+}
+
+/** The byte that starts at an even bit of base64 text, or -1. */
+function decodedByte(text: Uint8Array, bit: number): number {
+  const at = Math.floor(bit / 6);
+  const pair = ((sextets[text[at] ?? 0] ?? -1) << 6) | (sextets[text[at + 1] ?? 0] ?? -1);
+  return pair < 0 ? -1 : (pair >> (4 - (bit % 6))) & 0xff;
+}
+
+/** The forms that differ from the value even after the scanner has decoded escapes. */
+function spellingsOf(value: ByteString): ByteString[] {
+  const xml = value.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
+  return [
+    value,
+    // XML need not escape these two.
+    ...[xml, xml.replaceAll(">", "&gt;")].flatMap((each) => [each, each.replaceAll('"', "&quot;")]),
+    // In an HTML form, and in JSON inside JSON.
+    value.replaceAll(" ", "+"),
+    JSON.stringify(value).slice(1, -1),
+    // Decoding a JSON string also decodes the value's own percent escapes.
+    value.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16))),
+    // In CSV, and in SQL or YAML.
+    value.replaceAll('"', '""'),
+    value.replaceAll("'", "''"),
+  ];
+}
+
+/** UTF-8, and UTF-16 in both byte orders. Without its zero bytes, UTF-16 is also Latin-1. */
+function encodingsOf(value: ByteString): ByteString[] {
+  if (!/[\x80-\xff]/.test(value)) return [value];
+  const text = textOf(value);
+  if (text.includes("\ufffd")) return [value];
+  const units = text.split("").map((unit) => unit.charCodeAt(0));
+  return [
+    value,
+    units.map((unit) => String.fromCharCode(unit & 0xff, unit >> 8)).join(""),
+    units.map((unit) => String.fromCharCode(unit >> 8, unit & 0xff)).join(""),
+  ];
+}

@@ -1,0 +1,100 @@
+// The values that a scan looks for, and the secrets that hold each. They exist only in memory.
+import { isJson, plainValue } from "../../base/json-object.ts";
+import { jsonTokens, tokenAt } from "../../base/json-tokens.ts";
+import type { Value } from "../undo/values.ts";
+
+/** One character for each byte. Unlike an array, it can be the key of a map. */
+export type ByteString = string;
+
+export interface Origin {
+  readonly secret: string;
+  readonly label: string;
+  /** The innermost JSON key. Absent for the whole value. */
+  readonly field?: string | undefined;
+}
+
+/** Shorter values, such as `postgres`, occur everywhere. */
+export const minBytes = 12;
+/** The search ignores blanks, and needs this many other bytes. */
+export const anchorBytes = 8;
+export const maxValues = 100_000;
+export const maxValueMiB = 32;
+
+export class KnownValues {
+  readonly origins = new Map<ByteString, Origin[]>();
+  readonly #ignoredFields: readonly string[];
+  #count = 0;
+  #bytes = 0;
+
+  constructor(ignoredFields: readonly string[] = []) {
+    this.#ignoredFields = ignoredFields;
+  }
+
+  get isFull(): boolean {
+    return this.#count >= maxValues || this.#bytes >= maxValueMiB * 2 ** 20;
+  }
+
+  add(origin: Origin, { secretString, secretBinary }: Value): void {
+    const whole = byteString(secretBinary ?? secretString ?? "");
+    this.#put(whole, origin);
+    for (const [field, text] of fieldsOf(secretString ?? textOf(whole))) {
+      const value = byteString(text);
+      if (isSearchable(value) && !this.#ignoredFields.includes(field)) {
+        this.#put(value, { ...origin, field: field || undefined });
+      }
+    }
+  }
+
+  /** The origins of each value that more than one secret holds. */
+  reused(): Origin[][] {
+    return [...this.origins.values()].filter((group) =>
+      group.some(({ secret }) => secret !== group[0]?.secret),
+    );
+  }
+
+  #put(value: ByteString, origin: Origin): void {
+    // A final newline is an accident of how the value was stored.
+    const trimmed = value.replace(/\r?\n$/, "");
+    const key = isSearchable(value) === isSearchable(trimmed) ? trimmed : value;
+    const origins = this.origins.get(key);
+    if (origins === undefined) this.origins.set(key, [origin]);
+    else origins.push(origin);
+    this.#count += 1;
+    this.#bytes += key.length;
+  }
+}
+
+/** Strings and numbers at any depth, each with its key. */
+function* fieldsOf(json: string): Generator<readonly [key: string, value: string]> {
+  if (!/^\s*[{["]/.test(json) || !isJson(json)) return;
+  const outerKeys: string[] = [];
+  let key = "";
+  for (const { mark, start, end } of jsonTokens(json)) {
+    const text = plainValue(json.slice(start, end));
+    if (mark === "{") outerKeys.push(key);
+    else if (mark === "}") key = outerKeys.pop() ?? "";
+    else if (tokenAt(json, end).mark === ":") key = text;
+    else if (text.length > 1) yield [key, text];
+  }
+}
+
+export function isSearchable(value: ByteString): boolean {
+  return value.length >= minBytes && withoutBlanks(value).length >= anchorBytes;
+}
+
+/** Blanks are the space and the control characters below it. */
+export function withoutBlanks(value: ByteString): ByteString {
+  return value.replace(/[^!-\xff]+/g, "");
+}
+
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+
+/** Of a string: its UTF-8. */
+export function byteString(value: string | Uint8Array): ByteString {
+  const bytes = typeof value === "string" ? encoder.encode(value) : value;
+  return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
+}
+
+export function textOf(value: ByteString): string {
+  return decoder.decode(Uint8Array.from(value, (byte) => byte.charCodeAt(0)));
+}
