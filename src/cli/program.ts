@@ -25,6 +25,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     copy: ["copy secrets to another prefix or region", changes],
     diff: ["compare secrets between prefixes or regions", changes],
     restore: ["return secrets to their values at an earlier time", changes],
+    scan: ["find leaked values in files, commits or text", () => import("./commands/scan.ts")],
     rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
     import: ["import secrets from a file, Vault, OpenBao or AWS", transfer],
     export: ["export secrets to a file, Vault, OpenBao or AWS", transfer],

@@ -6,6 +6,7 @@ import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 import { showProgress } from "../core/output.ts";
 import { byName } from "../../base/objects.ts";
+import { prefixForm } from "../../contract/scan/load-values.ts";
 import type { Value } from "../../contract/undo/values.ts";
 
 export type ListedSecret = SecretListEntry & { readonly name: string };
@@ -15,8 +16,7 @@ export async function secretsUnder(
   client: HoldfastClient,
   prefix: string,
 ): Promise<ListedSecret[]> {
-  // A filter would read a leading "!" as a negation.
-  if (!/^(?!!)[\w/+=.@!-]{0,512}$/.test(prefix)) {
+  if (!prefixForm.test(prefix)) {
     throw new UsageError(
       'Invalid prefix: expected the start of a name, such as prod/, without a leading "!"',
     );

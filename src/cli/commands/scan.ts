@@ -1,0 +1,38 @@
+// `holdfast scan`: looks for the values of secrets where they must not be.
+import { InvalidArgumentError } from "commander";
+import { prefixForm } from "../../contract/scan/load-values.ts";
+import { collect, command } from "../core/command.ts";
+import type { ScanOptions } from "../scan/scan.ts";
+
+export const commands = [
+  command(
+    "scan",
+    "find secret values and Holdfast tokens in files, commits or pasted text",
+    ". --prefix prod/",
+    "--staged --readable-only",
+    "--commit origin/main..HEAD",
+    "-",
+    "--reuse",
+  )
+    .argument("[paths...]", "files, folders, or - for standard input; default: the current folder")
+    .option("--staged", "scan the files that are staged in Git")
+    .option("--commit <revision>", "scan a commit, or a range such as main..HEAD")
+    .option("--history", "scan every commit of every branch and tag")
+    .option("--exclude <pattern>", "skip paths such as vendor or '*.jar'; repeatable", collect)
+    .option("--prefix <prefix>", "look for the secrets with this prefix; repeatable", collectPrefix)
+    .option("--secret <id>", "look for this secret, without listing; repeatable", collect)
+    .option("--ignore-field <key>", "do not look for this JSON field; repeatable", collect)
+    .option("--readable-only", "do not fail because of secrets that you may not read")
+    .option("--reuse", "group the secrets that have equal values")
+    .details(
+      "Reads the values with your permissions, and never prints one. Each read is audited.\nThe exit code is 1 if anything was found, or if the scan is incomplete.",
+    )
+    .call(async (client, paths: readonly string[], options: ScanOptions) =>
+      (await import("../scan/scan.ts")).scan(client, paths, options),
+    ),
+];
+
+function collectPrefix(text: string, before?: readonly string[]): readonly string[] {
+  if (prefixForm.test(text)) return collect(text, before);
+  throw new InvalidArgumentError("Expected the start of a name, such as prod/.");
+}

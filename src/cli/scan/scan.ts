@@ -1,0 +1,164 @@
+// Runs a scan and reports it. The result is a success only if nothing was found and nothing missed.
+import { fstatSync } from "node:fs";
+import { oneLine, withoutCredentials } from "../../base/terminal.ts";
+import { readFailure } from "../../base/text-file.ts";
+import { codeOf } from "../../client/call-errors.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import {
+  describeGaps,
+  nameOf,
+  ValueLoader,
+  type Coverage,
+  type Gap,
+} from "../../contract/scan/load-values.ts";
+import { maxFindings, Scanner, type Finding } from "../../contract/scan/scanner.ts";
+import { KnownValues, type Origin } from "../../contract/scan/values.ts";
+import { readProblem } from "../changes/read-secrets.ts";
+import { UsageError } from "../core/errors.ts";
+import { showProgress, type Output } from "../core/output.ts";
+import { committedObjects, gitInputs, stagedObjects } from "./git.ts";
+import { exclusionOf, pathInputs, readContent, type Input } from "./inputs.ts";
+
+export interface ScanOptions {
+  readonly staged?: true;
+  readonly commit?: string;
+  readonly history?: true;
+  readonly prefix?: readonly string[];
+  readonly secret?: readonly string[];
+  readonly ignoreField?: readonly string[];
+  readonly exclude?: readonly string[];
+  readonly readableOnly?: true;
+  readonly reuse?: true;
+}
+
+interface Scanned {
+  readonly findings: (Finding & { readonly file: string; readonly commit: string | undefined })[];
+  readonly gaps: Gap[];
+  files: number;
+}
+
+export async function scan(
+  client: HoldfastClient,
+  paths: readonly string[],
+  options: ScanOptions,
+): Promise<Output> {
+  const inputs = inputsOf(paths, options);
+  const values = new KnownValues(options.ignoreField);
+  const coverage = await load(client, values, options);
+  const scanner = new Scanner(values);
+  const { findings, files, gaps: unread } = await scanAll(scanner, inputs);
+  const reused =
+    options.reuse === true ? values.reused().map((group) => group.toSorted(byOrigin)) : [];
+  const gaps = [...coverage.gaps, ...unread];
+  const accepted = options.readableOnly === true ? ["skipped", "denied"] : ["skipped"];
+  const missed = gaps.filter(({ kind }) => !accepted.includes(kind));
+  const count = findings.length + reused.length;
+  const lines = [
+    ...findings.map((each) => {
+      const location = [each.commit?.slice(0, 12), each.file, each.line].filter(Boolean).join(":");
+      return `${location}: ${each.token === undefined ? nameOf(each) : `Holdfast ${each.token}`}`;
+    }),
+    ...(scanner.isTruncated ? [`After ${maxFindings} findings, each value is listed once.`] : []),
+    ...reused.map((group) => `Same value: ${group.map(nameOf).join(", ")}`),
+    ...describeGaps(gaps),
+    `Findings: ${count}. Files read: ${files}. Secrets read: ${coverage.secrets}.`,
+    ...(missed.length > 0 ? ["The scan is incomplete."] : []),
+    ...(coverage.gaps.some(({ kind }) => !accepted.includes(kind)) ? [scopeHint] : []),
+  ];
+  const json = {
+    Findings: findings.map(capitalized),
+    Reused: options.reuse && reused.map((group) => group.map(capitalized)),
+    NotChecked: gaps.map(capitalized),
+    Files: files,
+    Secrets: coverage.secrets,
+    Complete: missed.length === 0,
+    Truncated: scanner.isTruncated,
+  };
+  return { json, text: lines.map(oneLine).join("\n"), isFailure: count + missed.length > 0 };
+}
+
+const scopeHint = "Choose the secrets with --prefix, --secret or --readable-only.";
+
+function inputsOf(paths: readonly string[], options: ScanOptions): Iterable<Input | Gap> {
+  const { staged, commit, history, reuse, exclude = [] } = options;
+  const chosen = [paths[0], staged, commit, history].filter((each) => each !== undefined);
+  if (chosen.length > 1) {
+    throw new UsageError("Use only one of paths, --staged, --commit and --history");
+  }
+  const isExcluded = exclusionOf(exclude);
+  if (paths.length > 0) return pathInputs(paths, isExcluded);
+  if (chosen.length > 0) {
+    return gitInputs(staged ? stagedObjects() : committedObjects(commit), isExcluded);
+  }
+  if (reuse) return [];
+  // Scanning the current folder would pass for a scan of what was piped in.
+  if (fstatSync(0).isFIFO()) {
+    throw new UsageError('Name what to scan: "-" for standard input, or "."');
+  }
+  return pathInputs(["."], isExcluded);
+}
+
+async function load(
+  client: HoldfastClient,
+  values: KnownValues,
+  { prefix, secret }: ScanOptions,
+): Promise<Coverage> {
+  using progress = showProgress("Reading secrets");
+  const loader = new ValueLoader(values, {
+    client,
+    concurrency: 25,
+    codeOf: (error) => {
+      readProblem(error);
+      return codeOf(error);
+    },
+    onProgress: (count) => {
+      progress.update(count);
+    },
+  });
+  return await loader.load(prefix ?? (secret === undefined ? [""] : []), secret);
+}
+
+async function scanAll(scanner: Scanner, inputs: Iterable<Input | Gap>): Promise<Scanned> {
+  using progress = showProgress("MiB scanned");
+  const result: Scanned = { findings: [], gaps: [], files: 0 };
+  for (const input of inputs) {
+    const name = safeName(scanner, input.name);
+    if ("kind" in input) {
+      result.gaps.push({ ...input, name });
+      continue;
+    }
+    try {
+      await readContent(input.chunks, (chunk) => {
+        scanner.push(chunk);
+        progress.advance(chunk.length / 2 ** 20);
+      });
+      result.files += 1;
+    } catch (error) {
+      result.gaps.push({ kind: "failed", name, reason: readFailure(error) });
+    }
+    for (const each of scanner.end()) {
+      result.findings.push({ commit: input.commit, file: name, ...each });
+    }
+  }
+  return result;
+}
+
+/** A file may be named after a value, and a value may have been typed in place of a path. */
+function safeName(scanner: Scanner, path: string): string {
+  if (!scanner.reveals(path)) return withoutCredentials(path);
+  const masked = path.replace(/[^/]+/g, (part) => (scanner.reveals(part) ? "*****" : part));
+  return scanner.reveals(masked) ? "*****" : withoutCredentials(masked);
+}
+
+function byOrigin(one: Origin, other: Origin): number {
+  return nameOf(one) < nameOf(other) ? -1 : 1;
+}
+
+function capitalized(fields: object): object {
+  return Object.fromEntries(
+    Object.entries(fields).map(([key, value]) => [
+      key.charAt(0).toUpperCase() + key.slice(1),
+      value,
+    ]),
+  );
+}

@@ -1,0 +1,232 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, beforeEach, describe, it } from "mocha";
+import { startDevNode, type DevNode } from "./dev-node.ts";
+import { baseEnvironment, holdfastProgram } from "./run-holdfast.ts";
+import { TerminalSession } from "./terminal-session.ts";
+
+const values = { OLD: "old-k3y-0f-the-shop", KEY: "new-k3y-0f-the-shop", PW: "p@ss/w0rd+of&db" };
+
+describe("holdfast scan", function () {
+  this.timeout(120_000);
+  let node: DevNode;
+  let cwd: string;
+
+  /** Runs a script, checks its exit code and that it printed no value, and returns its output. */
+  function sh(exitCode: number, script: string, variables: Record<string, string> = {}): string {
+    const PATH = `${node.folder}:${baseEnvironment.PATH ?? ""}`;
+    const env = { ...baseEnvironment, ...node.environment, ...values, ...variables, PATH };
+    const { status, stdout, stderr } = spawnSync("sh", ["-ec", script], {
+      cwd,
+      env,
+      encoding: "utf8",
+    });
+    const output = stdout + stderr;
+    assert.equal(status, exitCode, output);
+    for (const value of Object.values(values)) assert.ok(!output.includes(value), output);
+    return output;
+  }
+
+  async function user(name: string, ...Statement: object[]): Promise<{ HOLDFAST_TOKEN: string }> {
+    const principal = `user/${name}`;
+    await node.client.createPrincipal({ principal });
+    await node.client.putPolicy({
+      policyName: name,
+      policyDocument: JSON.stringify({ Version: "2012-10-17", Statement }),
+    });
+    await node.client.attachPolicy({ holder: principal, policyName: name });
+    return { HOLDFAST_TOKEN: (await node.client.createToken({ principal })).token ?? "" };
+  }
+
+  const readShop = {
+    Effect: "Allow",
+    Action: "secretsmanager:GetSecretValue",
+    Resource: "arn:aws:secretsmanager:*:*:secret:shop/*",
+  };
+  const gitInit = "git init -q; git config user.name test; git config user.email test@example.com";
+
+  before(async () => {
+    node = await startDevNode();
+    const launcher = `#!/bin/sh\nexec "${process.execPath}" "${holdfastProgram}" "$@"\n`;
+    writeFileSync(join(node.folder, "holdfast"), launcher, { mode: 0o755 });
+    const secrets = {
+      "shop/key": values.OLD,
+      "shop/db": JSON.stringify({ host: "db.example.com", password: values.PW }),
+      "other/copy": `${values.PW}\n`,
+      "other/short": "1234",
+      "other/deleted": "a-deleted-value",
+    };
+    for (const [name, secretString] of Object.entries(secrets)) {
+      await node.client.createSecret({ name, secretString });
+    }
+    await node.client.putSecretValue({ secretId: "shop/key", secretString: values.KEY });
+    await node.client.deleteSecret({ secretId: "other/deleted" });
+  });
+  beforeEach(() => {
+    cwd = mkdtempSync(join(node.folder, "work-"));
+  });
+  after(() => node[Symbol.asyncDispose]());
+
+  it("names the file, line, secret and label of each value in a folder", () => {
+    sh(
+      0,
+      String.raw`mkdir logs; printf 'A=1\r\nB=%s' "$PW" > .env; echo $OLD | gzip > logs/a.gz
+      echo "me:$KEY" | base64 > logs/$KEY.txt; echo $KEY > "$(printf 'z\n\377')"; ln -s . loop; mkfifo pipe`,
+    );
+    assert.deepEqual(sh(1, "holdfast scan --prefix shop/").trimEnd().split("\n"), [
+      ".env:2: shop/db AWSCURRENT field password",
+      "logs/a.gz:1: shop/key AWSPREVIOUS",
+      "logs/*****:1: shop/key AWSCURRENT",
+      "z\\x0a\ufffd:1: shop/key AWSCURRENT",
+      "Not checked (symbolic link or special file): loop, pipe",
+      "Findings: 4. Files read: 4. Secrets read: 2.",
+    ]);
+  });
+
+  it("fails for input that it could not check, and scans the rest", () => {
+    sh(
+      0,
+      String.raw`printf 'PK\3\4..' > a.jar; seq 9999 | gzip | head -c 99 > cut.gz; echo hi > ok`,
+    );
+    const report = JSON.parse(
+      sh(1, "holdfast scan . $KEY - --prefix shop/ --prefix typo/ -o json"),
+    ) as { NotChecked: object[]; Complete: boolean; Files: number };
+    assert.deepEqual(
+      report.NotChecked.map((gap) => Object.values(gap).join(" ")),
+      [
+        "failed typo/* no secret has this prefix",
+        "failed a.jar compressed; unpack it, or use --exclude",
+        "failed cut.gz Z_BUF_ERROR",
+        "failed ***** ENOENT",
+        "failed (standard input) empty",
+      ],
+    );
+    assert.deepEqual([report.Complete, report.Files], [false, 1]);
+    assert.match(
+      sh(0, "holdfast scan --exclude '*.jar' --exclude cut.gz"),
+      /deletion\): other\/deleted\n.*shorter than 12.*other\/short/,
+    );
+    assert.match(sh(2, "echo $KEY | holdfast scan"), /"-" for standard input/);
+    assert.match(sh(2, "holdfast scan --staged"), /not a git repository/);
+  });
+
+  it("finds the tokens that a node issues", async () => {
+    await user("leaker", readShop);
+    const { token, tokenId = "" } = await node.client.createToken({ principal: "user/leaker" });
+    const tokens = [
+      token,
+      (await node.client.createConsoleLink({})).url,
+      (await node.client.inviteMember({})).token,
+      (await node.client.inviteRegion({})).ticket,
+      node.environment["HOLDFAST_TOKEN"],
+    ];
+    const output = sh(1, 'echo "$TOKENS" | holdfast scan -', { TOKENS: tokens.join("\n") });
+    const kinds = [
+      `access token ${tokenId}`,
+      "console link",
+      "join token",
+      "peering token",
+      "access token",
+    ];
+    for (const [at, kind] of kinds.entries()) {
+      assert.ok(output.includes(`:${at + 1}: Holdfast ${kind}`), output);
+    }
+    assert.doesNotMatch(output, /hf._/);
+  });
+
+  it("does not echo pasted lines", async () => {
+    await using terminal = TerminalSession.holdfast("scan -", node.environment);
+    await terminal.shows(/Paste the text/);
+    terminal.type(`first\r${values.KEY}\r\u0004`);
+    await terminal.shows(/:2: shop\/key AWSCURRENT/);
+    assert.equal(await terminal.exitCode, 1);
+    assert.ok(!terminal.raw.includes(values.KEY));
+  });
+
+  it("groups equal values", () => {
+    assert.match(
+      sh(1, "holdfast scan --reuse"),
+      /^Same value: other\/copy AWSCURRENT, shop\/db AWSCURRENT field password\n/,
+    );
+    sh(0, "holdfast scan --reuse --prefix shop/ --prefix shop/db");
+  });
+
+  it("reveals nothing about a value that the caller may not read, and makes no denied call", async () => {
+    const Condition = { StringEquals: { "secretsmanager:VersionStage": "AWSCURRENT" } };
+    const token = await user(
+      "lister",
+      { ...readShop, Condition },
+      { Effect: "Allow", Action: "secretsmanager:ListSecrets", Resource: "*" },
+    );
+    const output = sh(1, "echo $OLD | holdfast scan -", token);
+    assert.match(
+      output,
+      /may not read.*shop\/key AWSPREVIOUS\nFindings: 0.*Secrets read: 2.\n.*incomplete/,
+    );
+    assert.equal(sh(1, "echo a-wrong-guess | holdfast scan -", token), output);
+    sh(0, "echo hi | holdfast scan - --readable-only", token);
+    assert.match(
+      sh(1, "echo hi | holdfast scan - --readable-only --prefix other/", token),
+      /no secret was read/,
+    );
+    const { records } = await node.client.searchAudit({ principal: "user/lister" });
+    assert.ok(records.some(({ eventName }) => eventName === "GetSecretValue"));
+    assert.deepEqual(
+      (await node.client.searchAudit({ principal: "user/lister", outcome: "denied" })).records,
+      [],
+    );
+  });
+
+  it("serves a caller who can list nothing, or only a folder", async () => {
+    const token = await user("reader", readShop);
+    assert.match(
+      sh(1, "echo hi | holdfast scan - --readable-only", token),
+      /may not list.*--secret/s,
+    );
+    assert.match(
+      sh(1, "echo $OLD | holdfast scan - --secret shop/key", token),
+      /:1: shop\/key AWSPREVIOUS\nFindings: 1.*\n$/,
+    );
+    await node.client.putGrant({ holder: "user/reader", level: "read", prefix: "shop/" });
+    assert.match(sh(1, "echo hi | holdfast scan -", token), /may not see all/);
+    sh(0, "echo hi | holdfast scan - --prefix shop/", token);
+  });
+
+  it("stops a commit with the hook of the manual, by what is staged", () => {
+    const manual = readFileSync(join(import.meta.dirname, "../../../docs/scan.md"), "utf8");
+    sh(0, `${gitInit}\n${/```sh\n(hook=.*?)```/s.exec(manual)?.[1] ?? "false"}`);
+    writeFileSync(join(cwd, "my ä.ps1"), `\ufeff#\r\n${values.KEY}`, "utf16le");
+    assert.match(
+      sh(1, "git add .; echo db.example.com > 'my ä.ps1'; git commit -m one"),
+      /^my ä.ps1:2: shop\/key AWSCURRENT/,
+    );
+    sh(0, "git add .; echo $KEY > 'my ä.ps1'; git commit -m one");
+    assert.match(sh(1, "git commit -am two"), /^my ä.ps1:1: /);
+    sh(0, "git rm -f *.ps1; git commit -m three");
+  });
+
+  it("scans a commit, a range and all history, from any folder of the repository", () => {
+    sh(
+      0,
+      `${gitInit}; mkdir sub; echo $KEY > a; (head -c 9000000 /dev/zero; echo $OLD) > big
+      git add .; git commit -m one; git commit --allow-empty -m two -m $KEY; git rm a big; git commit -m three`,
+    );
+    const [one = "", two = ""] = sh(0, "git log --reverse --format=%h --abbrev=12").split("\n");
+    const locations = (options: string): unknown =>
+      sh(1, `cd sub; holdfast scan ${options}`)
+        .match(/^.*:\d+(?=: )/gm)
+        ?.sort();
+    const [files, message] = [[`${one}:a:1`, `${one}:big:1`], `${two}:(commit message):3`];
+    sh(0, "holdfast scan --commit HEAD");
+    assert.deepEqual(locations("--commit HEAD~2"), files);
+    assert.deepEqual(locations("--commit HEAD~2..HEAD"), [message]);
+    assert.deepEqual(locations("--history"), [...files, message].sort());
+    assert.match(sh(2, "holdfast scan --commit typo"), /bad revision/);
+    assert.match(
+      sh(1, 'git clone -q --depth 1 "file://$PWD" sub; cd sub; holdfast scan --history'),
+      /shallow clone/,
+    );
+  });
+});
