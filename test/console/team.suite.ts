@@ -58,7 +58,7 @@ function screens(folder: string, secret: string): string[] {
       `/secret/${secret}?`,
       "value versions history rotation replicas policy tags reads code",
     ),
-    ...[`/compare?prefix=${folder}`, "/compare?by=regions", "/requests"],
+    ...[`/compare?prefix=${folder}`, "/compare?by=regions", "/scan", "/requests"],
     ...["/rotation", `/rotation/secret/${secret}`, `/rotation/configure/${secret}`],
     ...["/regions", "/regions/failover", "/access", "/access/user/ci", "/keys", "/audit", "/usage"],
   ];

@@ -134,6 +134,7 @@ const icons: Readonly<Record<string, IconProps.Name>> = {
   "/": "grid-view",
   "/secrets": "lock-private",
   "/compare": "view-vertical",
+  "/scan": "search",
   "/rotation": "refresh",
   "/regions": "globe",
   "/access": "group",

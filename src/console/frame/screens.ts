@@ -21,6 +21,7 @@ export const screens: readonly ScreenRow[] = [
   { path: "/secrets/*", title: "Secrets", load: () => import("../secrets/screen.tsx") },
   { path: "/secret/*", load: () => import("../secret/screen.tsx") },
   { path: "/compare", title: "Compare", needs: ["ListSecrets"], load: () => import("../compare/screen.tsx") },
+  { path: "/scan", title: "Scan", needs: ["ListSecrets"], load: () => import("../scan/screen.tsx") },
   { path: "/requests", title: "Access requests", needs: ["ListAccessRequests"], load: () => import("../grants/screen.tsx") },
 
   // Operations

@@ -1,5 +1,5 @@
-// The only place where the console reads a secret's value. A value lives in the state of the
-// component that shows it, and nowhere else.
+// Reads a value in order to show it. The value lives in the state of the component that shows it,
+// and nowhere else.
 import { useEffect, useEffectEvent, useState } from "react";
 import { call, type ResponseOf } from "../api.ts";
 import { codeOf, read } from "../ui/calls.ts";

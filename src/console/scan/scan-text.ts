@@ -1,0 +1,42 @@
+// Runs the scanner in the browser. The values bypass the query cache, and are dropped afterwards.
+import { ValueLoader, type Coverage } from "../../contract/scan/load-values.ts";
+import { Scanner, type Finding } from "../../contract/scan/scanner.ts";
+import { KnownValues } from "../../contract/scan/values.ts";
+import { ApiError, call } from "../api.ts";
+
+export interface Result extends Coverage {
+  readonly findings: readonly Finding[];
+  readonly isTruncated: boolean;
+}
+
+interface Options {
+  readonly prefix: string;
+  readonly signal: AbortSignal;
+  readonly onProgress: (secrets: number) => void;
+}
+
+export async function scanText(
+  text: string,
+  { prefix, signal, onProgress }: Options,
+): Promise<Result> {
+  const values = new KnownValues();
+  const coverage = await new ValueLoader(values, {
+    client: {
+      listSecrets: (request = {}) => call("ListSecrets", request, { signal }),
+      listFolder: (request = {}) => call("ListFolder", request, { signal }),
+      checkPermissions: (request = {}) => call("CheckPermissions", request, { signal }),
+      getSecretValue: (request) => call("GetSecretValue", request, { signal }),
+    },
+    // A browser has six connections to a host, and Watch takes one.
+    concurrency: 4,
+    codeOf: (error) => {
+      const isOfRequest = error instanceof ApiError && ![0, 401].includes(error.status);
+      if (isOfRequest && error.status < 500) return error.code;
+      throw error;
+    },
+    onProgress,
+  }).load([prefix]);
+  const scanner = new Scanner(values);
+  scanner.push(new TextEncoder().encode(text));
+  return { ...coverage, findings: scanner.end(), isTruncated: scanner.isTruncated };
+}

@@ -1,0 +1,170 @@
+// Scan: which secrets are in a pasted text. The text is matched here, and no request depends on it.
+import Alert from "@cloudscape-design/components/alert";
+import Button from "@cloudscape-design/components/button";
+import FormField from "@cloudscape-design/components/form-field";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import Textarea from "@cloudscape-design/components/textarea";
+import { useEffect, useRef, useState, type ReactNode } from "react";
+import { describeGaps, prefixForm } from "../../contract/scan/load-values.ts";
+import { useCan } from "../ui/can.ts";
+import { TextField } from "../ui/fields.tsx";
+import { secretPath } from "../ui/links.ts";
+import { Actions, Page, PermittedPage } from "../ui/page.tsx";
+import { ListPanel, PageLink, Panel } from "../ui/panels.tsx";
+import { ErrorAlert } from "../ui/states.tsx";
+import { scanText, type Result } from "./scan-text.ts";
+
+const maxCharacters = 1_000_000;
+
+export function Screen(): ReactNode {
+  return (
+    <PermittedPage title="Scan" if={useCan("ListSecrets")} to="list secrets">
+      <Scan />
+    </PermittedPage>
+  );
+}
+
+interface State {
+  /** While the scan runs: how many secrets it has read. */
+  readonly progress?: number;
+  readonly result?: Result;
+  readonly error?: unknown;
+}
+
+function Scan(): ReactNode {
+  const [text, setText] = useState("");
+  const [prefix, setPrefix] = useState("");
+  const [{ progress, result, error }, setState] = useState<State>({});
+  const running = useRef<AbortController>(undefined);
+  useEffect(() => () => running.current?.abort(), []);
+  const reset = (): void => {
+    running.current?.abort();
+    setState({});
+  };
+  const start = async (): Promise<void> => {
+    const { signal } = (running.current = new AbortController());
+    setState({ progress: 0 });
+    try {
+      const onProgress = (count: number): void => {
+        setState({ progress: count });
+      };
+      setState({ result: await scanText(text, { prefix, signal, onProgress }) });
+      setText("");
+    } catch (failure) {
+      if (!signal.aborted) setState({ error: failure });
+    }
+  };
+  const isRunning = progress !== undefined;
+  const isValid = text.trim() !== "" && text.length <= maxCharacters && prefixForm.test(prefix);
+  return (
+    <Page title="Scan" description="Find out whether a string, a log or a file contains a secret.">
+      <Panel
+        title="Search"
+        description="The text stays in this browser. The scan reads every value that you may read under the prefix, and each read is audited."
+      >
+        <SpaceBetween size="m">
+          <PastedText
+            value={text}
+            onChange={(value) => {
+              reset();
+              setText(value);
+            }}
+          />
+          <TextField
+            label="Prefix"
+            description="Leave it empty to look for all secrets."
+            errorText={!prefixForm.test(prefix) && "Enter the start of a name, such as prod/."}
+            value={prefix}
+            onChange={(value) => {
+              reset();
+              setPrefix(value);
+            }}
+          />
+          <Actions>
+            <Button
+              variant="primary"
+              loading={isRunning}
+              disabled={!isValid}
+              onClick={() => void start()}
+            >
+              Scan
+            </Button>
+            {isRunning && <Button onClick={reset}>Cancel</Button>}
+            {isRunning && <span>Secrets read: {progress}</span>}
+          </Actions>
+          <ErrorAlert error={error} />
+        </SpaceBetween>
+      </Panel>
+      {result !== undefined && <Outcome {...result} />}
+    </Page>
+  );
+}
+
+function PastedText(props: {
+  readonly value: string;
+  readonly onChange: (value: string) => void;
+}): ReactNode {
+  const isTooLong = props.value.length > maxCharacters;
+  return (
+    <FormField
+      label="Text"
+      description="It is cleared after the scan."
+      errorText={isTooLong && 'For over a million characters, use "holdfast scan".'}
+    >
+      <Textarea
+        value={props.value}
+        rows={5}
+        autoComplete={false}
+        spellcheck={false}
+        disableBrowserAutocorrect
+        onChange={({ detail }) => {
+          props.onChange(detail.value);
+        }}
+      />
+    </FormField>
+  );
+}
+
+function Outcome({ findings, isTruncated, secrets, gaps }: Result): ReactNode {
+  const isComplete = gaps.every(({ kind }) => kind === "skipped");
+  const isFound = findings.length > 0;
+  const verdict = isFound ? "The text contains secrets" : "Nothing found";
+  const typeIfNone = isComplete ? "info" : "warning";
+  return (
+    <SpaceBetween size="l">
+      <div role="status">
+        <Alert
+          type={isFound ? "error" : typeIfNone}
+          header={isComplete ? verdict : `${verdict}. The scan is incomplete.`}
+        >
+          Secrets read: {secrets}.
+          {describeGaps(gaps).map((line) => (
+            <div key={line} className="wrap">
+              {line}
+            </div>
+          ))}
+        </Alert>
+      </div>
+      {isFound && (
+        <ListPanel
+          title="Findings"
+          description={isTruncated && "Some repeated findings are not listed."}
+          items={findings}
+          textOf={(finding) => Object.values(finding).join(" ")}
+          empty=""
+          columns={{
+            Secret: ({ secret, token = "" }) =>
+              secret === undefined ? (
+                `Holdfast ${token}`
+              ) : (
+                <PageLink to={secretPath(secret)}>{secret}</PageLink>
+              ),
+            Label: ({ label }) => label,
+            Field: ({ field }) => field,
+            Line: ({ line }) => line,
+          }}
+        />
+      )}
+    </SpaceBetween>
+  );
+}
