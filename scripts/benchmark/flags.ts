@@ -16,6 +16,7 @@ const others = [
   "fill",
   "catch-up",
   "listing",
+  "scan",
   "console",
   "team",
 
@@ -54,6 +55,7 @@ export function parseFlags(words: readonly string[]): Flags {
       large: { type: "string" },
       "catch-up": { type: "string" },
       listing: { type: "string" },
+      scan: { type: "string" },
       console: { type: "string" },
       team: { type: "string" },
       failover: { type: "string" },
