@@ -18,6 +18,7 @@
 //   --first-reads N N secrets instead, each read once on nodes that have just started
 //   --rush N        N clients instead, which connect concurrently to nodes that have just started
 //   --listing N     one node with N secrets instead: its pages of ListSecrets
+//   --questions N   one node with N audit records instead: secret readers, and access offboard
 //   --scan N        one node with N secrets instead: holdfast scan of 1 GB, beside grep
 //   --console N     one node with N secrets instead: the console's first list, and its search
 //   --team N        one node with N secrets instead: a limited user's list, and many grants
@@ -46,6 +47,7 @@ import {
   describeSoak,
   type BenchmarkResult,
 } from "./benchmark/report.ts";
+import { measureQuestions } from "./benchmark/questions.ts";
 import { measureScan } from "./benchmark/scan.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
 import { measureFill } from "./benchmark/sustained-fill.ts";
@@ -60,6 +62,7 @@ const withGoals = {
 
 const withExitCode = {
   console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
+  questions: measureQuestions,
   scan: measureScan,
   soak: soakFor,
   team: measureTeam,

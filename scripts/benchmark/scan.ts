@@ -1,11 +1,11 @@
 // `holdfast scan` beside `grep -F -f`, on 1 GB of log lines. Needs GNU time for the peak memory.
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { holdfastProgram } from "../../test/cli/run-holdfast.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
+import { timeCommand, type TimedCommand } from "./timed-command.ts";
 
 const logBytes = 1e9;
 const goals = { ratio: 10, mib: 512 };
@@ -45,19 +45,10 @@ export async function measureScan(count: number): Promise<number> {
     appendFileSync(log, block);
     appendFileSync(log, `leaked ${valueOf((leak * 97) % count)}\n`);
   }
-  const env = { ...process.env, ...region.fleet.environment(regionName), LC_ALL: "C" };
-  const measure = (name: string, command: readonly string[]): { seconds: number; mib: number } => {
-    const { stdout, stderr, error } = spawnSync("time", ["-f", "%e %U %M", ...command], {
-      env,
-      encoding: "utf8",
-    });
-    assert.equal(error, undefined, "Install GNU time.");
-    assert.equal(stdout.match(/app\.log:\d+:/g)?.length, leaks, stderr);
-    const [seconds = NaN, cpu = NaN, kib = NaN] = stderr.trim().split(/\s/).slice(-3).map(Number);
-    console.log(
-      `  ${name}: ${seconds} s, ${cpu} s of user CPU time, ${Math.round(kib / 1024)} MiB`,
-    );
-    return { seconds, mib: kib / 1024 };
+  const measure = (name: string, command: readonly string[]): TimedCommand => {
+    const timed = timeCommand(name, command, region.fleet.environment(regionName));
+    assert.equal(timed.stdout.match(/app\.log:\d+:/g)?.length, leaks, timed.stderr);
+    return timed;
   };
   console.log(`1 GB with ${leaks} leaks, against ${count} values:`);
   const grep = measure("grep -F -f", ["grep", "-HnF", "-f", list, log]);

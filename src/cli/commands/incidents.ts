@@ -4,16 +4,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import type { Inquiry, Report } from "../../contract/incidents/inquiry.ts";
 import type { OffboardOptions } from "../../contract/incidents/offboarding.ts";
 import { command, secretArgument } from "../core/command.ts";
-import {
-  formatOf,
-  isStructured,
-  printWarning,
-  reply,
-  showProgress,
-  tableOf,
-  tabSeparated,
-  type Output,
-} from "../core/output.ts";
+import { printWarning, reply, showProgress, type Output } from "../core/output.ts";
 import { pastTime, timeExamples } from "../core/time.ts";
 
 const questions = () => import("../../contract/incidents/questions.ts");
@@ -119,26 +110,25 @@ function inquire(question: (inquiry: Inquiry, name: string, options: Options) =>
     const report = await question(inquiry, name, options);
     for (const problem of report.problems) printWarning(`Incomplete. ${problem}`, self);
     const isStale = options.failIfStale && report.tables[0]?.rows.some((row) => row["Stale"]);
-    return { ...outputOf(report, self), isFailure: report.problems.length > 0 || isStale === true };
+    return { ...outputOf(report), isFailure: report.problems.length > 0 || isStale === true };
   };
 }
 
-function outputOf(
-  { tables, policy, regions, period, notes, problems }: Report,
-  self: Command,
-): Output {
+function outputOf({ tables, policy, regions, period, notes, problems }: Report): Output {
   const lists = Object.fromEntries(tables.map(({ name, rows }) => [name, rows]));
   const scope = { Regions: regions, Period: period, Notes: notes, Problems: problems };
-  if (isStructured(self)) return { json: { Policy: policy, ...lists, ...scope } };
-  const sections = tables.map(({ title, rows }) => {
-    // Laying out a table takes far more time and memory than its rows do.
-    const draw = formatOf(self) === "text" || rows.length > 5_000 ? tabSeparated : tableOf;
-    const [first] = rows;
-    return first
-      ? `${title}\n${draw({ rows }, ["rows", ...Object.keys(first)])}`
-      : `${title}: none\n`;
-  });
-  const covered = `Covers ${regions.join(", ")}${period ? ` from ${period.From} to ${period.Until}` : ""}.`;
-  const document = policy === undefined ? [] : [`${JSON.stringify(policy, undefined, 2)}\n`];
-  return { text: [...document, ...sections, covered, ...notes].join("\n") };
+  const drawn = tables.flatMap(({ title, rows, rows: [first] }): Output[] =>
+    first === undefined
+      ? [{ text: `${title}: none` }]
+      : [{ text: title }, { json: { rows }, columns: ["rows", ...Object.keys(first)] }],
+  );
+  const times = period ? ` from ${period.From} to ${period.Until}` : "";
+  return {
+    json: { Policy: policy, ...lists, ...scope },
+    sections: [
+      ...(policy === undefined ? [] : [{ text: JSON.stringify(policy, undefined, 2) }]),
+      ...drawn,
+      { text: [`Covers ${regions.join(", ")}${times}.`, ...notes].join("\n") },
+    ],
+  };
 }

@@ -29,6 +29,8 @@ export interface Output {
   readonly columns?: readonly [list: string, ...fields: string[]];
   /** Replaces the formats `table` and `text`. A missing final newline is added. */
   readonly text?: string;
+  /** In place of `text`: several results, one after the other. */
+  readonly sections?: readonly Output[];
   /** Like `text`, but printed byte for byte. Only for a value that the user requested raw. */
   readonly raw?: Uint8Array | string;
   /** The result is printed, and the exit code is 1. */
@@ -56,7 +58,11 @@ export async function print(
 ): Promise<void> {
   const isRaw = output.json === undefined || !isStructured(command);
   if (isRaw && output.raw !== undefined) await printValue(output.raw);
-  else await printEscaped(stream, await render(output, formatOf(command), stream));
+  else {
+    for (const each of (isRaw ? output.sections : undefined) ?? [output]) {
+      await printEscaped(stream, await render(each, formatOf(command), stream));
+    }
+  }
   if (output.isFailure === true) throw new SilentExit(exitCodes.failure);
 }
 
@@ -98,7 +104,7 @@ export function printWarning(message: string, command: Command): void {
 }
 
 /** A line for each row of the list that `columns` names, then a line for each other field. */
-export function tabSeparated(json: Json, columns: Output["columns"]): string {
+function tabSeparated(json: Json, columns: Output["columns"]): string {
   const [name = "", ...fields] = columns ?? [];
   const { [name]: list = [], ...others } = json;
   const rows = (list as readonly Json[]).map((row) => fields.map((field) => row[field]));

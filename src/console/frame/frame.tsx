@@ -134,6 +134,7 @@ const icons: Readonly<Record<string, IconProps.Name>> = {
   "/": "grid-view",
   "/secrets": "lock-private",
   "/compare": "view-vertical",
+  "/incidents": "security",
   "/scan": "search",
   "/rotation": "refresh",
   "/regions": "globe",

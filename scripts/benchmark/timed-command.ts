@@ -1,0 +1,27 @@
+// The time and peak memory of a whole command. Needs GNU time.
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+
+export interface TimedCommand {
+  readonly seconds: number;
+  readonly mib: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Also prints the figures. */
+export function timeCommand(
+  name: string,
+  command: readonly string[],
+  variables: object,
+): TimedCommand {
+  const { stdout, stderr, error } = spawnSync("time", ["-f", "%e %U %M", ...command], {
+    env: { ...process.env, ...variables, LC_ALL: "C" },
+    encoding: "utf8",
+    maxBuffer: 2 ** 28,
+  });
+  assert.equal(error, undefined, "Install GNU time.");
+  const [seconds = NaN, cpu = NaN, kib = NaN] = stderr.trim().split(/\s/).slice(-3).map(Number);
+  console.log(`  ${name}: ${seconds} s, ${cpu} s of user CPU time, ${Math.round(kib / 1024)} MiB`);
+  return { seconds, mib: kib / 1024, stdout, stderr };
+}
