@@ -14,6 +14,20 @@ export function hasIssued(issuer: X509Certificate, issued: X509Certificate): boo
   return issuer.ca && issued.checkIssued(issuer) && issued.verify(issuer.publicKey);
 }
 
+/** Whether a CA in the PEM string issued the certificate directly. */
+export function isFromBundle(bundle: string, issued: X509Certificate): boolean {
+  return certificatesIn(bundle).some((issuer) => hasIssued(issuer, issued));
+}
+
+/** The CA certificates in untrusted input; none if any part of it cannot be parsed. */
+export function authoritiesIn(pem: string): readonly X509Certificate[] {
+  try {
+    return certificatesIn(pem).filter(({ ca }) => ca);
+  } catch {
+    return [];
+  }
+}
+
 /** `name` is a host name or an IP address, which may be in brackets. */
 export function coversName(certificate: X509Certificate, name: string): boolean {
   const host = name.replace(/^\[|\]$/g, "");

@@ -154,6 +154,11 @@ export class PeerConnection {
     this.#client?.close();
   }
 
+  /** Lets calls in flight finish. The next call reconnects. */
+  retire(): void {
+    this.#client?.retire();
+  }
+
   /** Calls in flight still get their responses, as from a leader that has just removed itself. */
   close(): void {
     this.#isClosed = true;

@@ -67,6 +67,8 @@ export class PeerLink {
   #otherConnection: PeerConnection | undefined;
   readonly #hello: Fields<"Hello">;
   #stream: ExchangeStream | undefined;
+  /** The stream that replaces `#stream` once the peer has replied on it. */
+  #successor: ExchangeStream | undefined;
   #isGreeted = false;
   #isRefused = false;
   #isClosed = false;
@@ -138,6 +140,37 @@ export class PeerLink {
     return stream;
   }
 
+  /** Moves to a new TLS connection. A link that is up stays up, and calls in flight finish. */
+  reconnect(): void {
+    const former = this.#stream;
+    if (this.#connection.isConnecting && !this.#isGreeted) this.#connection.drop();
+    this.#connection.retire();
+    this.#otherConnection?.retire();
+    if (former === undefined) return;
+    if (!this.#isGreeted || this.#successor !== undefined) {
+      this.#break(former);
+      return;
+    }
+    const stream = this.#connection.exchange(
+      { hello: this.#hello },
+      {
+        onReply: (reply) => {
+          if (this.#successor === stream) {
+            [this.#stream, this.#successor, this.#queuedBytes] = [stream, undefined, 0];
+            former.cancel();
+            this.#deps.onBroken(this.#deps.peer);
+          }
+          this.#take(stream, reply);
+        },
+        onEnd: (end) => {
+          this.#break(this.#successor === stream ? former : stream, end);
+        },
+      },
+    );
+    this.#successor = stream;
+    this.#breakUnlessGreeted(former);
+  }
+
   close(): void {
     this.#isClosed = true;
     clearTimeout(this.#retry);
@@ -160,6 +193,10 @@ export class PeerLink {
     );
     this.#stream = stream;
     this.#queuedBytes = 0;
+    this.#breakUnlessGreeted(stream);
+  }
+
+  #breakUnlessGreeted(stream: ExchangeStream): void {
     this.#tooLate = setTimeout(() => {
       this.#dropHangingConnection();
       this.#break(stream);
@@ -203,6 +240,8 @@ export class PeerLink {
     this.#isRefused = end === "refused";
     clearTimeout(this.#tooLate);
     stream.cancel();
+    this.#successor?.cancel();
+    this.#successor = undefined;
     if (this.#isClosed) return;
     this.#deps.onBroken(this.#deps.peer);
     this.#retry = setTimeout(() => {

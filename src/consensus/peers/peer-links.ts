@@ -1,6 +1,7 @@
 // The links to all peers. They open and close as the region's membership changes, and connect to
 // each node's last known address.
 import type { NodeId } from "../../base/ids.ts";
+import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import { hasSameAddresses } from "../../machine/membership.ts";
 import type { StateView } from "../../machine/state-view.ts";
@@ -52,6 +53,13 @@ export class PeerLinks {
   constructor(deps: PeerLinksDeps) {
     this.#deps = deps;
     this.#book = deps.book;
+    // No connection may rest on a CA that is dropped later. A mere renewal keeps them all.
+    let authorities = authoritiesOf(deps.certificates);
+    deps.certificates.onReplaced?.(() => {
+      const former = authorities;
+      authorities = authoritiesOf(deps.certificates);
+      if (authorities !== former) for (const { link } of this.#ways.values()) link.reconnect();
+    });
   }
 
   get(peer: NodeId): PeerLink | undefined {
@@ -172,6 +180,12 @@ export class PeerLinks {
   #countStrangers(): number {
     return [...this.#greeted.keys()].filter((node) => !this.#isMember(node)).length;
   }
+}
+
+/** Changes with the trusted CAs, and with the one among them that issued the node's certificate. */
+function authoritiesOf({ ca, cert }: PeerCertificates): string {
+  const [own] = certificatesIn(cert);
+  return `${certificatesIn(ca).findIndex((each) => own && hasIssued(each, own))} ${ca}`;
 }
 
 function hasSameEntries(one: AddressBook, other: AddressBook): boolean {

@@ -1,11 +1,13 @@
 // The port for the other nodes of a region: TLS under the cluster's own CA, and the Peer service on
 // our own HTTP/2. `peer-listener.ts` decides what a caller may do.
+import type { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import { status, type MethodDefinition } from "@grpc/grpc-js";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import type { NodeId } from "../../base/ids.ts";
+import { isFromBundle } from "../../crypto/certificate-text.ts";
 import { respondWithoutCall, GrpcCall, type GrpcCallOptions } from "../../http2/grpc-call.ts";
 import { ServedConnections, type ConnectionOptions } from "../../http2/http2-connection.ts";
 import { serveCall } from "../../http2/served-calls.ts";
@@ -65,6 +67,7 @@ export async function openPeerPort(
     const handlers = handlersFor(callerOf(deps.identity, socket));
     connections.serve(socket, acceptingCalls(deps, socket, handlers));
   });
+  closeWithTheirCa(server, deps.certificates);
   await once(server.listen(hostAndPort(deps.address)), "listening");
   // A failure to accept one connection must not stop the node.
   server.on("error", () => undefined);
@@ -95,6 +98,32 @@ function tlsServer({ certificates, onHandshakeFailure }: PeerPortDeps): Server {
     const reason = handshakeFailure(socket, error);
     if (reason !== undefined) onHandshakeFailure?.(`from a peer: ${reason}`);
     socket.destroy();
+  });
+}
+
+/** A member has reconnected before its old CA is dropped, but may still await responses. */
+const drainMs = 5_000;
+
+/** Closes the connections of callers whose CA has been removed from the bundle. */
+function closeWithTheirCa(server: Server, certificates: PeerCertificates): void {
+  const bundles = new Set([certificates.ca]);
+  const callers = new Map<TLSSocket, X509Certificate>();
+  // A certificate from an intermediate CA is from none of the bundles, and stays connected.
+  const isDropped = (caller: X509Certificate): boolean =>
+    !isFromBundle(certificates.ca, caller) && [...bundles].some((ca) => isFromBundle(ca, caller));
+  server.on("secureConnection", (socket) => {
+    const caller = socket.getPeerX509Certificate();
+    if (caller === undefined) return;
+    callers.set(socket, caller);
+    socket.once("close", () => callers.delete(socket));
+    // Its handshake may have begun under an earlier bundle.
+    if (isDropped(caller)) socket.destroy();
+  });
+  certificates.onReplaced?.(() => {
+    bundles.add(certificates.ca);
+    for (const [socket, caller] of callers) {
+      if (isDropped(caller)) setTimeout(() => socket.destroy(), drainMs).unref();
+    }
   });
 }
 
