@@ -199,6 +199,13 @@ groups:
         annotations:
           summary: "{{ $labels.member }} cannot write its audit log, so it returns no values."
           runbook: "Free space in the audit directory, or repair its permissions. The node's log has the cause."
+      - alert: HoldfastCaRotationUnfinished
+        expr: holdfast_health_findings{check="ca-rotation"} > 0
+        for: 7d
+        labels: { severity: warning }
+        annotations:
+          summary: "A rotation of the region's CA is unfinished, so two CAs are trusted."
+          runbook: "`holdfast cluster rotate-ca status` shows who is behind, and the next step."
       - alert: HoldfastRotationFailed
         expr: holdfast_health_findings{check="rotations",status="error"} > 0
         for: 15m

@@ -104,6 +104,8 @@ const sources = {
   // The node now presents another certificate, or trusts other CAs.
   ReplaceCertificate: holdfast,
   CreateCertificateAuthority: holdfast,
+  // A linked region sent a new CA bundle.
+  ReplaceRegionCa: holdfast,
   // A joining node received its certificates, and the unseal key if the region uses a key file.
   EnrollNode: holdfast,
   // A new region imported the principals and policies of its bootstrap file.

@@ -312,6 +312,8 @@ export const publicRows: {
   ReplaceMember: { kind: "write", on: "*", audit: ["nodeId", "replacementId"] },
   RemoveMember: { kind: "write", on: "*", audit: ["nodeId", "force"] },
   TransferLeadership: { kind: "write", on: "*", audit: ["nodeId"] },
+  RotateCa: { kind: "write", on: "*", audit: ["step", "skipRegions"], since: 14 },
+  DescribeCa: { kind: "lead", on: "*", audit: [], since: 14 },
   ListAuditHeads: { kind: "read", on: "*", audit: [] },
   ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
 

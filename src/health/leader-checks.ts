@@ -1,4 +1,5 @@
 // The health checks that only the leader can evaluate. Each reads a bounded number of rows.
+import { caPhase, nextCaStep } from "../contract/ca-phases.ts";
 import type { CheckOf } from "../contract/health/checks.ts";
 import {
   errorOf,
@@ -16,6 +17,7 @@ import type { listRegions } from "../replication/operations/region-handlers.ts";
 import { explanationOf, isBlocking, type Explanation } from "../replication/protection/findings.ts";
 import type { RegionProtection } from "../replication/protection/region-protection.ts";
 import { unfinishedVersion } from "../secrets/rotation.ts";
+import { readAuthority } from "../services/cluster/region-authority.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { troubledRotations } from "../rotation/operations/rotation-counts.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
@@ -53,6 +55,7 @@ export const leaderChecks: Readonly<
     ofMembers(reports, ({ isAuditWritable }) => (isAuditWritable ? undefined : auditUnwritable)),
     "No member fails to write its audit log.",
   ],
+  "ca-rotation": ({ deps }) => [[unfinishedCaRotation(deps)], "No CA rotation is in progress."],
   rotations: async ({ deps }) => [await failedRotations(deps), "No rotation has failed."],
   deadlines: async ({ deps }) => [await overdueRotations(deps), "No rotation is overdue."],
   webhooks: ({ deps }) => [failingWebhooks(deps), "No webhook is failing."],
@@ -75,6 +78,15 @@ function ofMembers(
     const problem = report ? problemOf(report) : notChecked("it is down, or runs an older release");
     return problem ? [{ ...problem, member, message: `${member}: ${problem.message}` }] : [];
   });
+}
+
+function unfinishedCaRotation({ group }: ServiceDeps): Problem | undefined {
+  const { standby, phase, changedAt = 0 } = readAuthority(group.view)?.rotation ?? {};
+  if (standby === undefined) return undefined;
+  return warningOf(
+    `The CA rotation has been ${caPhase(phase)} since ${new Date(changedAt).toISOString()}, and two CAs are trusted.`,
+    `Once clients trust both, run "holdfast cluster rotate-ca ${nextCaStep[caPhase(phase)]}". To keep the old CA, run "holdfast cluster rotate-ca abort".`,
+  );
 }
 
 const indexIncomplete = notChecked("the index is being rebuilt");

@@ -37,6 +37,8 @@ export const since = {
   sharedHistory: 14,
   /** Sharing role sessions and the states of keys with other regions. */
   sharedSessions: 14,
+  /** Replacing the CA bundle of a linked region. */
+  caRotation: 14,
   /** Takeovers, copies of other regions' rules, and torn (partly replicated) atomic batches. */
   recovery: 14,
 } as const;

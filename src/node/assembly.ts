@@ -17,6 +17,7 @@ import { openNodeAudit, type NodeAudit } from "./node-audit.ts";
 import { backupMetrics, ScheduledBackups } from "./backups/scheduled-backups.ts";
 import { loadAdministrator, loadBootstrapFile, type Configuration } from "./config/config.ts";
 import { startRaft, recoveryWindowsOf } from "./start-raft.ts";
+import { serveCaConfirmation } from "./certificates/ca-confirmation.ts";
 import { enrollNode, isEnrollment } from "./certificates/enrollment.ts";
 import { ManagedCertificates } from "./certificates/managed-certificates.ts";
 import {
@@ -202,7 +203,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
     requireLiveToken: (digest) => {
       requireLiveJoinToken(started(running).services, digest);
     },
-    onForwarded: (request) => serveForwarded(configuration, started(running), request),
+    onForwarded: (request) => serveForwarded(context, started(running), request),
   });
   // Opened after Raft, because the lock on the data directory also protects the audit trail.
   const audit = await openNodeAudit({ ...context, entropy: systemEntropy });
@@ -271,15 +272,16 @@ function started(running: Components | undefined): Components {
 
 /** A request that a member sent to this node: a query, or a call for the leader. */
 function serveForwarded(
-  configuration: Configuration,
+  context: NodeContext,
   running: Components,
   request: ReceivedRequest,
 ): Promise<ForwardedResponse> {
-  if (isEnrollment(request)) return enrollNode(configuration, running.services, request);
+  if (isEnrollment(request)) return enrollNode(context.configuration, running.services, request);
   return isSealProposal(request)
     ? serveSealProposal(running.node, request)
     : (running.queries.serve(request) ??
         running.health.serve(request) ??
+        serveCaConfirmation(context, running.keys, request) ??
         serveDecision(running.services.access.decisions, request) ??
         running.dispatcher.serveForwarded(request));
 }

@@ -22,6 +22,7 @@ import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../services/node-caller.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import type { Handlers } from "../services/operation-call.ts";
+import { CaRotation } from "./certificates/ca-rotation.ts";
 import { serveEnrollment, isEnrollmentCall } from "./certificates/enrollment.ts";
 import { listenForRegions } from "../transport/regions/listen-regions.ts";
 import { RegionCaller } from "../transport/regions/region-caller.ts";
@@ -76,6 +77,7 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
   const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
   const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
     wire.ask(ticket, "join", request);
+  const caRotation = new CaRotation({ ...deps, caller: service.caller, wire, later });
   let announcement: BackgroundJob | undefined;
   let closeListener = (): Promise<void> => Promise.resolve();
 
@@ -83,6 +85,7 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
     handlers: {
       ...regionHandlers({ service, links, wire, join }),
       ...protectionHandlers(protection),
+      ...caRotation.handlers,
       ...identityHandlers,
       ...listenerHandlers,
     },
@@ -123,12 +126,11 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
 
       links.poll();
     },
-    poll: () => {
-      links.poll();
-    },
+    poll: links.poll.bind(links),
     close: async () => {
       await closeListener();
-      const ended = Promise.all([announcement?.close(), links.close(), protection.close()]);
+      const jobs = [announcement, links, protection, caRotation];
+      const ended = Promise.all(jobs.map(async (job) => job?.close()));
       // Another region may be slow to respond, so calls in flight are aborted.
       regionCaller[Symbol.dispose]();
       await ended;

@@ -59,6 +59,7 @@ export function isLinkError(error: unknown): boolean {
 /** The request and the response of each call. */
 const calls = {
   join: [internal.RegionJoin, internal.RegionCard],
+  trust: [internal.RegionTrust, internal.RegionTrustAnswer],
   offer: [internal.RegionOffer, internal.RegionOfferAnswer],
   deliver: [internal.RegionParcel, internal.RegionParcelAnswer],
   compare: [internal.RegionDigests, internal.RegionDigestsAnswer],
@@ -71,6 +72,7 @@ export type LinkCall = keyof typeof calls;
 
 export interface LinkMessages {
   readonly join: [Fields<"RegionJoin">, Fields<"RegionCard">];
+  readonly trust: [Fields<"RegionTrust">, Fields<"RegionTrustAnswer">];
   readonly offer: [Fields<"RegionOffer">, Fields<"RegionOfferAnswer">];
   readonly deliver: [Fields<"RegionParcel">, Fields<"RegionParcelAnswer">];
   readonly compare: [Fields<"RegionDigests">, Fields<"RegionDigestsAnswer">];

@@ -50,6 +50,8 @@ export interface JobSpec {
   readonly name: string;
   /** Absent: it always runs. */
   readonly conditions?: JobConditions;
+  /** `poll` starts a round whenever this returns another value. Cheap. Needs `conditions`. */
+  readonly watches?: () => unknown;
   /** Resolves to the milliseconds until the next round. Infinity: until it is woken. */
   readonly round: () => Promise<number>;
   /** The delay after its start, or once its conditions hold. Default: `minIntervalMs`. */
@@ -80,6 +82,7 @@ export class BackgroundJob {
   #status: JobStatus;
   #isClosed = false;
   #couldRun = false;
+  #watched: unknown;
   #isWoken = false;
   #outcome: RoundOutcome | undefined;
   #failures = 0;
@@ -113,6 +116,9 @@ export class BackgroundJob {
     const canRun = this.mayGoOn();
     if (canRun && !this.#couldRun) this.runIn(this.#spec.firstMs ?? minIntervalMs);
     this.#couldRun = canRun;
+    const watched = canRun ? this.#spec.watches?.() : this.#watched;
+    if (watched !== this.#watched) this.runIn(0);
+    this.#watched = watched;
   }
 
   /** For a round that handles its own errors, or finds that it may not work. */

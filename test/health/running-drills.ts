@@ -98,6 +98,13 @@ export const runningDrills: readonly Drill<RunningSite>[] = [
     remedy: copyKey("america"),
   },
   {
+    check: "leader/ca-rotation",
+    when: "a CA rotation that was only prepared",
+    cause: (site) => site.holdfast(from, ["cluster", "rotate-ca", "prepare"]),
+    prints: /^warning: The CA rotation has been prepared since .* rotate-ca switch/,
+    remedy: (_site, follow) => follow("cluster rotate-ca abort"),
+  },
+  {
     check: "leader/unsealing",
     when: "a key file that a rekey replaced",
     cause: rekey("america"),

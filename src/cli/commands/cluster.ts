@@ -21,6 +21,7 @@ import { isoDate, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 import type { MemberSurvey, RegionSurvey } from "../../contract/health/status-checks.ts";
+import { rotateCaCommands } from "./cluster-rotate-ca.ts";
 import { surveyRegion } from "./doctor-region.ts";
 import { statusCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";
@@ -130,6 +131,8 @@ export const commands = [
       const message = await client.transferLeadership({ nodeId });
       return reply("TransferLeadershipResponse", message, `${nodeId} is the leader.`);
     }, changeTimeout),
+
+  ...rotateCaCommands,
 
   command(
     "cluster inspect",

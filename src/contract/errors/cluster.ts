@@ -84,6 +84,20 @@ export const clusterErrors = {
       `You have reached the limit of ${limit} unused join tokens. Use them, or wait until they expire.`,
   ),
 
+  ca_not_managed: error(
+    invalidState,
+    "The region does not issue its own peer certificates. Change their CA in tls.peer.ca on each node.",
+  ),
+  ca_rotation_out_of_order: error<{ step: string; phase: string; next: string }>(
+    invalidState,
+    ({ step, phase, next }) =>
+      `Cannot ${step} a CA rotation in the phase "${phase}". The next step is "holdfast cluster rotate-ca ${next}".`,
+  ),
+  ca_rotation_unconfirmed: error<{ step: string; behind: string }>(
+    invalidState,
+    ({ step, behind }) => `Cannot ${step} the CA rotation yet. ${behind}`,
+  ),
+
   cluster_on_hold: error(
     invalidState,
     "This cluster was restored or forced, and is on hold: it rotates nothing and contacts no other " +

@@ -186,6 +186,17 @@ const leader = {
         "Free space in the audit directory, or repair its permissions. The node's log has the cause.",
     },
   },
+  "ca-rotation": {
+    title: "CA rotation",
+    finds: "A rotation of the region's CA that is unfinished",
+    alert: {
+      name: "HoldfastCaRotationUnfinished",
+      severity: "warning",
+      after: "7d",
+      summary: "A rotation of the region's CA is unfinished, so two CAs are trusted.",
+      runbook: "`holdfast cluster rotate-ca status` shows who is behind, and the next step.",
+    },
+  },
   rotations: {
     title: "Rotations",
     finds: "A rotation that failed, or is being retried",

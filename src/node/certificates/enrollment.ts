@@ -25,7 +25,12 @@ import { changeRecords } from "../../services/change-records.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
-import { openRegionAuthority, readAuthority } from "../../services/cluster/region-authority.ts";
+import {
+  bundleOf,
+  generationOf,
+  openRegionAuthority,
+  readAuthority,
+} from "../../services/cluster/region-authority.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import type { Configuration, ConfigurationFile } from "../config/config.ts";
 import { copiedSettings, sharedHostNames } from "../config/region-settings.ts";
@@ -47,6 +52,9 @@ export type EnrollmentRequest = z.infer<typeof requestSchema>;
 export interface Enrolled {
   readonly peerCertificate: string;
   readonly serverCertificate: string;
+  /** The CAs to trust, which may be more than the token names. Absent from an older release. */
+  readonly bundle?: string;
+  readonly generation?: number;
   /** The peer addresses of the members. */
   readonly through: readonly string[];
   readonly seal: SealKind;
@@ -135,6 +143,8 @@ export async function enrollNode(
   const enrolled: Enrolled = {
     peerCertificate,
     serverCertificate,
+    bundle: bundleOf(record),
+    generation: generationOf(record),
     through: lastSeen.map(({ peer }) => peer),
     seal: keyring.source?.kind ?? "key_file",
     unsealKey,

@@ -6,26 +6,30 @@ import { isIP } from "node:net";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { nodeUri } from "../../consensus/peers/peer-identity.ts";
 import type { CertificateProfile, PemPair } from "../../crypto/certificate-authority.ts";
-import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
+import { certificatesIn, hasIssued, isFromBundle } from "../../crypto/certificate-text.ts";
 import type { RegionAuthority } from "../../generated/record-types.ts";
 import { members } from "../../raft/configuration.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
 import {
+  authorityPlace,
+  bundleOf,
   createRegionAuthority,
+  generationOf,
   openRegionAuthority,
   readAuthority,
 } from "../../services/cluster/region-authority.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import type { Configuration } from "../config/config.ts";
-import { validityOf } from "./certificate-check.ts";
+import { installBundle, installedGeneration } from "./bundle-file.ts";
+import { ownCertificate, validityOf } from "./certificate-check.ts";
 import type { CertificateUse, NodeCertificates } from "./live-certificates.ts";
 import { type Clock, later } from "../../base/clock.ts";
 import type { Log } from "../../observability/log.ts";
 import { BackgroundJob, maxIntervalMs, type JobDeps } from "../../services/background-job.ts";
 
 const defaultLifetimeSeconds = 90 * 86_400;
-/** While the node is sealed or its region has no CA yet. */
+/** While the region has no CA yet. */
 const waitingMs = 50;
 const proposalMs = 10_000;
 
@@ -74,12 +78,18 @@ export class ManagedCertificates {
     const onFatal = (error: unknown): void => {
       deps.log.error("Failed to renew the node's certificates", { error });
     };
+    const { group, keys } = deps.services;
     this.#job = new BackgroundJob(
       { later, onFatal, jobs: deps.jobs },
       {
         name: "certificates",
-        conditions: { services: deps.services, runsOn: "every node", needsKeys: true },
+        conditions: { services: deps.services, runsOn: "every node" },
+        watches: () => `${group.view.record(authorityPlace)?.revision ?? 0} ${keys.status().kind}`,
         round: async () => {
+          if (keys.keyring() === undefined) {
+            this.#followWhileSealed();
+            return intervalMs;
+          }
           const authority = await this.#authority();
           if (authority === undefined) return waitingMs;
           await this.#renew(authority);
@@ -116,26 +126,46 @@ export class ManagedCertificates {
     return readAuthority(group.view);
   }
 
-  async #renew(record: RegionAuthority): Promise<void> {
-    const { configuration, certificates, services } = this.#deps;
-    const { tls } = configuration;
-    const due = this.#profiles.filter((profile) => this.#isDue(profile, record));
-    if (due.length > 0) {
-      const { issueCertificate } = await import("../../crypto/certificate-authority.ts");
-      const authority = await openRegionAuthority(services.keys, record);
-      const issued = await Promise.all(
-        due.map(
-          async (profile) => [profile.use, await issueCertificate(authority, profile)] as const,
-        ),
-      );
-      // No await from here on: the periodic reload must not see a new CA with an old certificate.
-      if (tls.peer.managed === true && !certificates.peer.ca.includes(record.certificate)) {
-        writeDurableFile(tls.peer.ca, record.certificate, "everybody");
-      }
-      for (const [use, pair] of issued) writeCertificate(tls[use].cert, pair);
-      certificates.look();
+  /** A sealed node cannot sign, but follows the bundle as long as that covers its certificate. */
+  #followWhileSealed(): void {
+    const { services, certificates } = this.#deps;
+    const record = readAuthority(services.group.view);
+    this.#job?.setOutcome("idle");
+    if (
+      record === undefined ||
+      !isFromBundle(bundleOf(record), ownCertificate(certificates.peer))
+    ) {
+      return;
     }
+    this.#install(record, []);
+  }
+
+  async #renew(record: RegionAuthority): Promise<void> {
+    const issuing = this.#profiles
+      .filter((profile) => this.#isDue(profile, record))
+      .map(async (profile) => {
+        const { issueCertificate } = await import("../../crypto/certificate-authority.ts");
+        const authority = await openRegionAuthority(this.#deps.services.keys, record);
+        return [profile.use, await issueCertificate(authority, profile)] as const;
+      });
+    this.#install(record, await Promise.all(issuing));
     this.#isCurrent = true;
+  }
+
+  /** Synchronous: the periodic reload must not see a new CA with an old certificate. */
+  #install(record: RegionAuthority, issued: readonly (readonly [CertificateUse, PemPair])[]): void {
+    const { configuration, certificates } = this.#deps;
+    const { tls, clusterId } = configuration;
+    const [bundle, generation] = [bundleOf(record), generationOf(record)];
+    if (tls.peer.managed === true) {
+      if (generation < installedGeneration(tls.peer.ca, clusterId)) return;
+      const { ca } = certificates.peer;
+      // CAs that the operator added to the file stay until the first rotation.
+      const isInstalled = generation === 0 ? ca.includes(bundle) : ca === bundle;
+      if (!isInstalled) installBundle(tls.peer.ca, bundle, { clusterId, generation });
+    }
+    for (const [use, pair] of issued) writeCertificate(tls[use].cert, pair);
+    certificates.look();
   }
 
   #isDue(profile: CertificateProfile, { certificate }: RegionAuthority): boolean {

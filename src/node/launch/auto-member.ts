@@ -13,7 +13,7 @@ import { isUsed } from "../../machine/membership.ts";
 import type { Log } from "../../observability/log.ts";
 import type { LinkCallReceived } from "../../replication/receiving/serve-link-call.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
-import { readAuthority } from "../../services/cluster/region-authority.ts";
+import { bundleOf, readAuthority } from "../../services/cluster/region-authority.ts";
 import type { Configuration } from "../config/config.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
 import { isNeededForQuorum, supersededMember } from "../discovery/decisions.ts";
@@ -109,7 +109,8 @@ export class AutoMember {
   /** No member may join before the initial member, as the leader, has created the first user. */
   #ca({ group }: ServiceDeps): string | undefined {
     const isFounding = existsSync(nodeDirectory(this.#order.dataDir).pendingAdminEnv);
-    return isFounding ? undefined : readAuthority(group.view)?.certificate;
+    const record = readAuthority(group.view);
+    return isFounding ? undefined : record && bundleOf(record);
   }
 
   async #state(services: ServiceDeps): Promise<RunningState> {

@@ -48,7 +48,7 @@ export async function enroll(
     if (failures.every(({ message }) => message === otherRegion)) {
       throw new ConfigurationError(
         `The region at ${addresses.join(", ")} is not the one that issued this join token, or ` +
-          `the token is mistyped: ${newToken}`,
+          `the token is mistyped or older than its CA: ${newToken}`,
       );
     }
     if (performance.now() > end) {
@@ -73,7 +73,7 @@ async function enrollAt(
   const options = { path: "/enroll", ...trustingNodesOf(ca) };
   const response = await post(address, options, JSON.stringify(enrollment));
   const enrolled = JSON.parse(response) as Enrolled;
-  return { ...enrolled, ca };
+  return { ...enrolled, ca: enrolled.bundle ?? ca };
 }
 
 function rethrowExplained(error: unknown): never {

@@ -21,6 +21,7 @@ import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { keyBytes } from "../../crypto/secret-key.ts";
 import { holdsData } from "../../storage/watermark-file.ts";
+import { everTrusted, installBundle } from "../certificates/bundle-file.ts";
 import type { Enrolled } from "../certificates/enrollment.ts";
 import { certificateProfiles, writeCertificate } from "../certificates/managed-certificates.ts";
 import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";
@@ -185,7 +186,7 @@ function conflictWith(
 
 function isOfOtherRegion(order: JoinOrder, { ca }: NodeDirectory): boolean {
   if (order.token === undefined || !existsSync(ca)) return false;
-  return namedAuthorities(tokenOf(order).credential, readFileSync(ca, "utf8")) === undefined;
+  return namedAuthorities(tokenOf(order).credential, everTrusted(ca)) === undefined;
 }
 
 async function firstStart(
@@ -257,14 +258,15 @@ async function joining(
   if (enrolled.unsealKey !== undefined) {
     writeDurableFile(keyFile, `${enrolled.unsealKey}\n`, "owner");
   }
-  writeDurableFile(directory.ca, enrolled.ca, "everybody");
+  const { generation = 0, settings } = enrolled;
+  installBundle(directory.ca, enrolled.ca, { clusterId: settings.clusterId, generation });
   writeCertificate(directory.peerCertificate, { cert: enrolled.peerCertificate, key: peer.key });
   writeCertificate(directory.serverCertificate, {
     cert: enrolled.serverCertificate,
     key: server.key,
   });
   const file = newConfiguration({
-    ...enrolled.settings,
+    ...settings,
     start: { kind: "join", token: token.credential, through: [...enrolled.through] },
     ...(enrolled.seal !== "key_file" && { unseal: [{ kind: "by_hand" }] }),
   });

@@ -36,6 +36,7 @@ import { serveReadiness } from "../protection/target-status.ts";
 import { noteAnnounced, stillAnnounced } from "./announced-secrets.ts";
 import { receiveItem, type ReceivedItem } from "./receive-items.ts";
 import { takeAdoption } from "./take-adoption.ts";
+import { takeBundle } from "./take-bundle.ts";
 import { cursorFor, takeIdentities } from "./take-identities.ts";
 import { maxNamedFailures } from "../sending/failed-replicas.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
@@ -141,6 +142,12 @@ export const linkHandlers: {
     }
     auditReceived(deps.services, from.region, received, changed);
     return { answers: adoption ? [adoption] : received.map((item) => responseTo(item, changed)) };
+  },
+
+  trust: async (deps, request, from) => {
+    const { call } = await prepareLeaderCall(deps);
+    await takeBundle(call, from, request);
+    return {};
   },
 
   compare: async (deps, digests, from) => {

@@ -1,8 +1,10 @@
 // Serves one call from another region: authenticates it, decodes it and encodes the response.
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import type { EndSignal } from "../../base/call-end.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
+import { authoritiesIn, hasIssued } from "../../crypto/certificate-text.ts";
+import { maxLinkAuthorities } from "./take-bundle.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { knownRegions, type RegionServiceDeps } from "../known-regions.ts";
 import { linkHandlers, admitRegion, type LinkHandler } from "./link-handlers.ts";
@@ -96,7 +98,7 @@ async function serveKnown(
   return encodeLinkResponse(call, await handler(deps, decodeLinkRequest(call, body.bytes), from));
 }
 
-// A peer's certificate must be issued by the CA that was pinned at peering, be valid now, and name
+// A peer's certificate must be issued by a CA in its pinned bundle, be valid now, and name
 // only that region and cluster.
 
 export type RegionName = Pick<KnownRegion, "region" | "clusterId">;
@@ -119,20 +121,6 @@ export function isCertificateOf(
   if (!namesRegion(certificate.subjectAltName, known)) return false;
   const isValid =
     Date.parse(certificate.validFrom) <= now && now <= Date.parse(certificate.validTo);
-  const authority = parsed(known.authority);
-  return (
-    isValid &&
-    authority?.ca === true &&
-    certificate.checkIssued(authority) &&
-    certificate.verify(authority.publicKey)
-  );
-}
-
-function parsed(pem: string): X509Certificate | undefined {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    // The PEM is untrusted input. An unparsable CA certificate verifies nothing.
-    return undefined;
-  }
+  const authorities = authoritiesIn(known.authority).slice(0, maxLinkAuthorities);
+  return isValid && authorities.some((authority) => hasIssued(authority, certificate));
 }

@@ -3,7 +3,7 @@
 import { textOf, utf8 } from "../../base/bytes.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import type { Authority } from "../../crypto/certificate-authority.ts";
-import type { RegionAuthority } from "../../generated/record-types.ts";
+import type { RegionAuthority, StandbyAuthority } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
@@ -19,15 +19,32 @@ export function readAuthority(view: Pick<StateView, "record">): RegionAuthority 
   return readRecord(view, recordTables.authority, recordId);
 }
 
+/** The trusted CAs, as PEM. The one that signs is first: older releases read only that. */
+export function bundleOf({ certificate, rotation }: RegionAuthority): string {
+  return certificate + (rotation?.standby?.certificate ?? "");
+}
+
+export function generationOf(record: RegionAuthority | undefined): number {
+  return record?.rotation?.generation ?? 0;
+}
+
+/** Throws `node_locked`. */
+export async function generateAuthority(
+  keys: KeyringHolder,
+  name: string,
+): Promise<StandbyAuthority> {
+  const { createAuthority } = await import("../../crypto/certificate-authority.ts");
+  const { cert: certificate, key } = await createAuthority(name);
+  using plaintext = Plaintext.take(utf8(key));
+  return { certificate, sealedKey: requireKeyring(keys).sealAuthorityKey(certificate, plaintext) };
+}
+
 /** Does nothing if the region has a CA. Needs the leader. */
 export async function createRegionAuthority(
   call: Pick<OperationCall, "deps" | "caller">,
 ): Promise<void> {
   const { keys, identity, trail } = call.deps;
-  const { createAuthority } = await import("../../crypto/certificate-authority.ts");
-  const { cert: certificate, key } = await createAuthority(`Holdfast ${identity.region}`);
-  using plaintext = Plaintext.take(utf8(key));
-  const sealedKey = requireKeyring(keys).sealAuthorityKey(certificate, plaintext);
+  const { certificate, sealedKey } = await generateAuthority(keys, `Holdfast ${identity.region}`);
   const isNew = await changeRecords(call, (records) => {
     if (records.get(recordTables.authority, recordId) !== undefined) return false;
     const { account } = identity;

@@ -52,6 +52,8 @@ export const clusterRequirements: RequirementTable<Name> = {
   ReplaceMember: onRegion,
   RemoveMember: onRegion,
   TransferLeadership: onRegion,
+  RotateCa: onRegion,
+  DescribeCa: onRegion,
   ListAuditHeads: onRegion,
   ResumeCluster: onRegion,
   CreateBackup: () => [toBackUp],

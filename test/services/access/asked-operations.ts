@@ -39,6 +39,7 @@ const written: Partial<Drafts> = {
   TagKey: { ...key, tags: [] },
   UpdateKeyDescription: { ...key, description: "" },
   InviteMember: { nodeId: "n1" },
+  RotateCa: { step: "finish" },
   RevokeJoinToken: { tokenId: "0".repeat(16) },
   RecreateSecret: {
     name: "purged",
