@@ -8,6 +8,7 @@ import {
 } from "../../src/contract/errors/errors.ts";
 import { clusterId } from "../../src/base/ids.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
+import { CaRotation } from "../../src/node/certificates/ca-rotation.ts";
 import { accessOn } from "../../src/services/authorization/authorization.ts";
 import type { Caller } from "../../src/services/authorization/caller.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
@@ -101,6 +102,14 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     ...rotationHandlers,
     ...nodeHandlers,
     ...webhookHandlers,
+    ...new CaRotation({
+      services: parts,
+      certificates: { ca: "" },
+      wire: { ask: () => assert.fail("No region is linked") },
+      caller: () => callerOf(clock),
+      later: () => () => undefined,
+      onFatal: assert.ifError,
+    }).handlers,
     ...consoleHandlers(new ConsoleCredentials(parts, consoleSettings)),
     ...checkHandlers((place) => functionAt(place, parts.functionRules)),
   };

@@ -40,7 +40,7 @@ import { recordTables } from "../../storage/codecs/record-table.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
 
 interface Deps extends ServiceJobDeps {
-  readonly certificates: PeerCertificates;
+  readonly certificates: Pick<PeerCertificates, "ca">;
   readonly wire: RegionWire;
 }
 

@@ -103,6 +103,7 @@ describe("a rotation of the region's CA", function () {
       start("init", "--region", "us-east-1"),
       start("init", "--region", "eu-west-1"),
     ]);
+    await first.restart([], { limits: { requestsPerSecond: { tagResource: 100_000 } } });
     const [one = "", two = ""] = readFileSync(join(first.dataDir, "join-tokens"), "utf8").split(
       "\n",
     );

@@ -39,7 +39,6 @@ const written: Partial<Drafts> = {
   TagKey: { ...key, tags: [] },
   UpdateKeyDescription: { ...key, description: "" },
   InviteMember: { nodeId: "n1" },
-  RotateCa: { step: "finish" },
   RevokeJoinToken: { tokenId: "0".repeat(16) },
   RecreateSecret: {
     name: "purged",

@@ -53,6 +53,7 @@ describe("Dispatcher.call", () => {
       ...operationsOf("Regions"),
       ...operationsOf("Webhooks"),
       ...["CreateConsoleLink", "RedeemConsoleLink", "EndConsoleSession"],
+      ...["RotateCa", "DescribeCa"],
       "CheckHealth",
       "CheckRotation",
       "ListAuditHeads",

@@ -40,7 +40,7 @@ const vocabulary: Readonly<Record<string, readonly unknown[]>> = {
   "CheckPermissions.action": ["secretsmanager:GetSecretValue"],
   name: ["fn", "svc", "new"],
   arn: [regional("secretsmanager", "secret:new-AbCdEf")],
-  "RotateCa.step": ["finish"],
+  "RotateCa.step": ["prepare", "finish"],
   "RevokeJoinToken.tokenId": ["0".repeat(16)],
   arnSuffix: ["AbCdEf"],
   replacementId: ["n2"],
