@@ -212,7 +212,7 @@ describe("a rotation of the region's CA", function () {
   it("waits for a region that is down, unless it is skipped and linked again", async () => {
     await europe.stop();
     await rotate("prepare --skip-region eu-west-1");
-    assert.match(await rotate("switch", 1), /Region eu-west-1 has not confirmed/);
+    assert.match(await rotate("switch", 1), /Cannot switch .* Region eu-west-1 has not confirmed/);
     await rotate("switch --skip-region eu-west-1");
     await europe.restart();
     await link();
