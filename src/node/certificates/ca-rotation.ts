@@ -52,7 +52,7 @@ export class CaRotation {
 
   readonly handlers: Handlers = {
     RotateCa: async (call, { step, skipRegions = [] }) => ({
-      phase: await this.#take(call, step as CaStep, skipRegions),
+      phase: await this.#take(call, step, skipRegions),
     }),
     DescribeCa: async (call) => {
       const record = await requireAuthority(call);
