@@ -220,6 +220,13 @@ groups:
         annotations:
           summary: "A webhook cannot deliver."
           runbook: "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one."
+      - alert: HoldfastStillExposed
+        expr: holdfast_health_findings{check="exposure"} > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The region's former keys reveal values or credentials that it still has."
+          runbook: "Change or delete each one that `holdfast cluster exposed` lists."
       - alert: HoldfastReplicationFailing
         expr: holdfast_health_findings{check="replication",status="error"} > 0
         for: 5m

@@ -40,7 +40,7 @@ const readyMade: Readonly<Record<string, ReadyMade>> = {
       ...of("holdfast", "ListJoinTokens RevokeJoinToken CreateBackup ResumeCluster GetUsage"),
       ...of("holdfast", "ListRegions ListProtection CheckReadiness CompareRegion ListOrphans"),
       ...of("holdfast", "SwitchOver FailOver FailBack ListWebhooks DescribeWebhook TestWebhook"),
-      ...of("holdfast", "ListRotations DescribeRotation ListRotationFunctions"),
+      ...of("holdfast", "ListRotations DescribeRotation ListRotationFunctions ListExposures"),
     ],
   },
   // Of AWS's two, only the permissions on services that Holdfast has.

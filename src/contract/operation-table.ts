@@ -313,6 +313,7 @@ export const publicRows: {
   RemoveMember: { kind: "write", on: "*", audit: ["nodeId", "force"] },
   TransferLeadership: { kind: "write", on: "*", audit: ["nodeId"] },
   ListAuditHeads: { kind: "read", on: "*", audit: [] },
+  ListExposures: { kind: "read", on: "*", audit: [], isPage: true, since: 14 },
   ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
 
   // Reports

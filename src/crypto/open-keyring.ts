@@ -28,6 +28,8 @@ export interface NewKeyring extends KeyringHome {
   readonly unsealKey: SecretKey;
   /** How to obtain the unseal key at the next unseal. Absent: from a key file. */
   readonly source?: SealSource | undefined;
+  /** The default key's ID. Absent: a new one. */
+  readonly keyId?: string;
   readonly now: EpochMs;
   readonly entropy: Entropy;
 }
@@ -37,7 +39,7 @@ export function createKeyring(options: NewKeyring): KeyringFields {
   const { now, entropy } = options;
   using rootKey = SecretKey.take(entropy.bytes(keyBytes));
   const sealId = entropy.uuid();
-  const keyId = entropy.uuid();
+  const keyId = options.keyId ?? entropy.uuid();
 
   const sealFresh = (context: Uint8Array): Uint8Array => {
     using key = SecretKey.take(entropy.bytes(keyBytes));
@@ -155,7 +157,7 @@ export function openRootKey(
 ): SecretKey {
   if (unsealCommitment.length !== commitmentBytes) throw new KeyringError("damaged_record");
   // Checked before unwrapping: a wrong key is common and must not be reported as corruption.
-  if (!isSameSecret(commitTo(unsealKey, sealId), unsealCommitment)) {
+  if (!isUnsealKeyOf({ sealId, unsealCommitment }, unsealKey)) {
     throw new KeyringError("wrong_unseal_key");
   }
   try {
@@ -164,6 +166,13 @@ export function openRootKey(
     if (cause instanceof OpenError) throw new KeyringError("damaged_record", { cause });
     throw cause;
   }
+}
+
+export function isUnsealKeyOf(
+  { sealId, unsealCommitment }: Pick<RootSealFields, "sealId" | "unsealCommitment">,
+  unsealKey: SecretKey,
+): boolean {
+  return isSameSecret(commitTo(unsealKey, sealId), unsealCommitment);
 }
 
 export interface ChangedSeal {

@@ -18,6 +18,7 @@ import type { RegionProtection } from "../replication/protection/region-protecti
 import { unfinishedVersion } from "../secrets/rotation.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { troubledRotations } from "../rotation/operations/rotation-counts.ts";
+import { exposureProblem } from "./exposure-check.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
 import { allWebhooks } from "../webhooks/registry.ts";
 import { durationOf } from "../base/time-text.ts";
@@ -56,6 +57,10 @@ export const leaderChecks: Readonly<
   rotations: async ({ deps }) => [await failedRotations(deps), "No rotation has failed."],
   deadlines: async ({ deps }) => [await overdueRotations(deps), "No rotation is overdue."],
   webhooks: ({ deps }) => [failingWebhooks(deps), "No webhook is failing."],
+  exposure: async ({ deps }) => [
+    [await exposureProblem(deps)],
+    "No former key reveals a current value or credential.",
+  ],
   replication: ({ links: { regions = [] } }) => [regions.map(linkProblem), noLinks],
   orphans: ({ links }) => [retainedOrphans(links), "No region retains an unreplicated write."],
   failover: (evidence) => [readinessProblems(evidence, "blocking"), noLinks],

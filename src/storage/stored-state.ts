@@ -159,7 +159,7 @@ export const storedState = {
   keyMaterial: {
     title: "Root key and key material",
     ...regional,
-    restore: "As in the backup, under the same unseal key",
+    restore: "As in the backup, under the same unseal key; replaced with `--new-keys`",
     emptyRegion: "Generated",
   },
   cluster: {
@@ -211,6 +211,7 @@ export const kindOfTable = {
   auditHead: "usage",
   rotationHistory: "usage",
   closedKeyVersion: "keyMaterial",
+  keyReplacement: "keyMaterial",
   keyRewrap: "keyMaterial",
   authority: "cluster",
   enrollment: "cluster",
@@ -244,12 +245,12 @@ export const kindOfRow: Readonly<Record<Exclude<RowKind, "record">, StateKind>> 
 };
 
 /** The tables without a codec in `recordTables`, by stored name. A queue also has `NAME-order`. */
-export const kindOfJournal: Readonly<Record<string, StateKind>> = {
+export const kindOfJournal = {
   "journal-batch": "batches",
   "journal-history": "history",
   "journal-purged": "history",
   "journal-last-policy": "history",
-};
+} as const satisfies Readonly<Record<string, StateKind>>;
 
 /** The tables of the kinds whose scope is `identities`. */
 export type SharedTableName = {

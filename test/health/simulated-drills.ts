@@ -8,6 +8,7 @@ import {
   type LinkResponse,
 } from "../../src/replication/region-wire.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
+import { underNewKeys } from "../node/new-keys/under-new-keys.ts";
 import { allow, from, to } from "../replication/protected-fleet.ts";
 import type { Drill } from "./drill.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
@@ -222,6 +223,24 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     },
     prints: /^error: Replication to eu-west-1 fails. eu-west-1 was rebuilt empty/,
     remedy: (site) => site.holdfast(to, ["region", "identities", "follow", from]),
+  },
+  {
+    check: "leader/exposure",
+    when: "a value from before the keys were replaced",
+    cause: async ({ regions }) => {
+      await regions.create("db");
+      await underNewKeys(regions.fleet, regions.america);
+      await regions.relink();
+    },
+    prints: /^warning: .* former keys reveal: 1\. Change or delete/,
+    remedy: async ({ america }, follow) => {
+      await follow("cluster exposed");
+      await america.call("PutSecretValue", {
+        secretId: "db",
+        secretString: "new",
+        clientRequestToken: randomUUID(),
+      });
+    },
   },
   {
     check: "leader/orphans",

@@ -22,6 +22,7 @@ import { seconds } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 import type { MemberSurvey, RegionSurvey } from "../../contract/health/status-checks.ts";
 import { surveyRegion } from "./doctor-region.ts";
+import { exposedCommand } from "./cluster-exposed.ts";
 import { statusCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";
 
@@ -162,6 +163,8 @@ export const commands = [
   )
     .addOptions(planOptions)
     .call(resume, { deadlineMs: 60_000 }),
+
+  exposedCommand,
 
   command(
     "cluster credentials",

@@ -11,6 +11,7 @@ import type {
   LaunchOrder,
   NodeFlags,
   ReadyEvent,
+  RestoreOrder,
 } from "../../contract/local/launch-order.ts";
 import type { NextSeal } from "../../contract/local/node-order.ts";
 import { printErr, printOut } from "../../base/terminal.ts";
@@ -32,6 +33,7 @@ import {
   location,
   nodeFlags,
   pathFlag,
+  words,
 } from "./server-flags.ts";
 
 type SealFlags = Pick<NextOptions, "shares" | "threshold" | "passphrase" | "passphraseFile"> & {
@@ -85,9 +87,6 @@ export const commands = [
       ),
     ])
     .run(async (flags: Flags, self: Command) => {
-      if (flags.threshold !== undefined && flags.shares === undefined) {
-        throw new UsageError("--threshold needs --shares");
-      }
       await launch({ ...flags, kind: "init", isUnsealedManually: isManual(flags) }, flags, self);
     }),
 
@@ -127,10 +126,18 @@ export const commands = [
       pathFlag(
         "--unseal-file <file>",
         "the backup's key file, or a file with its passphrase or shares",
-      ).conflicts(["keyFile", "keyProgram", "passphraseFile"]),
+      ),
     )
+    .option(
+      "--new-keys",
+      "after a compromise: replace every key and the CA; --key-file, --key-program and --passphrase-file then name the new seal",
+    )
+    .option("--unseal-program <command>", "with --new-keys: the backup's key program", words)
+    .option("--passphrase", "with --new-keys: seal with a passphrase, which is prompted for")
+    .option("--shares <count>", "with --new-keys: seal with this many Shamir shares", wholeNumber)
+    .option("--threshold <count>", "how many shares unseal; a majority by default", wholeNumber)
     .run((file: string, flags: Flags, self: Command) =>
-      launch({ ...flags, kind: "restore", file }, flags, self),
+      restore({ ...flags, kind: "restore", file }, self),
     ),
 
   command(
@@ -150,8 +157,40 @@ function isManual({ shares, passphrase, passphraseFile }: SealFlags): boolean {
   return (shares ?? passphrase ?? passphraseFile) !== undefined;
 }
 
+async function restore(order: RestoreOrder & SealFlags, self: Command): Promise<void> {
+  if (order.newKeys === true) return restoreWithNewKeys(order, self);
+  if ((order.unsealProgram ?? order.passphrase ?? order.shares) !== undefined) {
+    throw new UsageError("--unseal-program, --passphrase and --shares need --new-keys");
+  }
+  if (
+    order.unsealFile !== undefined &&
+    (order.keyFile ?? order.keyProgram ?? order.passphraseFile) !== undefined
+  ) {
+    throw new UsageError(
+      "--unseal-file cannot be used with --key-file, --key-program or --passphrase-file, except with --new-keys",
+    );
+  }
+  return launch(order, order, self);
+}
+
+async function restoreWithNewKeys(order: RestoreOrder, self: Command): Promise<void> {
+  // The backup's key must not be offered to the new seal.
+  const { unsealFile: _old, ...flags } = self.opts<SealFlags>();
+  const isFirst = !existsSync(join(order.dataDir, "data", "db"));
+  const manualSeal = isFirst && isManual(flags) ? await nextSeal(flags) : undefined;
+  const shares = flags.shares !== undefined && { unsealFile: sharesFile(order.dataDir) };
+  return launch({ ...order, manualSeal }, { ...flags, ...shares }, self);
+}
+
+function sharesFile(dataDir: string): string {
+  return join(dataDir, "unseal-shares");
+}
+
 async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Promise<void> {
   const { dataDir } = order;
+  if (flags.threshold !== undefined && flags.shares === undefined) {
+    throw new UsageError("--threshold needs --shares");
+  }
   if ((order.tlsCert === undefined) !== (order.tlsKey === undefined)) {
     throw new UsageError("--tls-cert and --tls-key must be used together");
   }
@@ -189,7 +228,7 @@ async function createSeal(dataDir: string, next: NextSeal, self: Command): Promi
   const { sealId, shares } = await callNode(node, { kind: "prepare_seal", proofs: [], next });
   if (next.kind === "shares") {
     // Anything but a terminal is probably a log, which must not hold them.
-    const file = process.stdout.isTTY ? undefined : join(dataDir, "unseal-shares");
+    const file = process.stdout.isTTY ? undefined : sharesFile(dataDir);
     if (file !== undefined) writeDurableFile(file, `${shares.join("\n")}\n`, "owner");
     const json = file === undefined ? { Shares: shares } : { SharesFile: file };
     await (isStructured(self)
@@ -234,6 +273,7 @@ async function readyText(
     }
     if (keyBesideData !== undefined) paragraphs.push(keyWarning(keyBesideData));
     if ("file" in order || "restoreFrom" in order) paragraphs.push(restoreNote);
+    if ("newKeys" in order) paragraphs.push(newKeysNote(order.dataDir));
   }
   return `\n${paragraphs.join("\n\n")}\n\n`;
 }
@@ -291,6 +331,14 @@ For that, use --passphrase, --shares or --key-program ("holdfast rekey" changes 
 
 const restoreNote = `The region is as it was when the backup was taken, and it is on hold: it rotates and purges
 nothing and contacts no other region until you run "holdfast cluster resume".`;
+
+function newKeysNote(dataDir: string): string {
+  const file = sharesFile(dataDir);
+  const shares = `\nThe new shares are in ${file}.\nHand them out and delete that file: until then it unseals the region.`;
+  return `Every key was replaced. Sessions have ended, access keys are disabled, and other regions are
+unlinked. Clients need the new CA, ${join(dataDir, "tls", "ca.pem")}.
+The old keys still open old copies: "holdfast cluster exposed" lists what you must change.${existsSync(file) ? shares : ""}`;
+}
 
 function sealedText(dataDir: string): string {
   return `The node is sealed. Unseal it with: holdfast unseal --data-dir ${shellWord(dataDir)}\n`;

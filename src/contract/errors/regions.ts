@@ -103,6 +103,12 @@ export const regionErrors = {
       "To move them, use `holdfast region switchover`. To do it here anyway, add --force.",
   ),
 
+  region_keys_replaced: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `The other region has new keys, so sharing identities disables the older access keys and admin.env tokens of ${region}. ` +
+      `First give an administrator a new token in ${region}: "holdfast access token create user/NAME".`,
+  ),
   region_rebuilt: error<{ region: string; here: string; source: string }>(
     invalidState,
     ({ region, here, source }) =>

@@ -11,7 +11,12 @@ interface Check {
 export interface RegionCheck extends Check {
   readonly title: string;
   /** The permission needed to see the check's findings. Default: every principal sees them. */
-  readonly needs?: "ListRotations" | "ListWebhooks" | "ListRegions" | "CheckReadiness";
+  readonly needs?:
+    | "ListRotations"
+    | "ListWebhooks"
+    | "ListRegions"
+    | "CheckReadiness"
+    | "ListExposures";
   /** An error means that applications fail now or after a restart: the region cannot take over. */
   readonly stopsApplications?: true;
   readonly alert: Alert;
@@ -224,6 +229,18 @@ const leader = {
       summary: "A webhook cannot deliver.",
       runbook:
         "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one.",
+    },
+  },
+  exposure: {
+    title: "Exposure",
+    finds: "A value or credential that is unchanged since a restore with new keys",
+    needs: "ListExposures",
+    alert: {
+      name: "HoldfastStillExposed",
+      severity: "warning",
+      after: "1h",
+      summary: "The region's former keys reveal values or credentials that it still has.",
+      runbook: "Change or delete each one that `holdfast cluster exposed` lists.",
     },
   },
   replication: {

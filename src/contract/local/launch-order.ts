@@ -1,4 +1,5 @@
 // What `holdfast server` and the node's process, its child, send each other over their IPC channel.
+import type { NextSeal } from "./node-order.ts";
 
 /** A host and the first of four consecutive ports. An IPv6 host has no brackets. */
 export interface HostAndBasePort {
@@ -47,6 +48,11 @@ export interface RestoreOrder extends NodeFlags {
   readonly file: string;
   /** The key file, or a file with the passphrase or shares: the backup says which. */
   readonly unsealFile?: string | undefined;
+  /** Replaces every key. `keyFile`, `keyProgram` and `manualSeal` then describe the new seal. */
+  readonly newKeys?: true | undefined;
+  readonly manualSeal?: NextSeal | undefined;
+  /** The backup's key program, if it is not `keyProgram`. */
+  readonly unsealProgram?: NodeFlags["keyProgram"];
 }
 
 export interface AutoOrder extends NodeFlags {

@@ -32,6 +32,7 @@ const names = {
   /** A joining node's private keys, until it has their certificates. */
   signingRequests: "tls/requests.json",
   unsealKey: "unseal.key",
+  unsealShares: "unseal-shares",
   adminEnv: "admin.env",
   /** The first user's credentials, until the region has them. Its presence resumes a bootstrap. */
   pendingAdminEnv: "admin.env.pending",

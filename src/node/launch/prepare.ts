@@ -44,7 +44,7 @@ import {
   requireStopped,
   requireWritable,
 } from "./preflight.ts";
-import { restoredFrom, restoreInto } from "./restore-into.ts";
+import { isRestoredBy, restoreInto } from "./restore-into.ts";
 
 export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder | AutoOrder;
 
@@ -147,7 +147,7 @@ function restoreAdvice({ kind }: ManagedOrder, directory: NodeDirectory): string
 /** Repeating a finished restore would silently take the region back to that backup. */
 function isNewRestore(order: ManagedOrder, directory: NodeDirectory): boolean {
   if (order.kind !== "restore") return false;
-  return restoredFrom(directory) !== order.file || existsSync(directory.pendingAdminEnv);
+  return !isRestoredBy(order, directory) || existsSync(directory.pendingAdminEnv);
 }
 
 function requireSameRegion(
@@ -169,9 +169,7 @@ function conflictWith(
   { region, account }: ConfigurationFile,
 ): string | undefined {
   if (order.kind === "restore") {
-    return restoredFrom(directory) === order.file
-      ? undefined
-      : "and a restore never overwrites data";
+    return isRestoredBy(order, directory) ? undefined : "and a restore never overwrites data";
   }
   if (order.kind === "join") {
     return isOfOtherRegion(order, directory)

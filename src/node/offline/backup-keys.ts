@@ -30,7 +30,7 @@ interface KeyWay {
 }
 
 const maxKeyInputBytes = 16 * 1024;
-const keyProgramTimeoutMs = 15_000;
+export const keyProgramTimeoutMs = 15_000;
 
 const needs = {
   key_file: "a key file: give --unseal-file FILE",

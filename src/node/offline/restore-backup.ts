@@ -26,6 +26,8 @@ import { isIdentifier, newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
 import type { OrderedName, StateView } from "../../machine/state-view.ts";
 import type { BackupCounts } from "../../storage/backups/backup-format.ts";
+import { showProgress } from "../../base/progress.ts";
+import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
 import type { NodeStore } from "../../storage/node-store.ts";
 
 /** The target node of a restore, as far as it is known before the backup is read. */
@@ -37,6 +39,15 @@ interface Place {
   readonly configuration?: Configuration;
 }
 
+type Rows = AsyncIterable<SnapshotRow>;
+
+interface Converter extends Disposable {
+  /** `again` is a second, independent reading of the backup. */
+  convert(rows: Rows, again: Rows): Rows;
+}
+
+export type OpenConverter = (identity: NodeIdentity, checked: CheckedBackup) => Promise<Converter>;
+
 /**
  * `beforeWriting` receives the verified backup, may still reject it, and may rename the node.
  *
@@ -45,6 +56,7 @@ interface Place {
 export async function restoreBackup(
   order: RestoreBackupOrder,
   beforeWriting?: (identity: NodeIdentity, checked: CheckedBackup) => NodeIdentity,
+  openConverter?: OpenConverter,
 ): Promise<Report> {
   const place = placeOf(order);
   const problem = directoryProblem(place.dataDir);
@@ -54,9 +66,10 @@ export async function restoreBackup(
   const checked = await readWholeBackup(order.file, { config: order.config, copyTo });
   const planned = identityFor(place, checked);
   const rootKey = await proveUnsealKey(checked, order);
+  using converter = await openConverter?.(planned, checked);
   const identity = beforeWriting?.(planned, checked) ?? planned;
   const directory = join(scratch.path, "data");
-  await restoreInto(directory, identity, checked);
+  await restoreInto(directory, identity, checked, converter);
   moveIntoPlace(directory, place.dataDir);
 
   const position = positionInNewCluster(checked.header.position);
@@ -111,6 +124,7 @@ async function restoreInto(
   directory: string,
   identity: NodeIdentity,
   checked: CheckedBackup,
+  converter: Converter | undefined,
 ): Promise<void> {
   const now = systemClock.now();
   await withRows(checked, async ({ header, rows }) => {
@@ -124,9 +138,20 @@ async function restoreInto(
       rows: rowsInNewCluster(rows(), step),
       now,
     };
-    const written = await writeData(options);
+    const write = (all: Rows) => writeData({ ...options, rows: withProgress(all, checked) });
+    const written = await (converter === undefined
+      ? write(options.rows)
+      : withRows(checked, (again) => write(converter.convert(options.rows, again.rows()))));
     await proveData(options, written, (store) => checkContents(store, checked));
   });
+}
+
+async function* withProgress(rows: Rows, { rowCount }: CheckedBackup): Rows {
+  using progress = showProgress("Restoring rows", rowCount);
+  for await (const row of rows) {
+    progress.advance();
+    yield row;
+  }
 }
 
 function nextSteps(place: Place, identity: NodeIdentity, { header }: CheckedBackup): string {

@@ -10,6 +10,7 @@ import { changeRecords } from "../../services/change-records.ts";
 import { requireKeyring } from "../../services/deps.ts";
 import { identityHomeId } from "../../services/regions/identity-home.ts";
 import { mergeRevocation } from "../../services/access/revocations.ts";
+import { impliedRevocations } from "../../services/exposure/shared-credentials.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -76,12 +77,11 @@ async function mergeRevocations(
   call: PushDeps["call"],
   standing: Fields<"IdentityStanding">,
 ): Promise<void> {
-  const reported = standing.revocations ?? [];
+  const received = (standing.revocations ?? []).map((bytes) => revocations.decode(bytes));
+  const reported = [...(await impliedRevocations(call.deps, received)), ...received];
   const level = featureLevel(call.deps.group.view);
   for (let at = 0; at < reported.length; at += revocationBatch) {
-    const batch = reported
-      .slice(at, at + revocationBatch)
-      .map((bytes) => revocations.decode(bytes));
+    const batch = reported.slice(at, at + revocationBatch);
     await changeRecords(call, (records) => {
       for (const revocation of batch) mergeRevocation(records, revocation, level);
       const home = records.get(recordTables.identityHome, identityHomeId);

@@ -74,6 +74,13 @@ const done = "done";
 /** The lifetime of one-time credentials. */
 const oneTimeLifetimeMs = 60 * 60 * 1_000;
 
+const bootstrapDescription = "given at the first start";
+
+/** The state holds only digests of tokens, but these are also in files such as admin.env. */
+export function isBootstrapToken({ description }: { readonly description: string }): boolean {
+  return description === bootstrapDescription;
+}
+
 /** Whether the region was bootstrapped, with or without a bootstrap file. */
 export function isBootstrapped(view: Parameters<typeof readRecord>[0]): boolean {
   return readRecord(view, recordTables.firstStart, done) !== undefined;
@@ -188,7 +195,7 @@ function planCredentials(
   if (token !== undefined) {
     const claim = readToken(token);
     assert(claim !== undefined, "a token was checked when the file was read");
-    const description = "given at the first start";
+    const description = bootstrapDescription;
     addToken(records, { ...claim, principal, createdAt, expiresAt, description });
   }
 }

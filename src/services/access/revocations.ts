@@ -13,6 +13,7 @@ import type { StateView } from "../../machine/state-view.ts";
 import { recordTables, type RecordTable, readRecord } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../regions/identity-home.ts";
+import { sessionKeyId } from "../authorization/session-key.ts";
 import { putKey } from "../keys/change-key.ts";
 import { putRevocation, revocationCount, revocationId } from "../regions/revocation-records.ts";
 import {
@@ -71,6 +72,10 @@ const kinds = {
     const closed = { name: "Another region", personIds: [], at, region: "" };
 
     records.put(accessRequest, subject, { ...found, state: "ended", closed });
+  },
+  // `holder` lists the regions that were linked; see exposure/shared-credentials.ts.
+  "keys-replaced": (records) => {
+    records.remove(recordTables.sessionKey, sessionKeyId);
   },
   "kms-key-disabled": (records, { subject, count, at }, level) => {
     const found = records.get(kmsKey, subject);

@@ -54,6 +54,7 @@ export const clusterRequirements: RequirementTable<Name> = {
   TransferLeadership: onRegion,
   ListAuditHeads: onRegion,
   ResumeCluster: onRegion,
+  ListExposures: (scope) => [own(scope), listing],
   CreateBackup: () => [toBackUp],
   Watch: (scope) => [toList(scope)],
 

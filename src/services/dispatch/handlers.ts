@@ -21,6 +21,7 @@ import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-lifecycle.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
 import * as rotateKey from "../keys/rotate-key.ts";
+import * as exposures from "../exposure/exposures.ts";
 import * as recoveryHold from "../cluster/resume-cluster.ts";
 import * as searchAudit from "../reports/search-audit.ts";
 import * as usage from "../usage/handlers.ts";
@@ -68,6 +69,7 @@ export const serviceHandlers = handlersIn(
   keyLife,
   manageKeys,
   rotateKey,
+  exposures,
   recoveryHold,
   searchAudit,
   usage,

@@ -29,7 +29,7 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
       dryRun ? undefined : group.view.record({ table: receiptTable, id })?.content;
     const receipt = stored();
     if (receipt !== undefined) {
-      const isSame = hasSameBytes(receipt.subarray(0, digestBytes), digest);
+      const isSame = hasSameBytes(receipt.subarray(0, receiptDigestBytes), digest);
       if (!isSame) throw refuseCall("batch_token_in_use", {});
       return {
         ...responseIn(receipt),
@@ -53,10 +53,10 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
   });
 };
 
-const digestBytes = 32;
+export const receiptDigestBytes = 32;
 
 export function responseIn(receipt: Uint8Array): ResponseOf<"ChangeSecrets"> {
-  return decodeResponse("ChangeSecrets", receipt.subarray(digestBytes));
+  return decodeResponse("ChangeSecrets", receipt.subarray(receiptDigestBytes));
 }
 
 /** A keyed digest, because the request holds secret values. No secret has the empty name. */

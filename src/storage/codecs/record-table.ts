@@ -60,6 +60,7 @@ export const recordTables = {
   key: recordTable("key", "Key"),
   keyAlias: recordTable("key-alias", "KeyAlias"),
   closedKeyVersion: recordTable(closedKeyVersions, "ClosedKeyVersion"),
+  keyReplacement: recordTable("key-replacement", "KeyReplacement"),
   keyRewrap: recordTable("key-rewrap", "KeyRewrap"),
   managingService: recordTable("managing-service", "ManagingService"),
   policy: recordTable("policy", "SharedPolicy"),

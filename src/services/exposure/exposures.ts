@@ -1,0 +1,154 @@
+// What the keys from before `server restore --new-keys` reveal, and has not been changed since.
+// Nothing is stored for an item, so one that returns by a rollback or from a replica is listed too.
+import { hasSameBytes } from "../../base/bytes.ts";
+import { optionalTime } from "../../base/ids.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { KeyReplacement } from "../../generated/record-types.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { currentLabel, type SecretRecord } from "../../secrets/secret.ts";
+import {
+  readRecord,
+  recordsIn,
+  recordTables,
+  type RecordTable,
+} from "../../storage/codecs/record-table.ts";
+import { isBootstrapToken } from "../access/bootstrap.ts";
+import { signOnClients } from "../access/sign-on-clients.ts";
+import { requireKeyring, type ServiceDeps } from "../deps.ts";
+import { keySearch } from "../keys/find-key.ts";
+import { decryptingMaterial } from "../keys/key-material-of.ts";
+import type { Handler } from "../operation-call.ts";
+import { openPosition, sealPosition } from "../page-token.ts";
+import { WorkSlices } from "../search/work-slices.ts";
+
+export const keyReplacementId = "latest";
+
+/** Undefined if the region still has its first keys. */
+export function keyReplacement(view: Pick<StateView, "record">): KeyReplacement | undefined {
+  return readRecord(view, recordTables.keyReplacement, keyReplacementId);
+}
+
+interface Exposure {
+  readonly kind: string;
+  readonly name: string;
+  readonly principal?: string;
+  readonly active?: boolean;
+}
+
+export interface ExposurePage {
+  readonly exposures: readonly Exposure[];
+  readonly next: string | undefined;
+}
+
+/** Examines one page. `at` is the time of the replacement. */
+export type ExposureSource = (
+  deps: ServiceDeps,
+  at: number,
+  after: string | undefined,
+) => Promise<ExposurePage>;
+
+export const maxExamined = 1_000;
+
+function inTable<Content>(
+  table: RecordTable<Content>,
+  exposed: (record: Content, at: number) => readonly Exposure[],
+): ExposureSource {
+  return async ({ group }, at, after) => {
+    const page = await group.view.records({
+      table: table.name,
+      prefix: "",
+      after,
+      limit: maxExamined,
+    });
+    const exposures = page.flatMap(({ content }) => exposed(table.decode(content), at));
+    return { exposures, next: page[maxExamined - 1]?.id };
+  };
+}
+
+export const credentialSources: readonly ExposureSource[] = [
+  inTable(recordTables.accessKey, ({ id: name, principal, active, createdAt }, at) =>
+    createdAt <= at ? [{ kind: "access-key", name, principal, active }] : [],
+  ),
+  inTable(recordTables.accessToken, (token, at) => {
+    const { id: name, principal, active, createdAt } = token;
+    return isBootstrapToken(token) && createdAt <= at
+      ? [{ kind: "token", name, principal, active }]
+      : [];
+  }),
+  inTable(recordTables.webhook, ({ name, createdAt }, at) =>
+    createdAt <= at ? [{ kind: "webhook", name }] : [],
+  ),
+  async ({ group }, at) => ({
+    next: undefined,
+    exposures: signOnClients(recordsIn(group.view))
+      .filter(({ sealedSecret, changedAt }) => sealedSecret !== undefined && changedAt <= at)
+      .map(({ provider: name }) => ({ kind: "sso-client", name })),
+  }),
+];
+
+const secretsByOrder: ExposureSource = async (deps, at, after) => {
+  const range = { direction: "ascending", after: Number(after ?? 0), limit: maxExamined } as const;
+  const page = await deps.group.view.namesByOrder(range);
+  const next = page[maxExamined - 1]?.order.toString();
+  return { exposures: await exposedSecrets(deps, at, page), next };
+};
+
+export async function exposedSecrets(
+  deps: ServiceDeps,
+  at: number,
+  names: readonly { readonly name: string }[],
+): Promise<readonly Exposure[]> {
+  const slices = new WorkSlices(deps.clock, Infinity);
+  const exposures: Exposure[] = [];
+  for (const { name } of names) {
+    if (slices.isOver()) await slices.rest();
+    const secret = deps.group.view.secret(name, "once");
+    if (secret && hasOldValue(deps, at, secret)) exposures.push({ kind: "secret", name });
+  }
+  return exposures;
+}
+
+/** Whether the current version is an old one, or has the value of an old one. */
+function hasOldValue(
+  deps: ServiceDeps,
+  at: number,
+  { name, arn, labels, versions }: SecretRecord,
+): boolean {
+  const versionId = labels.get(currentLabel) ?? "";
+  const current = versions.get(versionId);
+  if (current === undefined) return false;
+  if (current.createdAt <= at) return true;
+  const old = [...versions].filter(([, { createdAt }]) => createdAt <= at);
+  const sealed = old.length > 0 ? deps.group.view.sealedValue(name, versionId, "once") : undefined;
+  if (sealed === undefined) return false;
+  const { kind } = sealed;
+  try {
+    const keyring = requireKeyring(deps.keys);
+    const under = decryptingMaterial(keySearch(deps), keyring, current.keyRef);
+    using value = keyring.openValueOnce({ arn, versionId, kind }, sealed, under);
+    return old.some(([id, { fingerprint }]) =>
+      hasSameBytes(fingerprint, keyring.fingerprint({ name, versionId: id, kind }, value)),
+    );
+  } catch (error) {
+    // The key is disabled or the node is sealed, so the value cannot be shown to differ.
+    if (error instanceof RefusedError) return true;
+    throw error;
+  }
+}
+
+export const listExposures: Handler<"ListExposures"> = async (call, { nextToken: token }) => {
+  const at = keyReplacement(call.deps.group.view)?.at;
+  const listing = { operation: "ListExposures", query: "" } as const;
+  // The cast is safe: only this function creates tokens for this listing.
+  const [first, after] = (openPosition(call, listing, token) ?? [0]) as [number, string?];
+  const response = { keysReplacedAt: optionalTime(at), exposures: [] as Exposure[] };
+  if (at === undefined) return response;
+  for (const [index, source] of [...credentialSources, secretsByOrder].entries()) {
+    if (index < first) continue;
+    const { exposures, next } = await source(call.deps, at, index === first ? after : undefined);
+    response.exposures.push(...exposures);
+    if (next !== undefined)
+      return { ...response, nextToken: sealPosition(call, listing, [index, next]) };
+  }
+  return response;
+};
