@@ -6,7 +6,7 @@ import {
   type AuditFilter,
   type SearchedEvent,
 } from "../../contract/audit-search.ts";
-import type { AuditHeadDetail } from "../../contract/local/offline-order.ts";
+import type { AuditHeadDetail, VerifyAuditOrder } from "../../contract/local/offline-order.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError, UsageError } from "../core/errors.ts";
@@ -60,7 +60,17 @@ export const commands = [
         const { heads, publicKey } = options;
         const known = heads === undefined ? await committedHeads(self) : await readHeads(heads);
         const key = publicKey ?? known.publicKey;
-        await runOffline(self, { kind: "verify_audit", paths, ...known, publicKey: key });
+        // With --public-key, no other key is trusted.
+        const formerKeys = known.formerKeys?.filter(
+          (each) => publicKey === undefined || each.publicKey === publicKey,
+        );
+        await runOffline(self, {
+          kind: "verify_audit",
+          paths,
+          ...known,
+          publicKey: key,
+          formerKeys,
+        });
       },
     ),
 
@@ -110,7 +120,7 @@ function isoTime(text: string): string {
   return new Date(time(text)).toISOString();
 }
 
-interface KnownHeads {
+interface KnownHeads extends Pick<VerifyAuditOrder, "formerKeys"> {
   readonly publicKey?: string | undefined;
   readonly heads?: readonly AuditHeadDetail[];
   readonly notAsked?: string;
@@ -120,8 +130,12 @@ interface KnownHeads {
 async function committedHeads(self: Command): Promise<KnownHeads> {
   try {
     using client = await connect(clientOptionsOf(self));
-    const { heads, publicKey } = await client.listAuditHeads();
-    return { heads: heads.map(headDetail), publicKey };
+    const { heads, publicKey, formerKeys } = await client.listAuditHeads();
+    return {
+      heads: heads.map(headDetail),
+      publicKey,
+      formerKeys: formerKeys.map((key) => ({ ...key, heads: key.heads.map(headDetail) })),
+    };
   } catch (error) {
     if (!isCallError(error) && !isSettingsError(error)) throw error;
     // The reason is part of the JSON output, so it leaves out the advice that an error adds.
@@ -134,13 +148,14 @@ const headsFileBytes = 1024 * 1024;
 async function readHeads(file: string): Promise<KnownHeads> {
   const text = await readText(file, { what: "the heads", limitBytes: headsFileBytes });
   try {
-    const { Heads, PublicKey } = JSON.parse(text) as HeadsJson;
-    return {
+    const known = ({ Heads, PublicKey, FormerKeys }: HeadsJson): KnownHeads => ({
+      formerKeys: FormerKeys?.map(known),
       publicKey: PublicKey,
       heads: Heads.map(({ NodeId, ChainId, Seq, Hash }) =>
         headDetail({ nodeId: NodeId, chainId: ChainId, seq: Seq, hash: Hash }),
       ),
-    };
+    });
+    return known(JSON.parse(text) as HeadsJson);
   } catch (error) {
     const expected = 'expected what "holdfast audit heads --output json" prints';
     throw new UsageError(`Cannot read the heads from "${file}": ${expected}`, { cause: error });
@@ -150,6 +165,7 @@ async function readHeads(file: string): Promise<KnownHeads> {
 interface HeadsJson {
   readonly Heads: readonly HeadJson[];
   readonly PublicKey?: string;
+  readonly FormerKeys?: readonly HeadsJson[];
 }
 
 interface HeadJson {

@@ -165,6 +165,8 @@ export interface VerifyAuditOrder {
   readonly notAsked?: string | undefined;
   /** The region's audit verification key, in hexadecimal. Without it, signatures prove nothing. */
   readonly publicKey?: string | undefined;
+  /** The keys from before each restore with new keys, with the heads of their logs. */
+  readonly formerKeys?: readonly Pick<VerifyAuditOrder, "publicKey" | "heads">[] | undefined;
 }
 
 /** The last record of a node's audit log that the region has committed. */

@@ -199,7 +199,8 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   for (const trail of trails) {
     progress.update(verified.length);
     const own = heads?.filter(({ nodeId }) => nodeId === trail.nodeId);
-    verified.push([trail, await verifyTrail({ ...trail, isSigned, ...(own && { heads: own }) })]);
+    const result = await verifyTrail({ ...trail, isSigned, ...(own && { heads: own }) });
+    verified.push([trail, await orUnderFormerKey(trail, result, order)]);
   }
   const problems = verified.flatMap(([{ nodeId }, { problem }]) => {
     if (problem === undefined) return [];
@@ -219,6 +220,23 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
     lists: { trails: verified.map(listed) },
     text: "The trail is complete and unmodified.",
   };
+}
+
+/** A replaced key counts only for a chain that the region had committed under it. */
+async function orUnderFormerKey(
+  trail: FoundTrail,
+  result: VerifiedTrail,
+  { formerKeys = [] }: VerifyAuditOrder,
+): Promise<VerifiedTrail> {
+  for (const { publicKey = "", heads: all = [] } of formerKeys) {
+    const heads = all.filter(({ chainId }) => chainId === result.first?.chainId);
+    if (heads[0] === undefined) continue;
+    printErr(
+      `Warning: this trail of ${trail.nodeId} is signed by the replaced key ${publicKey}. A holder of that key could have rewritten it after record ${heads[0].seq}.\n`,
+    );
+    return verifyTrail({ ...trail, heads, isSigned: signedBy(publicKey) });
+  }
+  return result;
 }
 
 function detailsOf([{ nodeId, files, extent }, { records, first, signedSeq }]: readonly [

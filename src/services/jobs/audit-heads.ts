@@ -5,6 +5,7 @@ import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { changeRecords } from "../change-records.ts";
+import { keyReplacement } from "../exposure/exposures.ts";
 import type { Handler, Handlers } from "../operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { BackgroundJob, type JobDeps } from "../background-job.ts";
@@ -26,15 +27,20 @@ const noteAuditHead: Handler<"NoteAuditHead"> = async (call, { chainId, seq, has
   return {};
 };
 
+function dated(head: ReturnType<typeof heads.decode>) {
+  return { ...head, notedAt: epochMs(head.notedAt) };
+}
+
 const listAuditHeads: Handler<"ListAuditHeads"> = async (call) => {
   const range = { table: heads.name, prefix: "", after: undefined, limit: maxHeads };
   const found = await call.deps.group.view.records(range);
   return {
     publicKey: hex(call.keyring.auditSigner.publicKey),
-    heads: found.map(({ content }) => {
-      const { notedAt, ...head } = heads.decode(content);
-      return { ...head, notedAt: epochMs(notedAt) };
-    }),
+    heads: found.map(({ content }) => dated(heads.decode(content))),
+    formerKeys: keyReplacement(call.deps.group.view)?.formerAuditKeys.map((key) => ({
+      ...key,
+      heads: key.heads.map(dated),
+    })),
   };
 };
 
