@@ -13,6 +13,7 @@
 //     --minutes N   how long to measure, 5 by default
 //   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
 //   --large N       one node with N secrets instead: its restart, its memory, its backup
+//   --new-keys N    a backup of N secrets instead: the time and memory of a restore with new keys
 //   --fill N        N secrets created by clients instead: the rate, and the longest stall
 //   --catch-up N    a follower that is N entries behind instead, and a region, while others read
 //   --first-reads N N secrets instead, each read once on nodes that have just started
@@ -35,6 +36,7 @@ import { measureLargeStore } from "./benchmark/large-store.ts";
 import { measureListing } from "./benchmark/listing.ts";
 import { quantile, Workers } from "./benchmark/load.ts";
 import { measureAll, type Means } from "./benchmark/measure-all.ts";
+import { measureNewKeys } from "./benchmark/new-keys.ts";
 import { fallenBehind } from "./benchmark/ratios.ts";
 import {
   describeCatchUps,
@@ -58,6 +60,7 @@ const withGoals = {
 
 const withExitCode = {
   console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
+  "new-keys": measureNewKeys,
   soak: soakFor,
   team: measureTeam,
 };

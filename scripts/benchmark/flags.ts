@@ -13,6 +13,7 @@ import type { BenchmarkResult } from "./report.ts";
 /** Flags that replace the standard runs with another measurement. Each takes a count. */
 const others = [
   "large",
+  "new-keys",
   "fill",
   "catch-up",
   "listing",
@@ -51,6 +52,7 @@ export function parseFlags(words: readonly string[]): Flags {
       only: { type: "string", default: "" },
       minutes: { type: "string", default: "5" },
       fill: { type: "string" },
+      "new-keys": { type: "string" },
       large: { type: "string" },
       "catch-up": { type: "string" },
       listing: { type: "string" },
