@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { connect } from "node:tls";
 import { describe, it } from "mocha";
 import { storedSecretArn } from "../../src/base/arn.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { OpenError } from "../../src/crypto/open-error.ts";
 import { readWholeBackup } from "../../src/node/offline/backup-details.ts";
 import { systemEntropy as entropy } from "../../src/base/entropy.ts";
@@ -44,8 +46,8 @@ async function link(source: Machine, follower: Machine): Promise<void> {
   using joining = clientOf(follower);
   const { ticket = "" } = await inviting.regions("InviteRegion", {});
   await joining.regions("JoinRegion", { ticket });
-  await source.output("holdfast region identities share us-east-1");
-  await follower.output("holdfast region identities follow eu-west-1 --yes");
+  await inviting.regions("ShareIdentities", { region: "us-east-1" });
+  await joining.regions("FollowIdentities", { region: "eu-west-1" });
   follower.environment["HOLDFAST_TOKEN"] = source.environment["HOLDFAST_TOKEN"] ?? "";
 }
 
@@ -78,15 +80,20 @@ async function sessionOf(machine: Machine): Promise<string> {
   return (await admin.assumeRole({ role: "role/app", sessionName: "old" })).token ?? "";
 }
 
-async function accepts(machine: Machine, token = ""): Promise<boolean> {
-  return (await machine.run(`HOLDFAST_TOKEN=${token} holdfast access whoami`)).code === 0;
+async function accepts({ environment }: Machine, token = ""): Promise<boolean> {
+  using client = new HoldfastClient(
+    optionsFromEnvironment({ ...environment, HOLDFAST_TOKEN: token }),
+  );
+  return await client.whoAmI().then(
+    () => true,
+    () => false,
+  );
 }
 
-function hasValue(machine: Machine, value: string): Promise<void> {
-  return eventually(
-    async () =>
-      (await machine.run("holdfast secret get kept --value-only")).stdout.trim() === value,
-  );
+async function hasValue(machine: Machine, value: string): Promise<void> {
+  const isRead = async () =>
+    (await machine.run("holdfast secret get kept --value-only")).stdout.trim() === value;
+  await eventually(isRead);
 }
 
 describe("server restore --new-keys", function () {
