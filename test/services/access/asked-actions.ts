@@ -76,5 +76,6 @@ export const askedActions = Object.fromEntries(
 /** What else has to be allowed before an operation is done. */
 export const furtherActions: Partial<Record<AskedName, string>> = {
   GetSecretHistory: "secretsmanager:ListSecretVersionIds",
+  ListExposures: "secretsmanager:ListSecrets",
   ValidateResourcePolicy: "secretsmanager:PutResourcePolicy",
 };
