@@ -232,8 +232,9 @@ describe("server restore --new-keys", function () {
       const restore = `holdfast server restore ${(await backupOf(source)).location} --new-keys ${oldKey}`;
       await server.stop();
       source = machine();
-      if (rejected !== undefined)
+      if (rejected !== undefined) {
         await fails(source, `${restore} ${rejected}`, /backup's own|Choose the new seal/);
+      }
       server = await source.start(`${restore} ${seal}`).ready();
       source.loadAdminEnv();
     }

@@ -23,10 +23,12 @@ export const exposedCommand = command(
         count += page.exposures.length;
         progress.update(count);
       } while (page.nextToken !== undefined);
-      if (page.keysReplacedAt === undefined)
+      if (page.keysReplacedAt === undefined) {
         printWarning("This region's keys were never replaced.", self);
-      if (count > limit)
+      }
+      if (count > limit) {
         printWarning(`Showing ${limit} of ${count}. Raise --limit for more.`, self);
+      }
       const output = reply(
         "ListExposuresResponse",
         { ...page, exposures },

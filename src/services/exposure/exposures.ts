@@ -147,8 +147,9 @@ export const listExposures: Handler<"ListExposures"> = async (call, { nextToken:
     if (index < first) continue;
     const { exposures, next } = await source(call.deps, at, index === first ? after : undefined);
     response.exposures.push(...exposures);
-    if (next !== undefined)
+    if (next !== undefined) {
       return { ...response, nextToken: sealPosition(call, listing, [index, next]) };
+    }
   }
   return response;
 };

@@ -122,8 +122,9 @@ describe("a region under new keys", function () {
 
   it("is not created if one value does not decrypt", async () => {
     const kept = regions.america.keep();
-    for (const change of kept.rows)
+    for (const change of kept.rows) {
       if (change.row === "value") change.value?.sealedValue.fill(0, -8);
+    }
     await assert.rejects(restore(kept), /the secret "db" does not decrypt/);
   });
 

@@ -51,8 +51,9 @@ export async function underNewKeys(
   const rows: RowChange[] = kept.rows.filter(({ row }) =>
     ["index", "order", "policy"].includes(row),
   );
-  for await (const row of rowsUnderNewKeys(read(), read(), { keys, keyring, at }))
+  for await (const row of rowsUnderNewKeys(read(), read(), { keys, keyring, at })) {
     rows.push(...decoded(row));
+  }
   fleet.clock.advance(1_000);
   return fleet.restore(region, { ...kept, rows: [...rows, { row: "keyring", record: keyring }] });
 }
