@@ -23,6 +23,7 @@ import { runOffline } from "../local/subprocess.ts";
 import type { MemberSurvey, RegionSurvey } from "../../contract/health/status-checks.ts";
 import { rotateCaCommands } from "./cluster-rotate-ca.ts";
 import { surveyRegion } from "./doctor-region.ts";
+import { exposedCommand } from "./cluster-exposed.ts";
 import { statusCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";
 
@@ -165,6 +166,8 @@ export const commands = [
   )
     .addOptions(planOptions)
     .call(resume, { deadlineMs: 60_000 }),
+
+  exposedCommand,
 
   command(
     "cluster credentials",

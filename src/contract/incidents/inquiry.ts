@@ -42,6 +42,7 @@ const maxActivities = 200_000;
 
 const causes: Readonly<Record<string, string>> = {
   retention: "has deleted its audit records",
+  restore: "was restored, and lacks its former nodes' audit records",
   gone: "was removed or replaced, and the region lacks its audit records",
   damage: 'lacks some audit records (see "holdfast audit verify")',
 };
@@ -63,7 +64,8 @@ export class Inquiry {
   #regions: readonly string[] = [];
   readonly #unreachable = new Set<string>();
   #scanned = 0;
-  #oldest = Infinity;
+  /** By region. One that was rebuilt has nothing older to report as missing. */
+  readonly #oldest = new Map<string, number>();
   #completeFrom = 0;
 
   constructor(options: InquiryOptions) {
@@ -122,6 +124,7 @@ export class Inquiry {
         const region = named || this.nearest;
         for (const each of page.activities) merge(rows, region, each);
         this.#noteCoverage(region, page);
+        this.#noteProgress(region, page);
         ({ nextToken } = page);
       } while (nextToken !== undefined && rows.size < maxActivities);
       if (nextToken === undefined) return;
@@ -131,13 +134,13 @@ export class Inquiry {
   }
 
   report(tables: Report["tables"], policy?: object): Report {
-    const from = Math.max(this.#oldest, this.#completeFrom);
+    const from = Math.max(...this.#oldest.values(), this.#completeFrom);
     const Until = isoTime(this.#startedAt);
     return {
       tables,
       policy,
       regions: this.#regions.filter((each) => !this.#unreachable.has(each)),
-      period: from === Infinity ? undefined : { From: isoTime(from), Until },
+      period: this.#oldest.size === 0 ? undefined : { From: isoTime(from), Until },
       notes: [...this.notes],
       problems: [...this.problems],
     };
@@ -161,10 +164,14 @@ export class Inquiry {
     for (const { nodeId = "", reason = "", untilDate = 0 } of page.missingRecords) {
       this.#completeFrom = Math.max(this.#completeFrom, untilDate);
       const cause = causes[reason] ?? "lacks audit records";
-      this.notes.add(`${region}: Node ${nodeId} ${cause} up to ${isoTime(untilDate)}.`);
+      const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
+      this.notes.add(`${subject} ${cause} up to ${isoTime(untilDate)}.`);
     }
-    const { oldestDate = Infinity, scanned = 0 } = page;
-    this.#oldest = Math.min(this.#oldest, oldestDate);
+  }
+
+  #noteProgress(region: string, { oldestDate, scanned = 0 }: Response<"SummarizeAudit">): void {
+    const before = this.#oldest.get(region) ?? Infinity;
+    if (oldestDate !== undefined && oldestDate < before) this.#oldest.set(region, oldestDate);
     this.#scanned += scanned;
     this.#options.onProgress(this.#scanned);
   }

@@ -56,6 +56,7 @@ export const clusterRequirements: RequirementTable<Name> = {
   DescribeCa: onRegion,
   ListAuditHeads: onRegion,
   ResumeCluster: onRegion,
+  ListExposures: (scope) => [own(scope), listing],
   CreateBackup: () => [toBackUp],
   Watch: (scope) => [toList(scope)],
 

@@ -45,6 +45,10 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
       typeof result === "string" ? [missingNode(nodeId, result)] : [],
     ),
     missingRecords: [
+      ...call.deps.group.view
+        .forgottenTimes()
+        .slice(-1)
+        .map(({ until }) => ({ reason: "restore", untilDate: until })),
       ...removed.map(gone),
       ...found.flatMap((each) => missingIn(each, heads)),
     ].filter(({ untilDate = 0 }) => untilDate > since),

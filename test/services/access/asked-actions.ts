@@ -81,5 +81,6 @@ export const askedActions = Object.fromEntries(
 export const furtherActions: Partial<Record<AskedName, string>> = {
   GetSecretHistory: "secretsmanager:ListSecretVersionIds",
   ListSecretAccess: "secretsmanager:GetResourcePolicy",
+  ListExposures: "secretsmanager:ListSecrets",
   ValidateResourcePolicy: "secretsmanager:PutResourcePolicy",
 };

@@ -52,6 +52,7 @@ describe("Dispatcher.call", () => {
       ...Object.keys(rotationHandlers),
       ...operationsOf("Regions"),
       ...operationsOf("Webhooks"),
+      ...operationsOf("Incidents"),
       ...["CreateConsoleLink", "RedeemConsoleLink", "EndConsoleSession"],
       ...["RotateCa", "DescribeCa"],
       "CheckHealth",

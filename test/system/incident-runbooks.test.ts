@@ -1,0 +1,86 @@
+// Runs every command of docs/incidents.md, on the installed package.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { eventually, type Machine } from "../support/server-machine.ts";
+import { clientOf, useMachines } from "./server-machines.ts";
+
+const [leaver = [], value = [], credential = [], theft = [], ...others] = readFileSync(
+  join(packageFolder(), "docs/incidents.md"),
+  "utf8",
+)
+  .split(/^## /m)
+  .slice(1)
+  .map((section) =>
+    [...section.matchAll(/```sh\n([^]*?)\n *```/g)].flatMap(([, block = ""]) => block.split("\n")),
+  );
+
+async function follow(machine: Machine, lines: readonly string[], before = ":") {
+  const outputs: string[] = [];
+  for (const line of lines) {
+    const { code, stdout, stderr } = await machine.run(`${before}; ${line}`);
+    assert.equal(code, Number(line.endsWith("exits with 1")), line + stdout + stderr);
+    outputs.push(stdout);
+  }
+  return outputs.join("");
+}
+
+describe("the incident runbooks", function () {
+  this.timeout(240_000);
+  const { region } = useMachines();
+
+  it("work as written", async () => {
+    const { first, server } = await region();
+    using admin = clientOf(first);
+    const secretId = "prod/session-key";
+    for (const name of ["prod/stripe", secretId]) {
+      await admin.createSecret({ name, secretString: `value of ${name}` });
+    }
+    const untilRotated = (versions: number) =>
+      eventually(async () => {
+        const all = await admin.listSecretVersionIds({ secretId, includeDeprecated: true });
+        const isPending = all.versions.some((each) => each.versionStages.join() === "AWSPENDING");
+        return all.versions.length === versions && !isPending;
+      });
+    await admin.rotateSecret({ secretId, rotationLambdaArn: "random-value" });
+    await untilRotated(2);
+    const reader = async (principal: string) => {
+      await admin.createPrincipal({ principal });
+      await admin.putGrant({ holder: principal, level: "read", prefix: "prod/" });
+      const { token, tokenId } = await admin.createToken({ principal });
+      const get = `HOLDFAST_TOKEN=${token} holdfast secret get`;
+      const read = () =>
+        first.run(`${get} prod/stripe && ${get} ${secretId} --value-only > leaked.log`);
+      assert.equal((await read()).code, 0);
+      return { tokenId, read };
+    };
+
+    const alice = await reader("user/alice");
+    const offboarded = await follow(first, leaver.slice(0, -1), "printf another > new-value");
+    assert.match(offboarded, /prod\/session-key .* started[^]*prod\/stripe .* none/);
+    await untilRotated(3);
+    assert.match(await follow(first, leaver.slice(-1)), /Secrets to change: none/);
+    assert.equal((await alice.read()).code, 1);
+
+    const ci = await reader("user/ci");
+    assert.match(
+      await follow(first, value),
+      /leaked\.log:1: prod\/session-key AWSCURRENT[^]*Readers[^]*user\/alice[^]*grant read prod\/ to user\/ci/,
+    );
+    assert.match(
+      await follow(first, credential, `ID=${ci.tokenId}`),
+      /GetSecretValue .*user\/ci[^]*Secrets to change\n[^]*secret:prod\/stripe-\?{6}/,
+    );
+    assert.equal((await ci.read()).code, 1);
+
+    const [backup = "", restore = "", source = "", ...rest] = theft;
+    await follow(first, [backup], "cp holdfast/unseal.key old.key");
+    await server.stop();
+    await first.start(restore).ready();
+    assert.match(await follow(first, rest, source), /secret\W+prod\/stripe/);
+    assert.match(await follow(first, leaver.slice(-1), source), /was restored, and lacks/);
+    assert.deepEqual(others, []);
+  });
+});
