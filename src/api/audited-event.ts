@@ -103,6 +103,7 @@ export function requestEvent(
     errorCode,
     errorMessage,
     requestID: request.requestId,
+    traceparent: request.traceparent,
     eventID: entropy.uuid(),
     resources: resourcesOf(request, secrets, account),
     readOnly: request.readOnly,
@@ -212,7 +213,15 @@ function resourcesOf(
 /** Copies the fields that it records, because the operation may wipe the request. */
 export function askedBy<Name extends PublicOperationName>(
   operation: Name,
-  { principal, requestId, sourceIp, userAgent, accessKeyId, clientCertificate }: Caller,
+  {
+    principal,
+    requestId,
+    sourceIp,
+    userAgent,
+    traceparent,
+    accessKeyId,
+    clientCertificate,
+  }: Caller,
   draft: DraftOf<Name>,
 ): AuditedRequest {
   return {
@@ -224,6 +233,7 @@ export function askedBy<Name extends PublicOperationName>(
     requestId,
     sourceIp,
     userAgent,
+    traceparent,
     accessKeyId,
     clientCertificate,
     allowedBy: undefined,

@@ -400,11 +400,11 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   #caller({ deadlineMs, signal }: CallTime, onDenied: Caller["onDenied"]): Caller {
     const { principal, requestId } = this;
-    const { sourceIp, userAgent, clientCertificate } = this.#head.origin;
+    const { sourceIp, userAgent, traceparent, clientCertificate } = this.#head.origin;
     const accessKeyId = this.#claim?.authorization.accessKeyId;
     return callerOf(
       { principal, requestId, deadlineMs, signal, onReflected: this.#onReflected, onDenied },
-      { sourceIp, userAgent, accessKeyId, clientCertificate },
+      { sourceIp, userAgent, traceparent, accessKeyId, clientCertificate },
     );
   }
 

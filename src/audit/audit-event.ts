@@ -26,6 +26,7 @@ export interface AuditEvent {
   readonly errorCode?: string | undefined;
   readonly errorMessage?: string | undefined;
   readonly requestID: string | null;
+  readonly traceparent?: string | undefined;
   readonly eventID: string;
   readonly resources?: readonly AuditedResource[] | undefined;
   readonly readOnly: boolean;

@@ -97,10 +97,20 @@ function firstGroups(address: string): string {
 /** A User-Agent may be arbitrarily long, so it is truncated to this length. */
 const userAgentLength = 512;
 
-export function originOf(address: string | undefined, userAgent: string | undefined): Origin {
+/** W3C Trace Context. Only a version after 00 may have further fields, which are not kept. */
+const traceparentPattern =
+  /^(?!ff|00.{54})[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}(?=$|-)/;
+
+export function originOf(
+  address: string | undefined,
+  userAgent: string | undefined,
+  traceparent: unknown,
+): Origin {
   return {
     // A dual-stack socket reports IPv4 peers as IPv4-mapped IPv6 addresses.
     sourceIp: address?.replace(/^::ffff:(?=\d+\.)/i, ""),
     userAgent: userAgent?.slice(0, userAgentLength).replace(/[^ -~]/g, "?"),
+    traceparent:
+      typeof traceparent === "string" ? traceparentPattern.exec(traceparent)?.[0] : undefined,
   };
 }

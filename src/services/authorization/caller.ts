@@ -9,6 +9,8 @@ export interface Origin {
   readonly sourceIp?: string | undefined;
   /** The client's self-reported user agent. Not verified. */
   readonly userAgent?: string | undefined;
+  /** The W3C `traceparent` header, if it is well-formed. Not verified. */
+  readonly traceparent?: string | undefined;
   /** The public ID of the access key that signed the request, if any. */
   readonly accessKeyId?: string | undefined;
   /** The SHA-256 fingerprint of the client certificate that the connection came with, if any. */
@@ -57,7 +59,7 @@ type CallDetails = Omit<Caller, keyof Origin | "onAllowed" | "subject">;
  */
 export function callerOf(
   { principal, requestId, deadlineMs, signal, onReflected, onDenied }: CallDetails,
-  { sourceIp, userAgent, accessKeyId, clientCertificate }: Origin,
+  { sourceIp, userAgent, traceparent, accessKeyId, clientCertificate }: Origin,
   onAllowed?: Caller["onAllowed"],
   subject?: RequestSubject,
 ): Caller {
@@ -68,6 +70,7 @@ export function callerOf(
     signal,
     sourceIp,
     userAgent,
+    traceparent,
     accessKeyId,
     clientCertificate,
     onReflected,

@@ -101,7 +101,11 @@ export class ConsoleGateway {
     [operation, serve]: Route,
   ): Promise<void> {
     const { pipeline, proxies, clock } = this.#deps;
-    const origin = originOf(proxies.clientOf(http), http.headers["user-agent"]);
+    const origin = originOf(
+      proxies.clientOf(http),
+      http.headers["user-agent"],
+      http.headers["traceparent"],
+    );
     const deadline = operation === "Watch" ? undefined : Infinity;
     const request = pipeline.open({ operation, origin, accessKeyId: undefined, deadline });
     const time = { deadlineMs: clock.monotonicMs() + timeoutMs, signal: hangUp(response) };

@@ -243,11 +243,12 @@ export class GrpcCalls {
     const [agent = ""] = metadata.get("user-agent");
     const forwardedFor = metadata.get(forwardedForHeader).join(",");
     const address = proxies.clientAddress(peer.replace(/:\d+$/, ""), forwardedFor);
-    const { sourceIp, userAgent } = originOf(address, String(agent));
+    const [trace] = metadata.get("traceparent");
+    const { sourceIp, userAgent, traceparent } = originOf(address, String(agent), trace);
     const certificate = certificates.get(peer);
     const sender = {
       peer,
-      origin: { sourceIp, userAgent, clientCertificate: certificate?.fingerprint256 },
+      origin: { sourceIp, userAgent, traceparent, clientCertificate: certificate?.fingerprint256 },
       credential: bearerCredential(metadata.get("authorization"), certificate),
       isTooLarge: metadataBytes(metadata) > maxMetadataBytes,
       unlessOnHold: metadata.get("holdfast-unless-on-hold").length > 0,

@@ -104,7 +104,7 @@ export class AwsGateway {
     const { pipeline, proxies } = this.#deps;
     const { headers } = http;
     const protocol = protocolFor(headers);
-    const origin = originOf(proxies.clientOf(http), headers["user-agent"]);
+    const origin = originOf(proxies.clientOf(http), headers["user-agent"], headers["traceparent"]);
     const request = pipeline.open({
       operation: protocol.operationOf(headers),
       origin,
