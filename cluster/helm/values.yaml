@@ -54,6 +54,8 @@ backup:
   to: ""
   every: 6h
   keep: 28
+  # Also archive the audit log in backup.to, if that is set. settings.audit.archive.to overrides it.
+  auditArchive: true
   # Each pod gets a second volume for the backups that it takes as the leader. Kubernetes does not
   # allow these settings to change after the installation.
   volume:

@@ -80,7 +80,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has lost audit records, or its sink has dropped some."
-          runbook: "Check the audit directory and the sink. Records that only the sink dropped are still in the node's files."
+          runbook: "Check the audit directory and the destination. The node's log says which records were dropped, and why."
       - alert: HoldfastCertificateExpiring
         expr: holdfast_certificate_expires_at_seconds - time() < 3 * 86400
         for: 15m

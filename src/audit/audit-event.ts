@@ -156,6 +156,10 @@ const sources = {
   RemoveAuditFiles: holdfast,
   MissAuditRecords: holdfast,
   LoseAuditFile: holdfast,
+  // Records were deleted before they were shipped.
+  SkipAuditRecords: holdfast,
+  // Sent only to the collector, in place of a record that it rejects.
+  RejectAuditRecord: holdfast,
 } as const;
 
 export type ServiceEventName = keyof typeof sources;

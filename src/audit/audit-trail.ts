@@ -19,7 +19,7 @@ import type { AuditSink } from "./audit-sinks.ts";
 import { ChainedLines, eventText, type ChainHead } from "./chain.ts";
 import { type RecalledHead, signatureOn, type TrailSigner } from "./trail-signature.ts";
 import { surplusFiles, takeUpTrail, type TrailEnd } from "./trail-files.ts";
-import { TrailWriter, type TrailFolder } from "./trail-writer.ts";
+import { TrailWriter, type TrailFolder, type TrailPosition } from "./trail-writer.ts";
 
 export interface AuditTrailDeps extends ServiceEventDeps {
   readonly clock: Pick<Clock, "now" | "monotonicMs">;
@@ -106,6 +106,11 @@ export class AuditTrail {
   /** The last durable record. */
   get head(): ChainHead {
     return this.#head;
+  }
+
+  /** The files are final up to here. */
+  get position(): TrailPosition {
+    return this.#writer.position;
   }
 
   /** Whether records can be written. While they cannot, the node returns no secret. */

@@ -157,6 +157,26 @@ export function* recordLines(bytes: Uint8Array): Generator<RecordLine> {
   }
 }
 
+/** The first intact record among complete lines. */
+export function firstLink(lines: Buffer): ChainedRecord | undefined {
+  for (const { text } of recordLines(lines)) {
+    const link = readLink(text);
+    if (link !== undefined) return link;
+  }
+  return undefined;
+}
+
+/** The last intact record among complete lines. */
+export function lastLink(lines: Buffer): ChainedRecord | undefined {
+  for (let end = lines.length - 1; end > 0;) {
+    const before = lines.lastIndexOf(newline, end - 1);
+    const link = readLink(lines.toString("utf8", before + 1, end));
+    if (link !== undefined) return link;
+    end = before;
+  }
+  return undefined;
+}
+
 export interface WholeBeginning {
   /** The length of the file's prefix of intact, correctly chained records. */
   readonly bytes: number;

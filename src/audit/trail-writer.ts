@@ -103,12 +103,20 @@ interface TrailWriterDeps {
   readonly onChanged: (change: TrailFileChanged, writtenBytes: number) => void;
 }
 
+/** A file's number, and a byte offset in it. */
+export interface TrailPosition {
+  readonly file: number;
+  readonly offset: number;
+}
+
 export class TrailWriter {
   readonly #deps: TrailWriterDeps;
   #number: number;
   /** The durable size of the current file. */
   #bytes: number;
   #file: TrailFile | undefined;
+  /** The end of the last durable write. Before the first, it precedes every file. */
+  position: TrailPosition = { file: 0, offset: 0 };
 
   constructor(deps: TrailWriterDeps, { fileNumber, fileBytes }: TrailEnd) {
     this.#deps = deps;
@@ -145,6 +153,7 @@ export class TrailWriter {
       throw error;
     }
     this.#bytes += lines.length;
+    this.position = { file: this.#number, offset: this.#bytes };
   }
 
   /** Rolls over to a new file if the current one is full. Returns whether it did. */

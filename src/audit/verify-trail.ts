@@ -52,8 +52,8 @@ export interface TrailProblem {
 export interface VerifyOptions {
   /** All available files, oldest first. */
   readonly files: readonly TrailText[];
-  /** `part`: earlier files are stored separately. `older`: so are later files. */
-  readonly extent: "whole" | "part" | "older";
+  /** `part`: earlier files are stored separately. `archived`: later ones are. `older`: both. */
+  readonly extent: "whole" | "part" | "archived" | "older";
   readonly heads?: readonly CommittedHead[];
   /** Absent if the region's public key is unknown. Signatures are then not checked. */
   readonly isSigned?: IsSigned | undefined;
@@ -64,7 +64,7 @@ export async function verifyTrail(options: VerifyOptions): Promise<VerifiedTrail
   for (const file of options.files) recalled.push(...recalledHeads(await file.read()));
   const walk = new TrailWalk(options, recalled);
   for (const [at, file] of options.files.entries()) {
-    await walk.file(file, options.files.slice(at + 1));
+    await walk.file(file, () => options.files.slice(at + 1));
     if (walk.problem !== undefined) break;
   }
   return walk.end();
@@ -92,7 +92,7 @@ class TrailWalk {
     }
   }
 
-  async file(file: TrailText, later: readonly TrailText[]): Promise<void> {
+  async file(file: TrailText, later: () => readonly TrailText[]): Promise<void> {
     let line = 0;
     for (const each of recordLines(await file.read())) {
       line += 1;
@@ -100,7 +100,7 @@ class TrailWalk {
       const sentence = cut ?? this.#record(each);
       if (sentence === undefined) continue;
       // A crash cannot explain the loss of committed records: they were already durable.
-      if (cut === undefined && (await isKnownTorn(later, file.name, each.start))) return;
+      if (cut === undefined && (await intactBytes(later(), file.name)) === each.start) return;
       this.problem = { file: file.name, line, sentence };
       return;
     }
@@ -169,7 +169,8 @@ class TrailWalk {
   }
 
   #missingBeginning(): TrailProblem | undefined {
-    if (this.#options.extent !== "whole" || this.#isBeginningKnown) return undefined;
+    const { extent } = this.#options;
+    if (extent === "part" || extent === "older" || this.#isBeginningKnown) return undefined;
     const first = this.#first;
     if (first === undefined || follows(first, emptyChain(first.chainId))) return undefined;
     return {
@@ -179,7 +180,7 @@ class TrailWalk {
 
   #missingEnd(): TrailProblem | undefined {
     const { heads = [], extent } = this.#options;
-    if (extent === "older") return undefined;
+    if (extent === "older" || extent === "archived") return undefined;
     const ahead = heads.find(({ chainId, seq }) => {
       return chainId !== this.#last?.chainId || seq > this.#last.seq;
     });
@@ -214,20 +215,19 @@ function tellsOfBeginning(text: string, first: ChainedRecord): boolean {
   return firstKept?.seq === first.seq && firstKept.prev === first.prev;
 }
 
-/** Whether the node recorded at a restart that exactly `wholeBytes` of the file were intact. */
-async function isKnownTorn(
+/** The intact length of a torn file, if the node recorded one at a restart. */
+export async function intactBytes(
   later: readonly TrailText[],
   file: string,
-  wholeBytes: number,
-): Promise<boolean> {
+): Promise<number | undefined> {
   for (const next of later) {
     const [line] = recordLines(await next.read());
     // A crash may tear several files, one after the other.
     if (line === undefined || readLink(line.text) === undefined) continue;
     const { eventName, additionalEventData } = JSON.parse(line.text) as TrailEvent;
-    if (eventName !== "ContinueAuditTrail") return false;
+    if (eventName !== "ContinueAuditTrail") return undefined;
     const { torn = [] } = additionalEventData ?? {};
-    return torn.some((each) => each.file === file && each.wholeBytes === wholeBytes);
+    return torn.find((each) => each.file === file)?.wholeBytes;
   }
-  return false;
+  return undefined;
 }

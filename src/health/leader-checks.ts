@@ -7,6 +7,7 @@ import {
   withoutPeriod,
   type NodeReport,
   type Problem,
+  type ShippingStatus,
   type Verdict,
 } from "../contract/health/finding.ts";
 import { defaultMaxLagSeconds } from "../contract/limits.ts";
@@ -53,6 +54,12 @@ export const leaderChecks: Readonly<
     ofMembers(reports, ({ isAuditWritable }) => (isAuditWritable ? undefined : auditUnwritable)),
     "No member fails to write its audit log.",
   ],
+  "audit-shipping": ({ reports }) => [
+    ofMembers(reports, ({ auditShipping = [] }) =>
+      [...auditShipping.map(shippingLag), ...auditShipping.map(shippingLoss)].find(Boolean),
+    ),
+    "No audit collector or archive is behind.",
+  ],
   rotations: async ({ deps }) => [await failedRotations(deps), "No rotation has failed."],
   deadlines: async ({ deps }) => [await overdueRotations(deps), "No rotation is overdue."],
   webhooks: ({ deps }) => [failingWebhooks(deps), "No webhook is failing."],
@@ -66,6 +73,25 @@ const auditUnwritable = errorOf(
   "The node cannot write its audit log, so it returns no values.",
   "Free space in its audit directory, or repair its permissions. Its log has the cause.",
 );
+
+/** Twice the longest interval of an archive. */
+const maxShippingLagSeconds = 600;
+
+function shippingLag(status: ShippingStatus): Problem | undefined {
+  if (!status.isFailing && status.lagSeconds < maxShippingLagSeconds) return undefined;
+  return warningOf(
+    `The audit ${status.destination} ${status.isFailing ? "fails" : "is slow"}, and is ${status.lagRecords} records behind.`,
+    "Repair it before audit.keptMiB deletes them. The node's log has the cause.",
+  );
+}
+
+function shippingLoss(status: ShippingStatus): Problem | undefined {
+  if (!status.hasDroppedRecently) return undefined;
+  return warningOf(
+    `The audit ${status.destination} has missed ${status.dropped} records.`,
+    "The node's log names them. Raise audit.keptMiB if they were deleted, or the collector's limits if it rejected them.",
+  );
+}
 
 function ofMembers(
   reports: Evidence["reports"],

@@ -14,7 +14,7 @@ export interface MeasuredNode {
   readonly node: Pick<RaftNode, "status" | "regionClock" | "membership" | "peerReports">;
   readonly nodeId: string;
   readonly keys: Pick<KeyringHolder, "status">;
-  readonly audit: Pick<NodeAudit, "health">;
+  readonly audit: Pick<NodeAudit, "health" | "shipping">;
   readonly certificates: Pick<NodeCertificates, "states">;
   readonly rotations: { readonly counts: RotationCounts | undefined };
   readonly regions: Pick<NodeRegions, "figures">;
@@ -109,8 +109,27 @@ function memberRoleMetrics({ node, keys, audit }: MeasuredNode): readonly Metric
     ),
     counter(
       "holdfast_audit_dropped_total",
-      "Audit records that the stdout or HTTPS sink dropped.",
-      () => only(audit.health()?.dropped ?? 0),
+      "Audit records that will never reach standard output, the collector or the archive.",
+      () =>
+        only(
+          audit
+            .shipping()
+            .reduce((sum, { dropped }) => sum + dropped, audit.health()?.dropped ?? 0),
+        ),
+    ),
+    gauge("holdfast_audit_lag_records", "Audit records that wait to be shipped.", {
+      labels: ["destination"],
+      read: () =>
+        audit.shipping().map(({ destination, lagRecords }) => [{ destination }, lagRecords]),
+    }),
+    gauge(
+      "holdfast_audit_lag_seconds",
+      "The wait of the oldest unshipped audit record, at most the node's uptime.",
+      {
+        labels: ["destination"],
+        read: () =>
+          audit.shipping().map(({ destination, lagSeconds }) => [{ destination }, lagSeconds]),
+      },
     ),
   ];
 }

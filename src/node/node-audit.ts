@@ -4,8 +4,6 @@ import { ConfigurationError } from "../base/configuration-error.ts";
 import type { AuditSink } from "../audit/audit-sinks.ts";
 import { AuditTrail, type TrailHealth } from "../audit/audit-trail.ts";
 import type { ChainHead } from "../audit/chain.ts";
-import { CollectorSink } from "../audit/audit-sinks.ts";
-import { httpsPost } from "../audit/audit-sinks.ts";
 import { serviceEvent, type ServiceEventDeps } from "../audit/audit-event.ts";
 import { streamSink } from "../audit/audit-sinks.ts";
 import { openTrailFolder } from "../audit/trail-writer.ts";
@@ -22,6 +20,11 @@ import type { Configuration } from "./config/config.ts";
 import { AuditGate } from "../api/audit-gate.ts";
 import type { NodeId } from "../base/ids.ts";
 import { members, type Configuration as Membership } from "../raft/configuration.ts";
+import type { ShippingStatus } from "../contract/health/finding.ts";
+import type { JobDeps } from "../services/background-job.ts";
+import { archive } from "./audit-shipping/archive.ts";
+import { collector } from "./audit-shipping/collector.ts";
+import { Shipper } from "./audit-shipping/shipper.ts";
 
 export interface NodeAudit extends NodeTrail {
   readonly gate: AuditGate;
@@ -35,6 +38,7 @@ export interface NodeAudit extends NodeTrail {
   readonly head: () => ChainHead | undefined;
   /** Undefined if auditing is off. */
   readonly health: () => TrailHealth | undefined;
+  readonly shipping: () => readonly ShippingStatus[];
   /** Records the chain head that the region had committed. Rejects with `audit_unavailable`. */
   readonly recall: (committed: ChainHead) => Promise<void>;
   /** Signs all records on disk. Does nothing if auditing is off. */
@@ -48,7 +52,7 @@ interface AuditedNode {
   readonly view: Pick<StateView, "keyring" | "configuration">;
 }
 
-interface NodeAuditDeps {
+interface NodeAuditDeps extends Omit<JobDeps, "later"> {
   readonly configuration: Configuration;
   readonly certificates: Pick<NodeCertificates, "server" | "peer">;
   readonly log: Log;
@@ -62,6 +66,7 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const { region, account, nodeId } = configuration;
   const home = { region, account, nodeId, clock, uuid: () => entropy.uuid() };
   const trail = configuration.audit.enabled ? await openTrail(deps, home) : undefined;
+  const shippers = trail === undefined ? [] : startShippers(deps, home, trail);
   const report: NodeTrail["record"] = (...event) => {
     trail?.record(serviceEvent(home, ...event));
   };
@@ -87,11 +92,13 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
     },
     head: () => trail?.head,
     health: () => trail?.health,
+    shipping: () => shippers.map(({ status }) => status),
     recall: async (committed) => trail?.recall(committed),
     sign: async (signer, appliedIndex) => trail?.sign(signer, appliedIndex),
     close: async () => {
       report("StopNode");
       await trail?.close();
+      await Promise.all(shippers.map((shipper) => shipper.close()));
     },
   };
 }
@@ -133,7 +140,7 @@ async function openTrail(
       folder: await openTrailFolder(directory),
       fileBytes: audit.fileMiB * mebibyte,
       keptBytes: audit.keptMiB * mebibyte,
-      sinks: sinksOf(deps),
+      sinks: audit.stdout ? [warnOfDrops(streamSink(process.stdout), "stdout", deps)] : [],
       later,
       onFileChanged: (error) => {
         log.error("The open audit file changed: the trail continues in a new file", { error });
@@ -158,19 +165,20 @@ async function openTrail(
   }
 }
 
-function sinksOf({ configuration, log, clock, entropy }: NodeAuditDeps): readonly AuditSink[] {
-  const { stdout, https } = configuration.audit;
-  const warnings = { log, clock };
-  const sinks = stdout ? [warnOfDrops(streamSink(process.stdout), "stdout", warnings)] : [];
-  if (https === undefined) return sinks;
-  const post = httpsPost({
-    url: https.url,
-    ca: textOf("audit.https.caFile", https.caFile),
-    token: textOf("audit.https.tokenFile", https.tokenFile)?.trim(),
-  });
-  const random = (): number => entropy.below(1_000) / 1_000;
-  const collector = new CollectorSink({ post, later, draw: random });
-  return [...sinks, warnOfDrops(collector, "https", warnings)];
+function startShippers(deps: NodeAuditDeps, home: ServiceEventDeps, trail: AuditTrail): Shipper[] {
+  const { audit, backup, region } = deps.configuration;
+  const address = audit.https && {
+    url: audit.https.url,
+    ca: textOf("audit.https.caFile", audit.https.caFile),
+    token: textOf("audit.https.tokenFile", audit.https.tokenFile)?.trim(),
+  };
+  const inherited = backup?.to === audit.archive?.to ? backup : undefined;
+  const destinations = [
+    address && collector(address, home),
+    audit.archive && archive({ ...inherited, ...audit.archive }, region, trail.head.chainId),
+  ];
+  const shared = { ...home, ...deps, later, trail, directory: directoryOf(deps.configuration) };
+  return destinations.flatMap((each) => (each === undefined ? [] : new Shipper(shared, each)));
 }
 
 function textOf(field: string, path: string | undefined): string | undefined {

@@ -29,6 +29,7 @@ export function nodeHealth(running: () => CheckedNode): RegionHealth {
         ...settingsOf(node),
         unsealing: await node.keys.restartProblem(),
         isAuditWritable: node.audit.health()?.isWritable ?? true,
+        auditShipping: node.audit.shipping(),
       };
     },
   });

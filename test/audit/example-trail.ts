@@ -15,7 +15,7 @@ import { AuditSigner, isSignedBy } from "../../src/crypto/curve-keys.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { SetClock } from "../support/set-clock.ts";
 
-const home = {
+export const home = {
   nodeId: nodeId("n1"),
   region: "us-east-1",
   account: "000000000000",

@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "mocha";
 import { discoverKeys } from "../../src/api/auth/oidc-discovery.ts";
-import { httpsPost } from "../../src/audit/audit-sinks.ts";
+import { post } from "../../src/node/audit-shipping/collector.ts";
 import { sendRequest } from "../../src/base/outbound-http.ts";
 import { proxyFor } from "../../src/base/outbound-proxy.ts";
 import { resolveS3Access, S3Store } from "../../src/node/backups/s3-store.ts";
@@ -94,7 +94,7 @@ describe("outbound requests behind a proxy", () => {
         functionRules({ plainOnLoopback: false }),
       ),
     "the audit collector": async () => {
-      assert.equal(await httpsPost({ url, ca })(Buffer.from("{}\n")), "taken");
+      assert.equal(await post({ url, ca }, Buffer.from("{}\n")), true);
     },
     S3: async () => {
       const access = await resolveS3Access(

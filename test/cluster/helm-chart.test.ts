@@ -395,5 +395,14 @@ describe("the Helm chart", function () {
 
     const [{ args }] = (await read(statefulSet)).spec.template.spec.containers;
     assert.match(args.join("\n"), /holdfast-4\.holdfast-peers.*^--key-program=wrap --key k$/ms);
+    assert.ok(args.includes("--audit-archive=s3://b/p"));
+    for (const value of ["backup.auditArchive=false", "settings.audit.archive.to=/x"]) {
+      const manifests = await helm(
+        "template",
+        "image.repository=holdfast,backup.to=s3://b/p",
+        value,
+      );
+      assert.doesNotMatch(manifests, /--audit-archive/);
+    }
   });
 });

@@ -86,6 +86,15 @@ async function nameOnlyAmerica({ regions }: SimulatedSite): Promise<void> {
   await regions.settle();
 }
 
+const shipping = {
+  destination: "archive",
+  lagRecords: 9,
+  lagSeconds: 299,
+  isFailing: false,
+  dropped: 0,
+  hasDroppedRecently: false,
+} as const;
+
 export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
   {
     check: "status/quorum",
@@ -167,6 +176,20 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     prints: /^error: us-east-1-n1: .* Free space in its audit directory/,
     remedy: ({ america }) => (america.machine.report = {}),
   },
+  ...(
+    [
+      ["fails", { isFailing: true }],
+      ["is slow", { lagSeconds: 600 }],
+      ["has missed 3 records", { dropped: 3, hasDroppedRecently: true }],
+    ] as const
+  ).map(([problem, status]): Drill<SimulatedSite> => ({
+    check: "leader/audit-shipping",
+    when: `an audit archive that ${problem}`,
+    cause: ({ america }) =>
+      (america.machine.report = { auditShipping: [{ ...shipping, ...status }] }),
+    prints: new RegExp(`^warning: us-east-1-n1: The audit archive ${problem}`),
+    remedy: ({ america }) => (america.machine.report = { auditShipping: [shipping] }),
+  })),
   {
     check: "leader/deadlines",
     when: "an overdue rotation",

@@ -80,6 +80,10 @@ spec:
             - --backup-every={{ $backup.every }}
             - --backup-keep={{ $backup.keep }}
             {{- end }}
+            {{- /* After --reuse-values from an older chart, auditArchive is absent. */}}
+            {{- if and $backup.enabled $backup.to (dig "auditArchive" true $backup) (not (dig "audit" "archive" "to" "" .Values.settings)) }}
+            - {{ print "--audit-archive=" $backup.to | quote }}
+            {{- end }}
             {{- if .Values.tls.existingSecret }}
             - --tls-cert=/etc/holdfast/tls/tls.crt
             - --tls-key=/etc/holdfast/tls/tls.key

@@ -24,8 +24,12 @@ export const commands = [
     "find records by principal, secret, action and time",
     "--secret prod/db --action GetSecretValue --since 7d",
     `${logs} --outcome denied`,
+    "s3://backups/eu-west-1 --principal user/ci --since 90d",
   )
-    .argument("[path...]", "audit directories or files; without any, all nodes of the region")
+    .argument(
+      "[path...]",
+      "audit directories, files or archives; without any, all nodes of the region",
+    )
     .option(
       "--principal <text>",
       "part of the caller's ARN or access key ID, or of the person behind it",
@@ -52,15 +56,20 @@ export const commands = [
     ),
 
   command("audit verify", "verify that no record was modified, removed or truncated", logs)
-    .argument("<path...>", "a node's audit directory or files")
+    .argument("<path...>", "a node's audit directory or files, or an archive's directory or S3 URL")
+    .option("--since <time>", "verify an archive only from this time", isoTime)
     .option("--heads <file>", 'saved output of "audit heads --output json"; fetched by default')
     .option("--public-key <hex>", "the region's audit signing key, from a trusted source")
     .run(
-      async (paths: string[], options: { heads?: string; publicKey?: string }, self: Command) => {
-        const { heads, publicKey } = options;
+      async (
+        paths: string[],
+        options: { heads?: string; publicKey?: string; since?: string },
+        self: Command,
+      ) => {
+        const { heads, publicKey, since } = options;
         const known = heads === undefined ? await committedHeads(self) : await readHeads(heads);
         const key = publicKey ?? known.publicKey;
-        await runOffline(self, { kind: "verify_audit", paths, ...known, publicKey: key });
+        await runOffline(self, { kind: "verify_audit", paths, since, ...known, publicKey: key });
       },
     ),
 

@@ -72,6 +72,10 @@ export function nodeFlags(): Option[] {
     ),
     flag("--backup-every <duration>", "the interval between backups; 6h by default"),
     flag("--backup-keep <count>", "how many backups to keep; 28 by default").argParser(wholeNumber),
+    flag(
+      "--audit-archive <dir|s3-url>",
+      "archive the audit log here; may equal --backup-to",
+    ).argParser(location),
     listFlag(
       "--peer <id=host[:port]>",
       "another member's new address, after all nodes moved",

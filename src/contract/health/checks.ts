@@ -186,6 +186,19 @@ const leader = {
         "Free space in the audit directory, or repair its permissions. The node's log has the cause.",
     },
   },
+  "audit-shipping": {
+    title: "Audit shipping",
+    finds:
+      "An audit collector or archive that fails, is 10 minutes behind, or missed records in the last day",
+    alert: {
+      name: "HoldfastAuditShippingBehind",
+      severity: "warning",
+      after: "5m",
+      summary: "Audit records of MEMBER do not reach their collector or archive.",
+      runbook:
+        "Repair the destination before `audit.keptMiB` deletes the records. The node's log has the cause.",
+    },
+  },
   rotations: {
     title: "Rotations",
     finds: "A rotation that failed, or is being retried",

@@ -46,6 +46,20 @@ export interface NodeReport extends NodeSettings {
   /** Why its configured key would not unseal it after a restart. */
   readonly unsealing?: Problem | undefined;
   readonly isAuditWritable: boolean;
+  /** Absent from the report of an older release. */
+  readonly auditShipping?: readonly ShippingStatus[];
+}
+
+/** How far a destination of audit records is behind one node. */
+export interface ShippingStatus {
+  readonly destination: "collector" | "archive";
+  readonly lagRecords: number;
+  /** Since it last had every record, or since the node started. */
+  readonly lagSeconds: number;
+  readonly isFailing: boolean;
+  /** Records that it will never get, since the node started. */
+  readonly dropped: number;
+  readonly hasDroppedRecently: boolean;
 }
 
 export function errorOf(message: string, remedy?: string): Problem {

@@ -22,6 +22,7 @@ export interface NodeFlags {
   readonly backupTo?: string | undefined;
   readonly backupEvery?: string | undefined;
   readonly backupKeep?: number | undefined;
+  readonly auditArchive?: string | undefined;
   readonly logLevel?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly keyProgram?: readonly [string, ...string[]] | undefined;

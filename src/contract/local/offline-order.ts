@@ -157,8 +157,10 @@ export interface MakeAdministratorOrder {
 
 export interface VerifyAuditOrder {
   readonly kind: "verify_audit";
-  /** Audit log directories, or single files in them. */
+  /** Audit log directories, single files in them, or archives. */
   readonly paths: readonly string[];
+  /** In an archive, older records are not required. ISO 8601. */
+  readonly since?: string | undefined;
   /** The audit heads that the region has committed. Absent if the region was not queried. */
   readonly heads?: readonly AuditHeadDetail[] | undefined;
   /** Why the region was not queried, as a clause that ends a message. */

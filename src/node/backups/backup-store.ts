@@ -8,6 +8,8 @@ export interface BackupStore {
   write(name: string, pieces: AsyncIterable<Uint8Array>): Promise<void>;
   read(name: string): AsyncIterable<Uint8Array>;
   list(): Promise<readonly string[]>;
+  /** The names of the directories, or prefixes, directly below. */
+  folders(): Promise<readonly string[]>;
   /** Succeeds when there is no such file. */
   remove(name: string): Promise<void>;
   /** Frees what interrupted writes have left, for the names that `isOwn` accepts. */

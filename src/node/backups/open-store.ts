@@ -76,6 +76,10 @@ export function directoryStore(directory: string, signal?: AbortSignal): BackupS
     },
     read: (name) => createReadStream(locationOf(name), { signal }),
     list: () => readdir(directory),
+    folders: async () => {
+      const entries = await readdir(directory, { withFileTypes: true });
+      return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+    },
     remove,
     removeUnfinished: async (isOwn) => {
       const partials = (await readdir(directory)).filter((name) => name.endsWith(partialSuffix));

@@ -69,13 +69,22 @@ export class S3Store implements BackupStore {
     yield* bodyOf(await this.#send({ method: "GET", key: this.#prefix + name }));
   }
 
-  async list(): Promise<readonly string[]> {
+  list(): Promise<readonly string[]> {
+    return this.#names("Key");
+  }
+
+  async folders(): Promise<readonly string[]> {
+    // A listing also repeats the prefix that was requested.
+    return (await this.#names("Prefix")).flatMap((name) => (name === "" ? [] : name.slice(0, -1)));
+  }
+
+  async #names(element: "Key" | "Prefix"): Promise<readonly string[]> {
     const names: string[] = [];
     let next = {};
     for (let page = 0; page < maxPages; page += 1) {
       const query = { "list-type": "2", delimiter: "/", prefix: this.#prefix, ...next };
       const xml = await this.#listing(query);
-      names.push(...elements(xml, "Key").map((key) => key.slice(this.#prefix.length)));
+      names.push(...elements(xml, element).map((key) => key.slice(this.#prefix.length)));
       const [token = ""] = elements(xml, "NextContinuationToken");
       if (token === "") return names;
       next = { "continuation-token": token };

@@ -94,6 +94,7 @@ export function withFlags(file: ConfigurationFile, flags: NodeFlags): Configurat
     ...given({
       unseal: unsealOf(flags),
       backup: backupOf(file, flags),
+      audit: auditOf(file, flags),
       lastSeen: peer?.map(({ id, address }) => ({ id, peer: addressesAt(address).peer })),
       trustedProxies: trustedProxy && [...trustedProxy],
       logLevel: logLevel as ConfigurationFile["logLevel"],
@@ -159,6 +160,11 @@ function isWildcard(host: string): boolean {
 function unsealOf({ keyFile, keyProgram }: NodeFlags): ConfigurationFile["unseal"] {
   if (keyFile !== undefined) return [{ kind: "key_file", file: keyFile }];
   return keyProgram && [{ kind: "command", program: [...keyProgram] }];
+}
+
+function auditOf({ audit }: ConfigurationFile, flags: NodeFlags): ConfigurationFile["audit"] {
+  const { auditArchive: to } = flags;
+  return to === undefined ? audit : { ...audit, archive: { ...audit?.archive, to } };
 }
 
 function backupOf({ backup }: ConfigurationFile, flags: NodeFlags): ConfigurationFile["backup"] {

@@ -170,6 +170,14 @@ export const auditSection = z.strictObject({
     })
     .optional()
     .describe("A collector that receives a copy of every record."),
+  // A getter, because it extends the backup section below.
+  get archive() {
+    return archiveSection
+      .optional()
+      .describe(
+        "An archive of the audit log. With the same `to` as `backup`, its S3 settings default to those.",
+      );
+  },
 });
 
 type AuditSettings = z.infer<typeof auditSection>;
@@ -179,12 +187,13 @@ export function withSeenPaths(
   settings: AuditSettings,
   seen: (path: string) => string,
 ): AuditSettings {
-  const { directory, https } = settings;
+  const { directory, https, archive } = settings;
   const seenOrNot = (path: string | undefined): string | undefined =>
     path === undefined ? undefined : seen(path);
   return {
     ...settings,
     ...(directory === undefined ? {} : { directory: seen(directory) }),
+    ...(archive && { archive: withBackupPaths(archive, seen) }),
     ...(https === undefined
       ? {}
       : {
@@ -235,7 +244,7 @@ export const backupSection = z.strictObject({
   credentialsFile: filePath
     .optional()
     .describe(
-      "An AWS shared credentials file, read again for each backup. Defaults to " +
+      "An AWS shared credentials file, read again for each upload. Defaults to " +
         "`AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, then `AWS_SHARED_CREDENTIALS_FILE`, " +
         "then `~/.aws/credentials`, a web identity and a container's endpoint.",
     ),
@@ -252,11 +261,26 @@ export const backupSection = z.strictObject({
 
 export type BackupSettings = z.infer<typeof backupSection>;
 
+const archiveSection = backupSection.omit({ keep: true }).extend({
+  to: backupSection.shape.to.describe(
+    "A directory, or `s3://bucket/prefix`. The archive is its folder `audit-archive`.",
+  ),
+  every: z
+    .string()
+    .refine((text) => durationMs(text) >= 1_000 && durationMs(text) <= durationMs("5m"), {
+      error: 'must be a duration from 1s to 5m, such as "30s"',
+    })
+    .default("5m")
+    .describe("The longest interval between uploads, from `1s` to `5m`."),
+});
+
+export type ArchiveSettings = z.infer<typeof archiveSection>;
+
 /** Resolves the section's paths against the folder of the configuration file. */
-export function withBackupPaths(
-  settings: BackupSettings,
+export function withBackupPaths<Settings extends ArchiveSettings>(
+  settings: Settings,
   resolve: (path: string) => string,
-): BackupSettings {
+): Settings {
   const { to, credentialsFile, caFile } = settings;
   return {
     ...settings,

@@ -25,19 +25,29 @@ import {
 } from "../../audit/verify-trail.ts";
 import { isSignedBy } from "../../crypto/curve-keys.ts";
 import { yamlText } from "../../base/yaml-text.ts";
+import { findChains, type ArchivedChain } from "../audit-shipping/read-archive.ts";
 
 type FoundEvent = Readonly<Record<string, unknown>> & AuditEvent;
 
 /** The newest matching records across all nodes, in chronological order. */
 export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
   const isWanted = auditMatcher(order);
-  const files = findTrails(order.paths).flatMap((trail) => trail.files);
+  const trails = await findTrailsAndArchives(order);
+  const files = trails.flatMap((trail) => trail.files);
+  const missing = trails.flatMap(({ folder, gaps = [] }) =>
+    gaps.map((gap) => `Records ${gap} are missing from ${folder}`),
+  );
+  const skip = (error: unknown): Uint8Array => {
+    if (!(error instanceof OfflineRefusal)) throw error;
+    missing.push(error.message);
+    return new Uint8Array();
+  };
   let found: readonly FoundEvent[] = [];
   let count = 0;
   const actions = new Set<string>();
   using progress = showProgress("Searching files", files.length);
   for (const file of files) {
-    const events = [...eventsIn(await file.read())];
+    const events = [...eventsIn(await file.read().catch(skip))];
     for (const { eventName } of events) actions.add(eventName);
     const matching = events.filter(isWanted);
     count += matching.length;
@@ -45,6 +55,7 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
     progress.advance();
   }
   if (order.action !== undefined) warnIfAbsent(order.action, actions);
+  for (const message of missing) printErr(`Warning: Incomplete result. ${message}\n`);
   const left = count - found.length;
   return {
     facts: [
@@ -52,6 +63,7 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
       ...(left === 0 ? [] : [["older", "Older records not shown", left] as const]),
     ],
     lists: { records: found },
+    ...(missing.length > 0 && { isFailure: true }),
     ...(found.length === 0 ? {} : { text: found.map(eventLine).join("\n") }),
   };
 }
@@ -191,10 +203,11 @@ class GrowingTrail {
 
 /** Throws `OfflineRefusal` with the first problem in each trail. */
 export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
-  const { paths, heads, notAsked = "it was not contacted", publicKey } = order;
+  const { heads, notAsked = "it was not contacted", publicKey } = order;
   const isSigned = publicKey === undefined ? undefined : signedBy(publicKey);
   const verified: (readonly [FoundTrail, VerifiedTrail])[] = [];
-  const trails = findTrails(paths);
+  const trails = await findTrailsAndArchives(order);
+  if (publicKey !== undefined) requireOneRegion(trails);
   using progress = showProgress("Verifying logs", trails.length);
   for (const trail of trails) {
     progress.update(verified.length);
@@ -214,22 +227,44 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
       ["heads", "With the region", compared],
       ["publicKey", "Signed by", publicKey ?? "not looked at: the region's key is not known"],
       ...elsewhere(verified, heads),
-      ...verified.flatMap(detailsOf),
+      ...verified.flatMap((each) => detailsOf(each, heads)),
     ],
     lists: { trails: verified.map(listed) },
-    text: "The trail is complete and unmodified.",
+    text: trails.some(({ chainId }) => chainId !== undefined)
+      ? "The archive is unmodified up to its last segments."
+      : "The trail is complete and unmodified.",
   };
 }
 
-function detailsOf([{ nodeId, files, extent }, { records, first, signedSeq }]: readonly [
-  FoundTrail,
-  VerifiedTrail,
-]): readonly Fact[] {
+function requireOneRegion(trails: readonly FoundTrail[]): void {
+  const regions = new Set(trails.flatMap(({ region }) => region ?? []));
+  if (regions.size <= 1) return;
+  throw new OfflineRefusal(
+    `The archive holds ${[...regions].join(", ")}, and each region has its own signing key. ` +
+      "Verify one at a time: name its folder, audit-archive/REGION",
+  );
+}
+
+function detailsOf(
+  [{ nodeId, chainId, files, extent }, { records, first, last, signedSeq }]: readonly [
+    FoundTrail,
+    VerifiedTrail,
+  ],
+  heads: VerifyAuditOrder["heads"],
+): readonly Fact[] {
   const signed = signedSeq === 0 ? "" : `, signed up to record ${signedSeq}`;
   const begun = first === undefined || first.seq === 1 ? "" : `, none before record ${first.seq}`;
-  const later = extent === "older" ? ", later files not checked" : "";
+  const unchecked = extent === "older" ? ", later files not checked" : "";
+  const later = chainId === undefined ? unchecked : notArchived(last, heads);
+  const name = chainId ?? nodeId;
   const counted = `${records} records in ${files.length} files`;
-  return [[nodeId, nodeId, `${counted}${begun}${signed}${later}`]];
+  return [[name, name, `${counted}${begun}${signed}${later}`]];
+}
+
+function notArchived(last: VerifiedTrail["last"], heads: VerifyAuditOrder["heads"] = []): string {
+  const committed = heads.find(({ chainId }) => chainId === last?.chainId)?.seq ?? 0;
+  const count = committed - (last?.seq ?? 0);
+  return count > 0 ? `, ${count} later records are not in the archive` : "";
 }
 
 /** Lists the nodes that have a committed chain head but no trail in the given paths. */
@@ -237,8 +272,14 @@ function elsewhere(
   verified: readonly (readonly [FoundTrail, VerifiedTrail])[],
   heads: VerifyAuditOrder["heads"] = [],
 ): readonly Fact[] {
-  const looked = new Set(verified.map(([{ nodeId }]) => nodeId));
-  const others = new Set(heads.map(({ nodeId }) => nodeId).filter((nodeId) => !looked.has(nodeId)));
+  const looked = new Set(verified.map(([{ nodeId, chainId }]) => chainId ?? nodeId));
+  const nodes = new Set(verified.map(([{ nodeId }]) => nodeId));
+  // An archive can hold one chain of a node and lack another.
+  const others = new Set(
+    heads
+      .filter(({ nodeId, chainId }) => !looked.has(nodeId) && !looked.has(chainId))
+      .map(({ nodeId, chainId }) => (nodes.has(nodeId) ? chainId : nodeId)),
+  );
   return others.size === 0 ? [] : [["notNamed", "Not checked", [...others].sort().join(", ")]];
 }
 
@@ -267,13 +308,39 @@ function listed([{ nodeId, files }, trail]: readonly [FoundTrail, VerifiedTrail]
   };
 }
 
-interface FoundTrail {
+interface FoundTrail extends Partial<ArchivedChain> {
   readonly nodeId: string;
   readonly folder: string;
   /** The oldest first. */
   readonly files: readonly TrailText[];
   /** `part`: individual files were named. `older`: likewise, but without the newest file. */
   readonly extent: VerifyOptions["extent"];
+}
+
+/** An S3 URL is an archive, and so is a directory that has segments below it and no audit files. */
+async function findTrailsAndArchives({
+  paths,
+  since,
+}: Pick<VerifyAuditOrder, "paths" | "since">): Promise<readonly FoundTrail[]> {
+  const local: string[] = [];
+  const archived: FoundTrail[] = [];
+  const extent = since === undefined ? "archived" : "older";
+  for (const path of paths) {
+    const isUrl = path.startsWith("s3://");
+    const chains =
+      isUrl || isOtherFolder(path) ? await findChains(isUrl ? path : resolve(path), since) : [];
+    if (chains.length > 0)
+      archived.push(...chains.map((chain): FoundTrail => ({ ...chain, extent })));
+    else if (isUrl) throw new OfflineRefusal(`There is no audit archive in ${path}`);
+    else local.push(path);
+  }
+  return [...findTrails(local), ...archived];
+}
+
+function isOtherFolder(path: string): boolean {
+  return (
+    existsSync(path) && statSync(path).isDirectory() && !readdirSync(path).some(parseTrailFileName)
+  );
 }
 
 /**

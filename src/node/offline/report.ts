@@ -11,6 +11,8 @@ export interface Report {
   readonly lists?: Readonly<Record<string, readonly Readonly<Record<string, unknown>>[]>>;
   /** For text output only, below the fields. */
   readonly text?: string;
+  /** The result is incomplete, so the command exits with 1. */
+  readonly isFailure?: boolean;
 }
 
 /** An expected failure. Nothing was changed unless the message says so. */
