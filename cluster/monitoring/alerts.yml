@@ -80,7 +80,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has lost audit records, or its sink has dropped some."
-          runbook: "Check the audit directory and the sink. Records that only the sink dropped are still in the node's files."
+          runbook: "Check the audit directory and the destination. The node's log says which records were dropped, and why."
       - alert: HoldfastCertificateExpiring
         expr: holdfast_certificate_expires_at_seconds - time() < 3 * 86400
         for: 15m
@@ -199,6 +199,13 @@ groups:
         annotations:
           summary: "{{ $labels.member }} cannot write its audit log, so it returns no values."
           runbook: "Free space in the audit directory, or repair its permissions. The node's log has the cause."
+      - alert: HoldfastAuditShippingBehind
+        expr: holdfast_health_findings{check="audit-shipping"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Audit records of {{ $labels.member }} do not reach their collector or archive."
+          runbook: "Repair the destination before `audit.keptMiB` deletes the records. The node's log has the cause."
       - alert: HoldfastCaRotationUnfinished
         expr: holdfast_health_findings{check="ca-rotation"} > 0
         for: 7d

@@ -26,6 +26,7 @@ export interface AuditEvent {
   readonly errorCode?: string | undefined;
   readonly errorMessage?: string | undefined;
   readonly requestID: string | null;
+  readonly traceparent?: string | undefined;
   readonly eventID: string;
   readonly resources?: readonly AuditedResource[] | undefined;
   readonly readOnly: boolean;
@@ -157,6 +158,10 @@ const sources = {
   RemoveAuditFiles: holdfast,
   MissAuditRecords: holdfast,
   LoseAuditFile: holdfast,
+  // Records were deleted before they were shipped.
+  SkipAuditRecords: holdfast,
+  // Sent only to the collector, in place of a record that it rejects.
+  RejectAuditRecord: holdfast,
 } as const;
 
 export type ServiceEventName = keyof typeof sources;

@@ -60,6 +60,7 @@ const [, , order = "", form = "table"] = process.argv;
 try {
   const report = await carryOut(JSON.parse(order) as OfflineOrder, form);
   if (report !== undefined) await printOut(reportIn(form, report));
+  if (report?.isFailure === true) process.exitCode = offlineExitCodes.refused;
 } catch (error) {
   if (!isForPeople(error)) throw error;
   const Message = error.message.replace(/\.$/, "");
