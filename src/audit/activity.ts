@@ -172,7 +172,8 @@ function callIn(event: AuditEvent): ReturnType<View> {
   const fields = Object.entries(requestParameters ?? {})
     .filter(([name]) => !incidental.test(name))
     .map(([name, value]) => [name, name === "secretId" ? secretIn(event) : value]);
-  return { request: JSON.stringify(Object.fromEntries(fields)) };
+  const id = textOr(event.additionalEventData?.["allowedBy"]);
+  return { id, request: JSON.stringify(Object.fromEntries(fields)) };
 }
 
 function textOr(value: unknown): string | undefined {

@@ -223,6 +223,7 @@ describe("holdfast scan", function () {
     assert.deepEqual(locations("--commit HEAD~2"), files);
     assert.deepEqual(locations("--commit HEAD~2..HEAD"), [message]);
     assert.deepEqual(locations("--history"), [...files, message].sort());
+    assert.match(sh(1, "git tag -am $KEY v1; holdfast scan --history"), /\(tag message\):1: /);
     assert.match(sh(2, "holdfast scan --commit typo"), /bad revision/);
     assert.match(
       sh(1, 'git clone -q --depth 1 "file://$PWD" sub; cd sub; holdfast scan --history'),

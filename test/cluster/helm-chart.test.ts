@@ -399,7 +399,7 @@ describe("the Helm chart", function () {
     for (const value of ["backup.auditArchive=false", "settings.audit.archive.to=/x"]) {
       const manifests = await helm(
         "template",
-        "image.repository=holdfast,backup.to=s3://b/p",
+        "image.repository=holdfast,existingSecret=own,backup.to=s3://b/p",
         value,
       );
       assert.doesNotMatch(manifests, /--audit-archive/);

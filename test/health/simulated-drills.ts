@@ -12,6 +12,7 @@ import { underNewKeys } from "../node/new-keys/under-new-keys.ts";
 import { allow, from, to } from "../replication/protected-fleet.ts";
 import type { Drill } from "./drill.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
+import { shippingDrills } from "./shipping-drills.ts";
 
 type Step = (site: SimulatedSite) => unknown;
 
@@ -86,15 +87,6 @@ async function nameOnlyAmerica({ regions }: SimulatedSite): Promise<void> {
   await regions.user("app", allow("*", `arn:aws:secretsmanager:${from}:*`));
   await regions.settle();
 }
-
-const shipping = {
-  destination: "archive",
-  lagRecords: 9,
-  lagSeconds: 299,
-  isFailing: false,
-  dropped: 0,
-  hasDroppedRecently: false,
-} as const;
 
 export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
   {
@@ -177,20 +169,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     prints: /^error: us-east-1-n1: .* Free space in its audit directory/,
     remedy: ({ america }) => (america.machine.report = {}),
   },
-  ...(
-    [
-      ["fails", { isFailing: true }],
-      ["is slow", { lagSeconds: 600 }],
-      ["has missed 3 records", { dropped: 3, hasDroppedRecently: true }],
-    ] as const
-  ).map(([problem, status]): Drill<SimulatedSite> => ({
-    check: "leader/audit-shipping",
-    when: `an audit archive that ${problem}`,
-    cause: ({ america }) =>
-      (america.machine.report = { auditShipping: [{ ...shipping, ...status }] }),
-    prints: new RegExp(`^warning: us-east-1-n1: The audit archive ${problem}`),
-    remedy: ({ america }) => (america.machine.report = { auditShipping: [shipping] }),
-  })),
+  ...shippingDrills,
   {
     check: "leader/deadlines",
     when: "an overdue rotation",

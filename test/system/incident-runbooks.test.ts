@@ -32,7 +32,7 @@ describe("the incident runbooks", function () {
   const { region } = useMachines();
 
   it("work as written", async () => {
-    const { first, server } = await region();
+    const { first, server } = await region("--audit-archive archive");
     using admin = clientOf(first);
     const secretId = "prod/session-key";
     for (const name of ["prod/stripe", secretId]) {
@@ -80,7 +80,12 @@ describe("the incident runbooks", function () {
     await server.stop();
     await first.start(restore).ready();
     assert.match(await follow(first, rest, source), /secret\W+prod\/stripe/);
-    assert.match(await follow(first, leaver.slice(-1), source), /was restored, and lacks/);
+    const readers = "holdfast secret readers prod/stripe -o text";
+    await follow(first, [`${readers} # exits with 1`, "holdfast secret get prod/stripe"], source);
+    assert.match(
+      await follow(first, [`${readers} --archive archive --archive new/audit`], source),
+      /^user\/admin\t\S+\t1\t[^]*^user\/alice\t\S+\t1\t/m,
+    );
     assert.deepEqual(others, []);
   });
 });

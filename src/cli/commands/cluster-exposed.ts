@@ -10,7 +10,7 @@ export const exposedCommand = command(
   "--fail-if-any",
 )
   .option("--limit <count>", "show this many; all are counted", wholeNumber, 10_000)
-  .option("--fail-if-any", "exit with 1 unless the list is empty")
+  .option("--fail-if-any", "exit with 1 unless the keys were replaced and the list is empty")
   .call(
     async (client, { limit, failIfAny }: { limit: number; failIfAny?: true }, self: Command) => {
       using progress = showProgress("Finding what is exposed");
@@ -37,7 +37,7 @@ export const exposedCommand = command(
       return {
         ...output,
         json: { Count: count, ...output.json },
-        isFailure: failIfAny === true && count > 0,
+        isFailure: failIfAny === true && (count > 0 || page.keysReplacedAt === undefined),
       };
     },
   );

@@ -3,12 +3,17 @@ import { Option, type Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { Inquiry, Report } from "../../contract/incidents/inquiry.ts";
 import type { OffboardOptions } from "../../contract/incidents/offboarding.ts";
-import { command, secretArgument } from "../core/command.ts";
+import { collect, command, secretArgument } from "../core/command.ts";
 import { printWarning, reply, showProgress, type Output } from "../core/output.ts";
 import { pastTime, timeExamples } from "../core/time.ts";
+import { callOffline } from "../local/subprocess.ts";
 
 const questions = () => import("../../contract/incidents/questions.ts");
 const localOnly = new Option("--local-only", "leave out the linked regions");
+const archive = new Option(
+  "--archive <dir|s3-url>",
+  "also read this audit archive or saved audit directory; repeatable",
+).argParser(collect);
 const personArgument = [
   "<who>",
   "user/NAME, or PROVIDER:person/NAME by address or subject",
@@ -23,6 +28,8 @@ function sinceOption(fallback: string): Option {
 
 interface Options extends OffboardOptions {
   readonly action?: string;
+  readonly archive?: readonly string[];
+  readonly failIfAny?: true;
   readonly failIfStale?: true;
 }
 
@@ -49,8 +56,9 @@ export const incidentCommands = [
   )
     .argument(...personArgument)
     .option("--dry-run", "change nothing; also accepts role/NAME")
+    .option("--fail-if-any", "exit with 1 if a secret is listed")
     .option("--rotate", "start the rotation of each listed secret that has one")
-    .addOptions([sinceOption("all records"), localOnly])
+    .addOptions([sinceOption("all records"), archive, localOnly])
     .call(
       inquire(async (...args) =>
         (await import("../../contract/incidents/offboarding.ts")).offboard(...args),
@@ -71,7 +79,7 @@ export const incidentCommands = [
     "role/ci --since 30d",
   )
     .argument("<who>", "user/NAME, role/NAME or PROVIDER:person/NAME")
-    .addOptions([sinceOption("90d"), localOnly])
+    .addOptions([sinceOption("90d"), archive, localOnly])
     .call(
       inquire(async (inquiry, who, { since = pastTime("90d") }) =>
         (await questions()).suggest(inquiry, who, since),
@@ -87,7 +95,7 @@ export const readersCommand = command(
 )
   .argument(...secretArgument)
   .option("--fail-if-stale", "exit with 1 if a reader last fetched a version that is not current")
-  .addOptions([sinceOption("30d"), localOnly])
+  .addOptions([sinceOption("30d"), archive, localOnly])
   .call(
     inquire(async (inquiry, id, { since = pastTime("30d") }) =>
       (await questions()).readers(inquiry, id, since),
@@ -99,8 +107,11 @@ function inquire(question: (inquiry: Inquiry, name: string, options: Options) =>
   return async (client: HoldfastClient, name: string, options: Options, self: Command) => {
     const inquiries = await import("../../contract/incidents/inquiry.ts");
     using progress = showProgress("Reading audit records");
+    const { archive: paths, failIfAny, failIfStale } = options;
     const inquiry = new inquiries.Inquiry({
       localOnly: self.getOptionValue("localOnly") === true,
+      readArchive:
+        paths && ((query) => callOffline(self, { kind: "summarize_archive", paths, ...query })),
       onProgress: progress.update.bind(progress),
       call: (operation, request) => {
         const method = operation.replace(/^./, (first) => first.toLowerCase());
@@ -109,8 +120,9 @@ function inquire(question: (inquiry: Inquiry, name: string, options: Options) =>
     });
     const report = await question(inquiry, name, options);
     for (const problem of report.problems) printWarning(`Incomplete. ${problem}`, self);
-    const isStale = options.failIfStale && report.tables[0]?.rows.some((row) => row["Stale"]);
-    return { ...outputOf(report), isFailure: report.problems.length > 0 || isStale === true };
+    const { rows = [] } = report.tables.at(-1) ?? {};
+    const isListed = rows.some((row) => failIfAny ?? (failIfStale && row["Stale"]));
+    return { ...outputOf(report), isFailure: report.problems.length > 0 || isListed };
   };
 }
 

@@ -80,7 +80,8 @@ export const commands = [
       const message = await client.forgetRegion({ region, dryRun: options.dryRun });
       const [is, had] = options.dryRun === true ? ["would be", "have"] : ["is", "had"];
       const text = `${region} ${is} forgotten. Secrets that ${had} a replica there: ${message.secrets ?? 0}`;
-      return reply("ForgetRegionResponse", message, text);
+      const note = `Forgetting ${region} also ends the stand-in and the protection rules for it.`;
+      return reply("ForgetRegionResponse", message, `${text}\n${note}`);
     }, regionTimeout),
 
   group("region identities", "share principals, policies and credentials between regions"),

@@ -10,13 +10,13 @@ import { type LaunchEvent, type LaunchOrder } from "../../contract/local/launch-
 import {
   offlineExitCodes,
   type BackedUpSecret,
-  type ExtractSecretOrder,
   type OfflineOrder,
 } from "../../contract/local/offline-order.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
 import { SilentExit } from "../core/errors.ts";
 import { formatOf } from "../core/output.ts";
 import { looseText, nodeOptionsFor } from "../../contract/local/node-options.ts";
+import type { ArchivedLog } from "../../contract/incidents/activity.ts";
 
 const program = compiledProgram("node/offline/main");
 
@@ -26,11 +26,16 @@ export async function runOffline(command: Command, order: OfflineOrder): Promise
 }
 
 /** Like `runOffline`, but returns the tool's result, which it reads from a pipe. */
-export async function callOffline(
+export async function callOffline<Kind extends keyof Results>(
   command: Command,
-  order: ExtractSecretOrder,
-): Promise<BackedUpSecret> {
-  return JSON.parse(await run(order, formatOf(command), "pipe")) as BackedUpSecret;
+  order: OfflineOrder & { readonly kind: Kind },
+): Promise<Results[Kind]> {
+  return JSON.parse(await run(order, formatOf(command), "pipe")) as Results[Kind];
+}
+
+interface Results {
+  readonly extract_secret: BackedUpSecret;
+  readonly summarize_archive: readonly ArchivedLog[];
 }
 
 /** Passes on the descriptors of a shell's `<(…)`, which a child does not inherit by default. */

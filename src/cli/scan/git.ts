@@ -35,7 +35,16 @@ export function committedObjects(revision: string | undefined): (GitObject | Gap
   if (revision === undefined && git(["rev-parse", "--is-shallow-repository"]).includes("true")) {
     objects.push({ kind: "failed", name: "older commits", reason: "shallow clone" });
   }
-  return objects;
+  return revision === undefined ? [...objects, ...annotatedTags()] : objects;
+}
+
+function annotatedTags(): GitObject[] {
+  const refs = git(["for-each-ref", "--format=%(objecttype) %(objectname)"]).toString();
+  return Array.from(refs.matchAll(/^tag (\w+)$/gm), ([, id = ""]) => ({
+    id,
+    name: "(tag message)",
+    commit: id,
+  }));
 }
 
 /** Parses commit IDs, and `:mode mode id id status` followed by a path. Drops repeats. */

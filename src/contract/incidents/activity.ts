@@ -29,3 +29,22 @@ export const exposedStates = {
 } as const;
 
 export type VersionState = keyof typeof exposedStates | "replaced" | "absent";
+
+/** Bounds a client's memory. */
+export const maxActivities = 200_000;
+
+export interface ArchiveQuery {
+  /** From SummarizeAuditResponse. */
+  readonly filter: string;
+  /** By chain: the first record that its node has counted. */
+  readonly counted: Readonly<Record<string, number>>;
+}
+
+export interface ArchivedLog {
+  readonly region: string;
+  readonly nodeId: string;
+  /** The time of the first record that was read. */
+  readonly from: number;
+  readonly activities: readonly Activity[];
+  readonly gaps: readonly string[];
+}

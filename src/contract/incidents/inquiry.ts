@@ -1,8 +1,15 @@
 // One question put to every region, for the command line and the console. It collects what could
 // not be covered, so that no report looks complete when it is not.
-import type { Activity, OperationMethods } from "../../generated/public-contract.ts";
+import type { OperationMethods } from "../../generated/public-contract.ts";
 import type { PublicOperationName } from "../operations.ts";
-import { activityKey } from "./activity.ts";
+import {
+  activityKey,
+  maxActivities,
+  type Activity,
+  type ArchivedLog,
+  type ArchiveQuery,
+} from "./activity.ts";
+import { Coverage } from "./coverage.ts";
 
 type Method<Name extends PublicOperationName> = OperationMethods[Uncapitalize<Name>];
 type Request<Name extends PublicOperationName> = NonNullable<Parameters<Method<Name>>[0]>;
@@ -11,6 +18,7 @@ export type Response<Name extends PublicOperationName> = Awaited<ReturnType<Meth
 export interface InquiryOptions {
   /** Calls the nearest region. A failed call rejects with an error that has a `code`. */
   readonly call: (operation: PublicOperationName, request: never) => Promise<unknown>;
+  readonly readArchive?: ((query: ArchiveQuery) => Promise<readonly ArchivedLog[]>) | undefined;
   /** Leaves the other regions out. */
   readonly localOnly?: boolean | undefined;
   /** Receives the number of audit records read so far. */
@@ -37,20 +45,6 @@ export interface RegionActivity extends Activity {
   lastDate: number;
 }
 
-/** Bounds the client's memory. */
-const maxActivities = 200_000;
-
-const causes: Readonly<Record<string, string>> = {
-  retention: "has deleted its audit records",
-  restore: "was restored, and lacks its former nodes' audit records",
-  gone: "was removed or replaced, and the region lacks its audit records",
-  damage: 'lacks some audit records (see "holdfast audit verify")',
-};
-
-export function isoTime(ms: number): string {
-  return new Date(ms).toISOString();
-}
-
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
@@ -59,14 +53,11 @@ export class Inquiry {
   readonly notes = new Set<string>();
   readonly problems = new Set<string>();
   readonly #options: InquiryOptions;
-  readonly #startedAt = Date.now();
   /** The nearest first. Empty until it has responded. */
   #regions: readonly string[] = [];
   readonly #unreachable = new Set<string>();
   #scanned = 0;
-  /** By region. One that was rebuilt has nothing older to report as missing. */
-  readonly #oldest = new Map<string, number>();
-  #completeFrom = 0;
+  readonly #coverage = new Coverage();
 
   constructor(options: InquiryOptions) {
     this.#options = options;
@@ -116,33 +107,33 @@ export class Inquiry {
   /** The matching activity in the audit logs of all nodes and regions. */
   async activities(request: Request<"SummarizeAudit">): Promise<readonly RegionActivity[]> {
     const rows = new Map<string, RegionActivity>();
-    this.#completeFrom = Math.max(this.#completeFrom, request.since ?? 0);
+    const query = { filter: "", counted: {} as Record<string, number> };
+    this.#coverage.since = request.since ?? 0;
     await this.inEachRegion(async (named) => {
       let nextToken: string | undefined;
       do {
         const page = await this.call(named, "SummarizeAudit", { ...request, nextToken });
         const region = named || this.nearest;
         for (const each of page.activities) merge(rows, region, each);
-        this.#noteCoverage(region, page);
-        this.#noteProgress(region, page);
-        ({ nextToken } = page);
+        this.#notePage(region, page);
+        for (const { chainId = "", seq = 0 } of page.reached) query.counted[chainId] = seq;
+        ({ nextToken, filter: query.filter = "" } = page);
       } while (nextToken !== undefined && rows.size < maxActivities);
       if (nextToken === undefined) return;
       this.problems.add(`Stopped at ${maxActivities} distinct calls. Choose a shorter period.`);
     });
+    await this.#addArchived(rows, query);
     return [...rows.values()].sort((one, other) => one.lastDate - other.lastDate);
   }
 
   report(tables: Report["tables"], policy?: object): Report {
-    const from = Math.max(...this.#oldest.values(), this.#completeFrom);
-    const Until = isoTime(this.#startedAt);
     return {
       tables,
       policy,
       regions: this.#regions.filter((each) => !this.#unreachable.has(each)),
-      period: this.#oldest.size === 0 ? undefined : { From: isoTime(from), Until },
-      notes: [...this.notes],
-      problems: [...this.problems],
+      period: this.#coverage.period,
+      notes: [...this.notes, ...this.#coverage.messages("notes")],
+      problems: [...this.problems, ...this.#coverage.messages("problems")],
     };
   }
 
@@ -159,20 +150,29 @@ export class Inquiry {
     return JSON.parse(response ?? "");
   }
 
-  #noteCoverage(region: string, page: Response<"SummarizeAudit">): void {
-    for (const { message = "" } of page.missingNodes) this.problems.add(`${region}: ${message}`);
-    for (const { nodeId = "", reason = "", untilDate = 0 } of page.missingRecords) {
-      this.#completeFrom = Math.max(this.#completeFrom, untilDate);
-      const cause = causes[reason] ?? "lacks audit records";
-      const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
-      this.notes.add(`${subject} ${cause} up to ${isoTime(untilDate)}.`);
+  /** Access may have been revoked by now, so an unreadable archive must not lose the report. */
+  async #addArchived(rows: Map<string, RegionActivity>, query: ArchiveQuery): Promise<void> {
+    const { readArchive, localOnly } = this.#options;
+    if (readArchive === undefined || query.filter === "") return;
+    const logs = await readArchive(query).catch(() => {
+      this.problems.add("The archive could not be read.");
+      return [];
+    });
+    for (const log of logs.filter(({ region }) => !localOnly || region === this.nearest)) {
+      for (const each of log.activities) merge(rows, log.region, each);
+      for (const gap of log.gaps) this.problems.add(gap);
+      this.#coverage.addArchived(log);
+      this.notes.add("An archive lacks the records after its node's last upload.");
     }
   }
 
-  #noteProgress(region: string, { oldestDate, scanned = 0 }: Response<"SummarizeAudit">): void {
-    const before = this.#oldest.get(region) ?? Infinity;
-    if (oldestDate !== undefined && oldestDate < before) this.#oldest.set(region, oldestDate);
-    this.#scanned += scanned;
+  #notePage(region: string, page: Response<"SummarizeAudit">): void {
+    for (const { message = "" } of page.missingNodes) this.problems.add(`${region}: ${message}`);
+    const missingRecords = page.missingRecords.filter(
+      (each) => !(this.#options.localOnly && each.region),
+    );
+    this.#coverage.addPage(region, { ...page, missingRecords });
+    this.#scanned += page.scanned ?? 0;
     this.#options.onProgress(this.#scanned);
   }
 }

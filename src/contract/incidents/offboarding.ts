@@ -5,13 +5,13 @@ import { exposedStates, valueReads, valueWrites } from "./activity.ts";
 import {
   batchesOf,
   codeOf,
-  isoTime,
   pause,
   type Inquiry,
   type RegionActivity,
   type Report,
   type Row,
 } from "./inquiry.ts";
+import { isoTime } from "./coverage.ts";
 
 export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;

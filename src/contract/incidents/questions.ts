@@ -1,12 +1,6 @@
 // Who can read a secret, who has read it, and which permissions a principal really uses.
-import {
-  batchesOf,
-  isoTime,
-  type Inquiry,
-  type RegionActivity,
-  type Report,
-  type Row,
-} from "./inquiry.ts";
+import { batchesOf, type Inquiry, type RegionActivity, type Report, type Row } from "./inquiry.ts";
+import { isoTime } from "./coverage.ts";
 
 export async function whoCan(inquiry: Inquiry, secretId: string, action?: string): Promise<Report> {
   const rows = new Map<string, Row & { readonly Regions: string[] }>();
@@ -88,7 +82,11 @@ export async function suggest(inquiry: Inquiry, who: string, since: number): Pro
       ? `${who} made no call that needs a permission.`
       : "The policy has none of the conditions and Deny statements that apply today. Keep those.",
   );
-  const rows = [...unused].map((Statement) => ({ Statement }));
+  // A replay cannot repeat a call that depended on its time, such as one through a stand-in.
+  const recorded = new Set(activities.map(({ id }) => id));
+  const rows = [...unused]
+    .filter((name) => !recorded.has(name.replace(/^policy (\S+) of \S+ statement/, "identity $1")))
+    .map((Statement) => ({ Statement }));
   const policy = resources.size === 0 ? undefined : policyOf(resources);
   return inquiry.report([{ name: "Unused", title: "Never used", rows }], policy);
 }

@@ -3,6 +3,7 @@
 // and the tool need not know the command syntax.
 import type { AuditFilter } from "../audit-search.ts";
 import type { HostAndBasePort } from "./launch-order.ts";
+import type { ArchiveQuery } from "../incidents/activity.ts";
 
 export type OfflineOrder =
   | FetchCredentialsOrder
@@ -15,8 +16,14 @@ export type OfflineOrder =
   | ForceNewClusterOrder
   | VerifyAuditOrder
   | SearchAuditOrder
+  | SummarizeArchiveOrder
   | FollowAuditOrder
   | LintPolicyOrder;
+
+export interface SummarizeArchiveOrder extends ArchiveQuery {
+  readonly kind: "summarize_archive";
+  readonly paths: readonly string[];
+}
 
 export interface FetchCredentialsOrder {
   readonly kind: "fetch_credentials";

@@ -10,7 +10,7 @@ import { gzip } from "node:zlib";
 import { firstLink, lastLink } from "../../audit/chain.ts";
 import { durationMs } from "../../base/time-text.ts";
 import { openStore } from "../backups/open-store.ts";
-import type { ArchiveSettings } from "../config/sections.ts";
+import type { ArchiveSettings } from "../config/audit-and-backup.ts";
 import type { Destination } from "./shipper.ts";
 
 export const archiveFolder = "audit-archive";

@@ -64,8 +64,8 @@ function chainOf(folder: string, store: BackupStore, segments: readonly Segment[
 }
 
 /**
- * Segments overlap after a crash or a lost cursor. Read in order, they omit the lines that an earlier
- * segment had. Only identical lines are omitted, so a conflicting copy of a record is still seen.
+ * Segments overlap after a crash or a lost cursor. Read in order, they omit the lines of earlier
+ * segments. Only identical lines are omitted, so a conflicting copy of a record is still seen.
  */
 function filesOf(store: BackupStore, segments: readonly Segment[]): readonly TrailText[] {
   const downloads = new Map<string, Promise<Buffer>>();

@@ -6,7 +6,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { ChunkReader } from "../../storage/backups/backup-reader.ts";
 import type { S3Url } from "../../storage/backups/s3-url.ts";
 import { StoreError, StoreFullError, type BackupStore } from "./backup-store.ts";
-import type { BackupSettings } from "../config/sections.ts";
+import type { BackupSettings } from "../config/audit-and-backup.ts";
 import { openRequest } from "../../base/outbound-http.ts";
 import {
   awsCredentials,

@@ -17,7 +17,7 @@ import type { BackupService } from "../../services/cluster/create-backup.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { durationMs } from "../../base/time-text.ts";
-import type { BackupSettings } from "../config/sections.ts";
+import type { BackupSettings } from "../config/audit-and-backup.ts";
 import {
   backupName,
   isFull,

@@ -14,6 +14,7 @@ import { defaultGrpcServer, grpcServers } from "../../transport/grpc/server.ts";
 import { trustedProxiesSection } from "../../api/auth/client-address.ts";
 import { memorySetting } from "../../base/memory-plan.ts";
 import { readText, readOwnersText, parseFile, parsedFile, jsonOf, yamlOf } from "./checked-file.ts";
+import { auditSection, backupSection, withBackupPaths, withSeenPaths } from "./audit-and-backup.ts";
 
 /** A node's validated configuration. Addresses are `host:port`, paths are absolute. */
 export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
@@ -184,8 +185,8 @@ export const configurationSchema = z.strictObject({
     .describe("Rate limits and quotas. Use the same values on every node of a region."),
   watch: sections.watchSection.prefault({}).describe("Limits on Watch streams."),
   console: consoleSection.prefault({}).describe("The web console. Keep it equal on all nodes."),
-  audit: sections.auditSection.prefault({}).describe("The audit log."),
-  backup: sections.backupSection
+  audit: auditSection.prefault({}).describe("The audit log."),
+  backup: backupSection
     .optional()
     .describe("Scheduled backups. Give every node the same section; the leader takes them."),
   rotation: sections.rotationSection
@@ -302,9 +303,9 @@ function withAbsolutePaths(configuration: ParsedFile, folder: string): Configura
   return {
     ...configuration,
     dataDir: seen(configuration.dataDir),
-    audit: sections.withSeenPaths(configuration.audit, seen),
+    audit: withSeenPaths(configuration.audit, seen),
     console: withConsolePaths(configuration.console, seen),
-    ...(configuration.backup && { backup: sections.withBackupPaths(configuration.backup, seen) }),
+    ...(configuration.backup && { backup: withBackupPaths(configuration.backup, seen) }),
     ...(rootKeyFile === undefined ? {} : { rootKeyFile: seen(rootKeyFile) }),
     ...(operatorSocket === undefined ? {} : { operatorSocket: seen(operatorSocket) }),
     unseal: unsealSources(configuration).map((source) =>

@@ -207,7 +207,7 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   const isSigned = publicKey === undefined ? undefined : signedBy(publicKey);
   const verified: (readonly [FoundTrail, VerifiedTrail])[] = [];
   const trails = await findTrailsAndArchives(order);
-  if (publicKey !== undefined) requireOneRegion(trails);
+  requireOneKey(trails, order);
   using progress = showProgress("Verifying logs", trails.length);
   for (const trail of trails) {
     progress.update(verified.length);
@@ -254,9 +254,9 @@ async function orUnderFormerKey(
   return result;
 }
 
-function requireOneRegion(trails: readonly FoundTrail[]): void {
+function requireOneKey(trails: readonly FoundTrail[], { publicKey }: VerifyAuditOrder): void {
   const regions = new Set(trails.flatMap(({ region }) => region ?? []));
-  if (regions.size <= 1) return;
+  if (regions.size <= 1 || publicKey === undefined) return;
   throw new OfflineRefusal(
     `The archive holds ${[...regions].join(", ")}, and each region has its own signing key. ` +
       "Verify one at a time: name its folder, audit-archive/REGION",
@@ -326,7 +326,7 @@ function listed([{ nodeId, files }, trail]: readonly [FoundTrail, VerifiedTrail]
   };
 }
 
-interface FoundTrail extends Partial<ArchivedChain> {
+export interface FoundTrail extends Partial<ArchivedChain> {
   readonly nodeId: string;
   readonly folder: string;
   /** The oldest first. */
@@ -336,7 +336,7 @@ interface FoundTrail extends Partial<ArchivedChain> {
 }
 
 /** An S3 URL is an archive, and so is a directory that has segments below it and no audit files. */
-async function findTrailsAndArchives({
+export async function findTrailsAndArchives({
   paths,
   since,
 }: Pick<VerifyAuditOrder, "paths" | "since">): Promise<readonly FoundTrail[]> {

@@ -15,6 +15,7 @@ import { extractSecret, listBackup } from "./read-secrets.ts";
 import { OfflineRefusal, reportIn, type Report } from "./report.ts";
 import { restoreBackup, verifyBackup } from "./restore-backup.ts";
 import { DataAtRestError } from "../../storage/data-at-rest.ts";
+import { summarizeArchive } from "./summarize-archive.ts";
 
 // eslint-disable-next-line complexity -- one case for each kind of order
 function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined> {
@@ -36,6 +37,8 @@ function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined
       return verifyAudit(order);
     case "search_audit":
       return searchAudit(order);
+    case "summarize_archive":
+      return summarizeArchive(order);
     case "follow_audit":
       return followAudit(order, form);
     case "lint_policy":

@@ -64,6 +64,9 @@ export class FailbackReview {
   /** The regions that have yet to return secrets to this one. */
   readonly #borrowers = new Set<string>();
 
+  /** Regions that were forgotten and linked again, and whose secrets are no longer sent to them. */
+  readonly #relinked = new Set<string>();
+
   private constructor(call: OperationCall, lenders: readonly Lender[], newSecrets: NewSecrets) {
     this.#call = call;
     this.#lenders = lenders;
@@ -90,6 +93,7 @@ export class FailbackReview {
     const before = isReplica(secret) ? homeRegionOf(secret) : formerPrimary(secret);
     const copy = secret.placement?.copies.find(({ region }) => region === before);
     if (copy !== undefined) this.#noteFailure(secret, copy);
+    else this.#noteIfRelinked(secret, before);
     if (isReplica(secret)) this.#noteReplica(secret, copy);
     else if (copy?.task !== "copy" && mayBeNew(secret)) this.#noteIfNew(secret, before);
   }
@@ -114,7 +118,17 @@ export class FailbackReview {
       (region) =>
         `${region} has taken over secrets of this region. Run "holdfast region failback" there.`,
     );
-    return [...this.#failures, ...this.#leftBehind(), ...elsewhere];
+    const unsent = [...(isMisdirected ? this.#relinked : [])].map(
+      (region) =>
+        `Secrets that were taken over from ${region} have no replica there. Run "holdfast region protect --to ${region}", then fail back again.`,
+    );
+    return [...this.#failures, ...this.#leftBehind(), ...elsewhere, ...unsent];
+  }
+
+  #noteIfRelinked(secret: SecretRecord, before: string | undefined): void {
+    if (before === undefined || isReplica(secret) || secret.deletion !== undefined) return;
+    const known = readRecord(this.#call.deps.group.view, recordTables.region, before);
+    if (known !== undefined && this.#newSecrets.keepNew !== true) this.#relinked.add(before);
   }
 
   #leftBehind(): readonly string[] {

@@ -5,7 +5,7 @@ import type { ResponseOf } from "../../contract/operations.ts";
 import type { AuditHead } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { allOf } from "../all-records.ts";
-import type { Handler } from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { memberIds, memberWaitMs, missingNode, queryMember } from "../reports/member-queries.ts";
 import { allRegions, parseWho } from "./who.ts";
@@ -49,11 +49,16 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
         .forgottenTimes()
         .slice(-1)
         .map(({ until }) => ({ reason: "restore", untilDate: until })),
+      ...(await unlinkedRegions(call)),
       ...removed.map(gone),
       ...found.flatMap((each) => missingIn(each, heads)),
     ].filter(({ untilDate = 0 }) => untilDate > since),
     scanned: found.reduce((sum, { scanned }) => sum + scanned, 0),
     oldestDate: times.length === 0 ? undefined : epochMs(Math.min(...times)),
+    reached: found
+      .flatMap(({ oldest }) => oldest ?? [])
+      .map(({ chainId, seq }) => ({ chainId, seq })),
+    filter: JSON.stringify(filter),
     regions: await allRegions(call),
   };
 };
@@ -69,6 +74,14 @@ function missingIn(
   const former = heads.filter((head) => head.nodeId === nodeId && head.chainId !== oldest.chainId);
   const deleted = { nodeId, reason: "retention", untilDate: epochMs(oldest.at) };
   return [...holes, ...former.map(gone), ...(oldest.seq > 1 ? [deleted] : [])];
+}
+
+/** A region's cursor outlives its link. */
+async function unlinkedRegions(call: OperationCall): Promise<Missing> {
+  const linked = await allRegions(call);
+  return (await allOf(call.deps.group.view, recordTables["region-cursor"]))
+    .filter(([, region]) => !linked.includes(region))
+    .map(([{ heardAt }, region]) => ({ region, reason: "unlinked", untilDate: epochMs(heardAt) }));
 }
 
 function gone({ nodeId, notedAt }: AuditHead): Missing[number] {

@@ -209,6 +209,7 @@ describe("a region under new keys", function () {
           assert.ok(![undefined, sessionKey].includes(sessionKeyOf(each)));
         }
         if (before === "failover and forget") {
+          assert.match(String((await europe.call("FailBack", {})).problems), /no replica/);
           await europe.call("ProtectRegion", { to: from });
           await regions.settle();
         }

@@ -1,0 +1,59 @@
+// The period in which the audit records that an inquiry has read are complete.
+import type { MissingRecords, SummarizeAuditResponse } from "../../generated/public-contract.ts";
+import type { ArchivedLog } from "./activity.ts";
+
+const causes: Readonly<Record<string, string>> = {
+  retention: "has deleted its audit records",
+  restore: "was restored, and lacks its former nodes' audit records",
+  unlinked: "is no longer linked, which leaves out its audit records at least",
+  gone: "was removed or replaced, and the region lacks its audit records",
+  damage: 'lacks some audit records (see "holdfast audit verify")',
+};
+
+export function isoTime(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+export class Coverage {
+  since = 0;
+  readonly #startedAt = Date.now();
+  /** By region. One that was rebuilt has nothing older to report as missing. */
+  readonly #oldest = new Map<string, number>();
+  #gaps: readonly Required<MissingRecords>[] = [];
+
+  addPage(region: string, { missingRecords, oldestDate }: SummarizeAuditResponse): void {
+    const defaults = { region, nodeId: "", reason: "", untilDate: 0 };
+    this.#gaps = [...this.#gaps, ...missingRecords.map((each) => ({ ...defaults, ...each }))];
+    if (oldestDate !== undefined) this.#reach(region, oldestDate);
+  }
+
+  /** An archived log stands in for what its node lacks. No node's own damage is read again. */
+  addArchived({ region, nodeId, from }: ArchivedLog): void {
+    this.#reach(region, from);
+    this.#gaps = this.#gaps.filter((gap) => {
+      const isOwn = gap.region === region && [nodeId, ""].includes(gap.nodeId);
+      return !isOwn || gap.reason === "damage" || from >= gap.untilDate;
+    });
+  }
+
+  get period(): Readonly<Record<"From" | "Until", string>> | undefined {
+    if (this.#oldest.size === 0) return undefined;
+    const starts = [...this.#oldest.values(), ...this.#gaps.map(({ untilDate }) => untilDate)];
+    return { From: isoTime(Math.max(this.since, ...starts)), Until: isoTime(this.#startedAt) };
+  }
+
+  /** Retention is the operator's choice. Any other loss makes a result incomplete. */
+  messages(kind: "notes" | "problems"): readonly string[] {
+    const lines = this.#gaps
+      .filter(({ reason }) => (reason === "retention") === (kind === "notes"))
+      .map(({ region, nodeId, reason, untilDate }) => {
+        const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
+        return `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}. Run the command with --archive, or choose a later period.`;
+      });
+    return [...new Set(lines)];
+  }
+
+  #reach(region: string, time: number): void {
+    this.#oldest.set(region, Math.min(time, this.#oldest.get(region) ?? Infinity));
+  }
+}

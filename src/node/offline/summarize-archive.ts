@@ -1,0 +1,63 @@
+// Counts the activity in audit archives and saved audit directories that no running node has.
+import { ActivityCounter, type ActivityFilter } from "../../audit/activity.ts";
+import { firstLink, recordLines } from "../../audit/chain.ts";
+import { showProgress } from "../../base/progress.ts";
+import { printValue } from "../../base/terminal.ts";
+import { maxActivities, type ArchivedLog } from "../../contract/incidents/activity.ts";
+import type { SummarizeArchiveOrder } from "../../contract/local/offline-order.ts";
+import { findTrailsAndArchives, type FoundTrail } from "./audit-tools.ts";
+import { OfflineRefusal } from "./report.ts";
+
+export async function summarizeArchive(order: SummarizeArchiveOrder): Promise<undefined> {
+  const filter = JSON.parse(order.filter) as ActivityFilter;
+  const trails = await findTrailsAndArchives({ paths: order.paths, since: filter.since });
+  using progress = showProgress(
+    "Reading archived files",
+    trails.flatMap(({ files }) => files).length,
+  );
+  const logs: ArchivedLog[] = [];
+  for (const trail of trails) {
+    const counter = new ActivityCounter(filter);
+    let start: Pick<ArchivedLog, "region" | "from"> | undefined;
+    for (const file of trail.files) {
+      const bytes = Buffer.from(await file.read());
+      start ??= startOf(bytes);
+      if (count(counter, bytes, order) === "overtaken") break;
+      progress.advance();
+    }
+    if (start) {
+      logs.push({ ...start, nodeId: trail.nodeId, activities: counter.rows, gaps: gapsOf(trail) });
+    }
+  }
+  await printValue(JSON.stringify(logs));
+}
+
+function gapsOf({ gaps = [], folder }: FoundTrail): readonly string[] {
+  return gaps.map((gap) => `Records ${gap} are missing from ${folder}.`);
+}
+
+function startOf(bytes: Buffer): Pick<ArchivedLog, "region" | "from"> | undefined {
+  const [line] = recordLines(bytes);
+  const [, time = "", region] =
+    /"eventTime":"(.*?)".*?"awsRegion":"(.*?)"/.exec(line?.text ?? "") ?? [];
+  return region === undefined ? undefined : { region, from: Date.parse(time) };
+}
+
+/** Stops at the first record that a node has counted already. */
+function count(
+  counter: ActivityCounter,
+  bytes: Buffer,
+  { counted }: SummarizeArchiveOrder,
+): "overtaken" | undefined {
+  const { chainId = "", seq: first = 0 } = firstLink(bytes) ?? {};
+  let seq = first;
+  for (const { text } of recordLines(bytes)) {
+    if (seq >= (counted[chainId] ?? Infinity)) return "overtaken";
+    counter.add(text);
+    seq += 1;
+  }
+  if (counter.rows.length <= maxActivities) return undefined;
+  throw new OfflineRefusal(
+    `There are over ${maxActivities} distinct calls. Choose a shorter period`,
+  );
+}
