@@ -84,7 +84,7 @@ describe("the incident runbooks", function () {
     await follow(first, [`${readers} # exits with 1`, "holdfast secret get prod/stripe"], source);
     assert.match(
       await follow(first, [`${readers} --archive archive --archive new/audit`], source),
-      /^user\/admin\t\S+\t1\t[^]*^user\/alice\t\S+\t1\t/m,
+      /^user\/admin-\w+\t\S+\t1\t.*\nuser\/admin\t.*\tfalse\t[^]*^user\/alice\t\S+\t1\t/m,
     );
     assert.deepEqual(others, []);
   });

@@ -34,7 +34,9 @@ export async function whoCan(inquiry: Inquiry, secretId: string, action?: string
   return inquiry.report([{ name: "Access", title, rows: [...rows].sort().map(([, row]) => row) }]);
 }
 
-/** A reader is stale unless the last version that it fetched is current. */
+/** A reader that fetches the current version and then the previous one is not stale. */
+const togetherMs = 10_000;
+
 export async function readers(inquiry: Inquiry, secretId: string, since: number): Promise<Report> {
   const { name = "", versionIdsToStages } = await inquiry.call("", "DescribeSecret", { secretId });
   const stagesOf = ({ id = "" }: RegionActivity) => versionIdsToStages[id] ?? [];
@@ -50,7 +52,10 @@ export async function readers(inquiry: Inquiry, secretId: string, since: number)
       Reads: reads.reduce((sum, { count }) => sum + count, 0),
       LastRead: isoTime(last.lastDate),
       VersionId: last.id ?? "",
-      Stale: !stagesOf(last).includes("AWSCURRENT"),
+      Stale: !reads.some(
+        (each) =>
+          stagesOf(each).includes("AWSCURRENT") && each.lastDate > last.lastDate - togetherMs,
+      ),
       Regions: [...new Set(reads.map(({ region }) => region))],
     })),
   );
