@@ -127,7 +127,8 @@ type View = (event: AuditEvent) => Pick<Activity, "target" | "id" | "request"> |
 const views: Readonly<Record<ActivityFilter["view"], View>> = {
   reads: readIn,
   // Any other record still tells under which names the person is known.
-  exposure: (event) => readIn(event) ?? writeIn(event) ?? creationIn(event) ?? {},
+  exposure: (event) =>
+    readIn(event) ?? writeIn(event) ?? creationIn(event) ?? accessChangeIn(event) ?? {},
   calls: callIn,
 };
 
@@ -163,6 +164,19 @@ function creationIn(event: AuditEvent): ReturnType<View> {
   if (field === undefined || event.errorCode !== undefined) return undefined;
   const target = textOr(event.requestParameters?.["principal"]) ?? secretIn(event);
   return { target: target ?? event.awsRegion, id: textOr(event.responseElements?.[field]) };
+}
+
+/** The delegation guard marks every change of access but these, which rest on a resource. */
+const sharing = /^Put(Grant|ApprovalRule|ResourcePolicy|KeyPolicy)$/;
+const subjectFields =
+  "holder principal group policyName provider level prefix secretId keyId region";
+
+function accessChangeIn(event: AuditEvent): ReturnType<View> {
+  const { eventName, errorCode, additionalEventData, requestParameters } = event;
+  const isChange = sharing.test(eventName) || additionalEventData?.["grantsAccessTo"] !== undefined;
+  if (!isChange || errorCode !== undefined) return undefined;
+  const words = subjectFields.split(" ").flatMap((name) => textOr(requestParameters?.[name]) ?? []);
+  return words.length === 0 ? undefined : { target: words.join(" ") };
 }
 
 /** A call that found nothing, or found that its work was done, needed its permission too. */

@@ -95,6 +95,7 @@ describeConsole(
         (await alice.assumeRole({ role: "role/ops", sessionName: "bob" })).token ?? "";
       const ops = as("session");
       await ops.getSecretValue({ secretId: "ops/role" });
+      await ops.putGrant({ holder: "user/carol", level: "read", prefix: "ops/" });
       await ops.createAccessKey({ principal: "user/bob" });
       await using receiver = await WebhookReceiver.start();
       await ops.createWebhook({
@@ -216,6 +217,7 @@ describeConsole(
       ]);
       assert.deepEqual(column(report, "Remaining", "Kind"), [
         "webhook",
+        "access change (PutGrant)",
         "access key",
         "rotation",
         "rotation",

@@ -131,7 +131,7 @@ function outputOf({ tables, policy, regions, period, notes, problems }: Report):
   const scope = { Regions: regions, Period: period, Notes: notes, Problems: problems };
   const drawn = tables.flatMap(({ title, rows, rows: [first] }): Output[] =>
     first === undefined
-      ? [{ text: `${title}: none` }]
+      ? [{ text: `${title}: ${problems.length === 0 ? "none" : "not fully checked"}` }]
       : [{ text: title }, { json: { rows }, columns: ["rows", ...Object.keys(first)] }],
   );
   const times = period ? ` from ${period.From} to ${period.Until}` : "";
@@ -140,7 +140,12 @@ function outputOf({ tables, policy, regions, period, notes, problems }: Report):
     sections: [
       ...(policy === undefined ? [] : [{ text: JSON.stringify(policy, undefined, 2) }]),
       ...drawn,
-      { text: [`Covers ${regions.join(", ")}${times}.`, ...notes].join("\n") },
+      {
+        text: [
+          `${problems.length === 0 ? "Covers" : "Partly covers"} ${regions.join(", ")}${times}.`,
+          ...notes,
+        ].join("\n"),
+      },
     ],
   };
 }

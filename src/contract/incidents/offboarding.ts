@@ -117,6 +117,7 @@ interface Exposure {
   readonly version: ComparedVersion;
 }
 
+const valueOperations = [...valueReads, ...valueWrites];
 const urgency = Object.keys(exposedStates);
 
 /** Every region is checked, because a secret may have moved, and a replica may be behind. */
@@ -124,8 +125,9 @@ async function exposures(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
 ): Promise<readonly Exposure[]> {
-  const operations = [...valueReads, ...valueWrites];
-  const all = activities.filter(({ id, operation = "" }) => id && operations.includes(operation));
+  const all = activities.filter(
+    ({ id, operation = "" }) => id && valueOperations.includes(operation),
+  );
   const found = new Map<string, Exposure>();
   const rank = ({ state = "" }: ComparedVersion): number => urgency.indexOf(state);
   const add = (seen: RegionActivity, version: ComparedVersion = {}): void => {
@@ -192,10 +194,10 @@ async function creations(
   const rows = new Map<string, Row>();
   for (const activity of activities) {
     const { operation = "", target, id, region: Region } = activity;
-    const Kind = createdKinds[operation];
-    if (Kind === undefined || target === undefined || names.has(target)) continue;
+    const Kind = createdKinds[operation] ?? `access change (${operation})`;
+    if (valueOperations.includes(operation) || target === undefined || names.has(target)) continue;
     if (await isGone(inquiry, activity)) continue;
-    const Name = id === undefined ? `of ${target}` : `${id} of ${target}`;
+    const Name = id === undefined ? target : `${id} of ${target}`;
     rows.set(Kind + Name, { Kind, Name, Region });
   }
   return [...rows.values()];

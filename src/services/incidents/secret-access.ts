@@ -1,14 +1,18 @@
 // ListSecretAccess: tries the call as every kind of caller that the region can authenticate.
 import { levelFor, prefixText } from "../../access/grant-policy.ts";
 import { operations } from "../../contract/operations.ts";
-import type { IdentityProvider, PrincipalRecord } from "../../generated/record-types.ts";
+import type {
+  GrantHolder,
+  IdentityProvider,
+  PrincipalRecord,
+} from "../../generated/record-types.ts";
 import { isHolder } from "../../secrets/placement.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { accessRequirements } from "../access/requirements.ts";
 import { invalid } from "../access/provider-check.ts";
 import { isDefaultBinding } from "../access/sign-on-clients.ts";
 import { allOf } from "../all-records.ts";
-import { providerOfHolder, rulesFor } from "../authorization/grant-holders.ts";
+import { holderNamed, providerOfHolder, rulesFor } from "../authorization/grant-holders.ts";
 import { webIdentityOf } from "../authorization/outside-identity.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { operationOf, simulatedRequest } from "../dispatch/simulated-request.ts";
@@ -21,7 +25,8 @@ import { isMet, required } from "../requirements.ts";
 import { findSecret } from "../secrets/find-secret.ts";
 import { AccessPaths, type AccessPath } from "./access-paths.ts";
 import { asItself, asSession, asSignedOn } from "./prediction.ts";
-import { allRegions } from "./who.ts";
+import { allRegions, parseWho } from "./who.ts";
+import { personForm } from "../access/incident-requirements.ts";
 
 /** A caller's name, which is unique, and how to find its paths. */
 type Candidate = readonly [string, (paths: AccessPaths) => Promise<readonly AccessPath[]>];
@@ -149,15 +154,23 @@ function federated(
 
 /** These holders can give themselves a grant without an approval. */
 function breakGlass(
-  { access }: ServiceDeps,
+  deps: ServiceDeps,
   name: string,
   action: string,
 ): (AccessPath & { readonly principal: string })[] {
   const level = levelFor(action);
   if (level === undefined) return [];
-  const { prefix, rules } = rulesFor(access.known.records, name, level);
+  const { known } = deps.access;
+  const { prefix, rules } = rulesFor(known.records, name, level);
+  const isActive = (holder: GrantHolder): boolean => {
+    if (holderNamed(known.records, holder.name)?.id !== holder.id) return holder.id === "*";
+    const { person } = personForm.test(holder.name) ? parseWho({ deps }, holder.name) : {};
+    return !(person
+      ? known.isPersonDisabled(person)
+      : known.principal(holder.name)?.record.disabled);
+  };
   return rules.flatMap((rule) =>
-    rule.breakGlass.map((holder) => ({
+    rule.breakGlass.filter(isActive).map((holder) => ({
       principal: holder.name,
       through: [],
       reasons: [`approval rule ${rule.level} ${prefixText(prefix)}`],
