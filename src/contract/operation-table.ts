@@ -76,6 +76,7 @@ export const serviceDefaults = {
   Backup: { prefix: "holdfast", rate: "cluster" },
   Regions: { prefix: "holdfast", rate: "cluster" },
   Rotation: { prefix: "holdfast", rate: "cluster" },
+  Leases: { prefix: "holdfast", rate: "cluster" },
   Webhooks: { prefix: "holdfast", rate: "cluster" },
   Access: { prefix: "holdfast", rate: "access" },
   Grants: { prefix: "holdfast", rate: "access" },
@@ -412,6 +413,22 @@ export const publicRows: {
   RegisterRotationFunction: { kind: "write", on: "*", audit: ["name", "url", "grpc", "builtin"] },
   ListRotationFunctions: { kind: "read", on: "*", audit: [] },
   RemoveRotationFunction: { kind: "write", on: "*", audit: ["name"] },
+
+  // Leases
+  CreateLeasedSecret: {
+    kind: "write",
+    on: "arn",
+    audit: ["name", "superuser", "databaseRole", "database", "periodSeconds", "graceSeconds", "maxHolders"],
+    since: 14,
+  },
+  UpdateLeasedSecret: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "superuser", "periodSeconds", "graceSeconds", "maxHolders"],
+    since: 14,
+  },
+  ListLeases: { kind: "read", on: "secret", audit: ["secretId"] },
+  RevokeLeases: { kind: "write", on: "secret", audit: ["secretId", "leaseId", "who", "forget"], since: 14 },
 
   // Webhooks
   CreateWebhook: {

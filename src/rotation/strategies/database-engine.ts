@@ -1,6 +1,7 @@
 // The interface through which both strategies use a database. engines/ has an adapter for each.
 import type { Login, LoginRules } from "../functions/login.ts";
 import type { PasswordRules } from "../functions/new-password.ts";
+import type { LeasedUsers } from "./leased-users.ts";
 
 export interface DatabaseEngine extends LoginRules, PasswordRules {
   /** Appended to the first user's name to form the clone's name. */
@@ -22,6 +23,9 @@ export interface DatabaseEngine extends LoginRules, PasswordRules {
 
 /** An authenticated connection. Methods throw `RotationError`, which never contains a password. */
 export interface Session extends AsyncDisposable {
+  /** For PostgreSQL, MySQL and MariaDB. */
+  readonly leased?: LeasedUsers;
+
   /** Runs a trivial read: a server may accept a login and still reject queries. */
   prove(): Promise<void>;
 
