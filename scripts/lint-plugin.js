@@ -16,6 +16,7 @@ const layers = [
   ["services"],
   ["rotation", "replication"],
   ["webhooks"],
+  ["leases"],
   ["health"],
   ["api"],
   ["transport"],

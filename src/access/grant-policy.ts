@@ -58,6 +58,7 @@ const added: Readonly<Record<GrantLevel, LevelActions>> = {
         "holdfast",
         "CheckRotation RetryRotation AbandonRotation PutGrant DeleteGrant ListGrants",
       ),
+      ...of("holdfast", "CreateLeasedSecret UpdateLeasedSecret ListLeases RevokeLeases"),
       ...of("holdfast", "PutApprovalRule DeleteApprovalRule ListApprovalRules ListAccessRequests"),
     ],
     region: ["holdfast:ListRotationFunctions"],

@@ -26,6 +26,8 @@ const creations: ReadonlyMap<string, string> = new Map([
   ["BindIdentity", "identityId"],
   ["CreateBackup", ""],
   ["RotateSecret", ""],
+  ["CreateLeasedSecret", ""],
+  ["UpdateLeasedSecret", ""],
 ]);
 
 /** The request fields that no permission depends on, and that would make every call a new row. */

@@ -148,6 +148,9 @@ const sources = {
   AdmitRegion: holdfast,
   LoseRegion: holdfast,
   ReachRegion: holdfast,
+  // The database user of a lease was created, or dropped.
+  CreateLease: holdfast,
+  DropLease: holdfast,
   // A scheduled backup was stored and verified, or removed by retention.
   StoreBackup: holdfast,
   RemoveBackup: holdfast,

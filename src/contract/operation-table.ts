@@ -418,7 +418,15 @@ export const publicRows: {
   CreateLeasedSecret: {
     kind: "write",
     on: "arn",
-    audit: ["name", "superuser", "databaseRole", "database", "periodSeconds", "graceSeconds", "maxHolders"],
+    audit: [
+      "name",
+      "superuser",
+      "databaseRole",
+      "database",
+      "periodSeconds",
+      "graceSeconds",
+      "maxHolders",
+    ],
     since: 14,
   },
   UpdateLeasedSecret: {
@@ -428,7 +436,12 @@ export const publicRows: {
     since: 14,
   },
   ListLeases: { kind: "read", on: "secret", audit: ["secretId"] },
-  RevokeLeases: { kind: "write", on: "secret", audit: ["secretId", "leaseId", "who", "forget"], since: 14 },
+  RevokeLeases: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "leaseId", "who", "forget"],
+    since: 14,
+  },
 
   // Webhooks
   CreateWebhook: {
@@ -747,6 +760,15 @@ export const nodeRows = {
       total: required(integer({ min: 1 })),
       byPrincipal: usageCounts,
       byTag: usageCounts,
+    },
+  },
+  IssueLease: {
+    kind: "write",
+    input: {
+      name: required(text({ min: 1, max: 512 })),
+      versionId: required(text({ min: 32, max: 64 })),
+      /** JSON. The node that sends it has authorized the read. */
+      holder: required(text({ min: 1, max: 16_384 })),
     },
   },
   AnnounceListener: {

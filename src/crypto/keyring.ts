@@ -314,6 +314,16 @@ export class Keyring implements Disposable {
     );
   }
 
+  sealLease(id: string, login: Plaintext): Uint8Array {
+    const { keyRef, material: key } = this.#newest();
+    const context = this.#accessKeyContext(id, keyRef, purposes.lease);
+    return seal({ key, keyRef, context, plaintext: login.reveal() }, this.#entropy);
+  }
+
+  openLease(id: string, sealed: Uint8Array): Plaintext {
+    return this.#openWithFirst(sealed, (ref) => this.#accessKeyContext(id, ref, purposes.lease));
+  }
+
   sealSignOn(provider: string, clientSecret: Plaintext): Uint8Array {
     const { keyRef, material: key } = this.#newest();
     const context = this.#accessKeyContext(provider, keyRef, purposes.signOn);

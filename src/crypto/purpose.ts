@@ -33,6 +33,8 @@ export const purposes = {
   authorityKey: "ca-key",
   /** Key material encrypts the URL and the signing key of one webhook. */
   webhook: "webhook",
+  /** Key material encrypts the login of one lease. */
+  lease: "lease",
   /** Key material encrypts the OAuth client secret for one identity provider. */
   signOn: "sign-on",
   /** Key material encrypts a session's state into the token that the client presents. */

@@ -25,6 +25,8 @@ import { exposureProblem } from "./exposure-check.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
 import { allWebhooks } from "../webhooks/registry.ts";
 import { durationOf } from "../base/time-text.ts";
+import { allOf } from "../services/all-records.ts";
+import { recordTables } from "../storage/codecs/record-table.ts";
 
 export interface LinkedRegions {
   readonly list: ReturnType<typeof listRegions>;
@@ -66,6 +68,7 @@ export const leaderChecks: Readonly<
   "ca-rotation": ({ deps }) => [[unfinishedCaRotation(deps)], "No CA rotation is in progress."],
   rotations: async ({ deps }) => [await failedRotations(deps), "No rotation has failed."],
   deadlines: async ({ deps }) => [await overdueRotations(deps), "No rotation is overdue."],
+  leases: async ({ deps }) => [await failingLeases(deps), "No leased secret is failing."],
   webhooks: ({ deps }) => [failingWebhooks(deps), "No webhook is failing."],
   exposure: async ({ deps }) => [
     [await exposureProblem(deps)],
@@ -173,6 +176,18 @@ function firstOf(
   if (first === undefined || secrets.length === named.length) return named;
   const message = `At least ${secrets.length - named.length} more rotations ${state}.`;
   return [...named, { status: first.status, message, remedy: 'See "holdfast rotation list".' }];
+}
+
+async function failingLeases({ group }: ServiceDeps): Promise<Problem[]> {
+  const all = await allOf(group.view, recordTables.leaseStatus);
+  return all.flatMap(([{ name, problem, isStuck }]) => {
+    if (problem === undefined) return [];
+    const subject = isStuck ? `A revocation for ${name} is stuck` : `${name} cannot create logins`;
+    return errorOf(
+      `${subject}. ${withoutPeriod(problem)}.`,
+      `Fix the cause, or drop the user manually. "holdfast lease update ${name}" then checks and retries; otherwise the leader does within an hour.`,
+    );
+  });
 }
 
 function failingWebhooks(deps: ServiceDeps): Problem[] {

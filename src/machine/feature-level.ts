@@ -39,6 +39,7 @@ export const since = {
   sharedSessions: 14,
   /** Replacing the CA bundle of a linked region. */
   caRotation: 14,
+  leases: 14,
   /** Takeovers, copies of other regions' rules, and torn (partly replicated) atomic batches. */
   recovery: 14,
 } as const;

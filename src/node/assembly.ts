@@ -50,6 +50,9 @@ import type { BackgroundJob, ServiceJobDeps } from "../services/background-job.t
 import { jobMetrics } from "./job-metrics.ts";
 import type { ServicesWithUsage } from "../services/usage/access-report.ts";
 import type { Caller } from "../services/authorization/caller.ts";
+import { leaseHandlers, leaseMetrics } from "../leases/handlers.ts";
+import { Leases } from "../leases/leases.ts";
+import { leaseEngine } from "../leases/superuser.ts";
 
 /** What every component is given. */
 export interface NodeContext {
@@ -77,6 +80,7 @@ export interface Components {
   readonly schedule: ScheduledBackups | undefined;
   readonly nodeJobs: NodeJobs;
   readonly rotations: RotationScheduler;
+  readonly leases: Leases;
   readonly audit: NodeAudit;
   readonly regions: NodeRegions;
   readonly health: RegionHealth;
@@ -132,7 +136,7 @@ export async function startNode(
   const { nodeId } = configuration;
   const stopSampling = addNodeMetrics(metrics, { ...components, certificates, clock, nodeId });
   const measured = [...backupMetrics({ ...context, ...components }), ...jobMetrics(context.jobs)];
-  for (const metric of measured) metrics.add(metric);
+  for (const metric of [...measured, ...leaseMetrics(components.leases)]) metrics.add(metric);
   const listeners = await openListeners({ ...context, ...components }, administrator);
   const webhooks = new WebhookDelivery({
     ...context,
@@ -175,7 +179,8 @@ export async function startNode(
 async function closeJobs(components: Components): Promise<void> {
   // Without a quorum, as on the last node to stop, jobs would wait out deadlines of up to 30 s.
   const cutOff = setTimeout(components.node.stopWaiting.bind(components.node), backgroundGraceMs);
-  const jobs = [components.regions, components.nodeJobs, components.rotations, components.schedule];
+  const { regions, nodeJobs, rotations, schedule, leases } = components;
+  const jobs = [regions, nodeJobs, rotations, schedule, leases];
   await Promise.all(jobs.map(async (job) => job?.close()));
   clearTimeout(cutOff);
 }
@@ -215,29 +220,28 @@ async function startComponents(context: NodeContext): Promise<Components> {
       onProgress();
     },
   });
-  const services = servicesOn({ configuration, clock: node.regionClock, node, keys, trail: audit });
+  const served = { configuration, clock: node.regionClock, node, keys, trail: audit };
+  const services: ServicesWithUsage = servicesOn({ ...served, leases: () => calls.leases });
   const health = nodeHealth(() => ({ ...context, ...started(running) }));
   const certificates = context.certificates.peer;
   const regions = nodeRegions({ ...context, certificates, services, health });
-  const consoleCredentials = consoleCredentialsOf(configuration, services);
-  const dispatcher = dispatcherOf({ services, regions, health, consoleCredentials });
   const caller = (options: WaitOptions): Caller => nodeCaller(services, nodeId, options);
   const jobDeps = { services, caller, later, onFatal, jobs };
+  const calls = callsOf(configuration, jobDeps, { regions, health });
   running = {
     node,
     keys,
     closeKeys,
     services,
-    dispatcher,
+    ...calls,
     queries: new MemberQueries(nodeId, audit.directory, services.callCounts),
-    consoleCredentials,
     ...backupsOf(context, node, jobDeps),
     regions,
     health,
     audit,
     nodeJobs: startNodeJobs({
       ...jobDeps,
-      dispatcher,
+      dispatcher: calls.dispatcher,
       ...recoveryWindowsOf(node, log),
       audit: { ...audit, sign: (signer) => audit.sign(signer, node.status().applied) },
       firstStart: bootstrapFile === undefined ? undefined : () => loadBootstrapFile(bootstrapFile),
@@ -249,20 +253,30 @@ async function startComponents(context: NodeContext): Promise<Components> {
     },
   };
   log.notice("The node's data is verified", { reason: `applied up to ${node.status().applied}` });
-  await regions.open(dispatcher);
+  await regions.open(calls.dispatcher);
   onProgress();
   return running;
 }
 
-function dispatcherOf(
-  deps: Pick<Components, "services" | "regions" | "health" | "consoleCredentials">,
-): Dispatcher {
-  return new Dispatcher(deps.services, {
-    ...handlersOf(deps.services),
-    ...deps.regions.handlers,
-    ...deps.health.handlers,
-    ...consoleHandlers(deps.consoleCredentials),
+function callsOf(
+  configuration: Configuration,
+  deps: ServiceJobDeps,
+  { regions, health }: Pick<Components, "regions" | "health">,
+): Pick<Components, "dispatcher" | "leases" | "consoleCredentials"> {
+  const consoleCredentials = consoleCredentialsOf(configuration, deps.services);
+  const leases: Leases = new Leases({
+    ...deps,
+    engineFor: leaseEngine,
+    send: (caller, request) => dispatcher.call("IssueLease", caller, request),
   });
+  const dispatcher = new Dispatcher(deps.services, {
+    ...handlersOf(deps.services),
+    ...regions.handlers,
+    ...health.handlers,
+    ...leaseHandlers(leases),
+    ...consoleHandlers(consoleCredentials),
+  });
+  return { dispatcher, leases, consoleCredentials };
 }
 
 function started(running: Components | undefined): Components {

@@ -24,6 +24,7 @@ export interface ServedNode {
   readonly clock: Clock;
   readonly node: RaftNode;
   readonly keys: KeyringHolder;
+  readonly leases?: ServiceDeps["leases"];
   readonly trail: ServiceDeps["trail"];
 }
 
@@ -33,6 +34,7 @@ export function servicesOn({
   node,
   keys,
   trail,
+  leases,
 }: ServedNode): ServicesWithUsage {
   const { region, account, nodeId, limits } = configuration;
   return {
@@ -43,6 +45,7 @@ export function servicesOn({
     callCounts: new CallCounts(clock, () => `${nodeId}/${systemEntropy.uuid()}`),
     accessNotes: new AccessNotes(clock, noteLimits(memoryPlan(configuration.memoryMiB))),
     trail,
+    ...(leases && { leases }),
     functionRules: functionRules(configuration.rotation, configuration.outbound),
     clock,
     entropy: systemEntropy,

@@ -20,6 +20,7 @@ import { recordTables } from "../storage/codecs/record-table.ts";
 import { encodeSecret } from "../storage/codecs/row-codec.ts";
 import { isSameVersion, type OfferedVersion } from "./offered-secret.ts";
 import { propose, type ProposingCall } from "../services/operation-call.ts";
+import { isLeased } from "../secrets/owning-service.ts";
 
 /**
  * The ID starts with the name and a space, which no name contains, so one prefix finds a secret.
@@ -52,24 +53,30 @@ export function orphansOf(
   { successor, now }: { readonly successor: Successor; readonly now: EpochMs },
 ): readonly RecordWrite[] {
   const { arn, name, placement = firstPlacement(arn) } = secret;
-  const versions = [...secret.versions].flatMap(([versionId, version]): RecordWrite[] => {
-    const { written = placement, createdAt } = version;
-    const isKnown = isKnownTo(successor.placement, version.written);
-    if (isKnown && !isForgotten(successor, versionId, { version, now })) return [];
-    const value = view.sealedValue(name, versionId);
-    const labels = [...labelsOn(secret.labels, versionId)];
-    return [
-      orphanWrite(versionId, {
-        ...identityOf(secret, written, now),
-        versionId,
-        writtenAt: createdAt,
-        labels,
-        sealedValue: value?.sealedValue,
-        sealedDataKey: value?.sealedDataKey,
-        binary: value?.kind === "binary",
-      }),
-    ];
-  });
+  // A former primary goes on writing periods until it learns of the failover. No one wrote those.
+  if (isLeased(secret) && secret.changedAt === [...secret.versions.values()].at(-1)?.createdAt) {
+    return [];
+  }
+  const versions = (isLeased(secret) ? [] : [...secret.versions]).flatMap(
+    ([versionId, version]): RecordWrite[] => {
+      const { written = placement, createdAt } = version;
+      const isKnown = isKnownTo(successor.placement, version.written);
+      if (isKnown && !isForgotten(successor, versionId, { version, now })) return [];
+      const value = view.sealedValue(name, versionId);
+      const labels = [...labelsOn(secret.labels, versionId)];
+      return [
+        orphanWrite(versionId, {
+          ...identityOf(secret, written, now),
+          versionId,
+          writtenAt: createdAt,
+          labels,
+          sealedValue: value?.sealedValue,
+          sealedDataKey: value?.sealedDataKey,
+          binary: value?.kind === "binary",
+        }),
+      ];
+    },
+  );
   const isKnown = !successor.isForgotten && isKnownTo(successor.placement, placement);
   if (versions.length === 0 && isKnown) return [];
   const settings = orphanWrite(undefined, {

@@ -7,7 +7,12 @@ import type { RegionMembership } from "../consensus/membership/region-membership
 import type { NodeId } from "../base/ids.ts";
 import type { ForwardedResponse, ForwardedRequest, RaftGroup } from "../consensus/raft-group.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import type { DraftOf, PublicOperationName, ResponseOf } from "../contract/operations.ts";
+import type {
+  DraftOf,
+  PublicOperationName,
+  RequestOf,
+  ResponseOf,
+} from "../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { SecretLimits, SecretRecord, VersionId } from "../secrets/secret.ts";
 import type { AuthorizationDeps, Authorize } from "./authorization/authorization.ts";
@@ -15,6 +20,7 @@ import type { Caller } from "./authorization/caller.ts";
 import type { FunctionRules } from "./outbound-hosts.ts";
 import type { Principal } from "../access/principal.ts";
 import type { ContextTag } from "../access/access-attributes.ts";
+import type { ActivityFilter } from "../audit/activity.ts";
 
 export interface ServiceDeps {
   readonly group: RaftGroup;
@@ -28,6 +34,8 @@ export interface ServiceDeps {
     shown(secret: SecretRecord): SecretRecord;
   };
   readonly callCounts: { count(by: Principal, tags: readonly ContextTag[] | undefined): void };
+  /** A function, because the leases are built on these services. */
+  readonly leases?: () => LeasePort;
   readonly trail: NodeTrail;
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -40,6 +48,19 @@ export interface ServiceDeps {
   readonly access: AuthorizationDeps;
   /** Which rotation functions are allowed. */
   readonly functionRules: FunctionRules;
+}
+
+export interface LeasePort {
+  /** Resolves when the leader has committed the holder's login. */
+  issue(caller: Caller, request: RequestOf<"IssueLease">): Promise<void>;
+  /** On the leader: tries to drop every user of a secret that is scheduled for deletion. */
+  clear(caller: Caller, secret: SecretRecord): Promise<void>;
+  /** On the leader. `isStuck`: some database has not confirmed its revocations. */
+  offboard(
+    caller: Caller,
+    who: Pick<ActivityFilter, "principal" | "person">,
+    options: { readonly dryRun: boolean },
+  ): Promise<{ readonly leases: readonly string[]; readonly isStuck: boolean }>;
 }
 
 export interface ServiceLimits {

@@ -124,6 +124,16 @@ export const storedState = {
     emptyRegion: "Received from the survivor",
     olderRelease: "0.2.0 or earlier keeps no copy",
   },
+  leases: {
+    title: "Leased logins",
+    scope: "regional",
+    failover:
+      "They stay valid, and the new primary finds them in the database. Readers get new ones",
+    failback: "The same",
+    restore: "The same, once the region is resumed. `--new-keys` revokes those in the backup",
+    emptyRegion: "Found in the database, once the region is the secret's primary",
+    olderRelease: "0.2.0 or earlier creates none, and returns the settings as the value",
+  },
   orphans: { title: "Orphans", ...regional, failover: "Retained when the lost region returns" },
   webhooks: {
     title: "Webhooks and their cursors",
@@ -198,6 +208,9 @@ export const kindOfTable = {
   protectionCopy: "rules",
   standIn: "rules",
   orphan: "orphans",
+  lease: "leases",
+  leaseRevocation: "leases",
+  leaseStatus: "leases",
   breakGlassGrants: "breakGlass",
   breakGlassRequest: "breakGlass",
   webhook: "webhooks",

@@ -12,6 +12,7 @@ import type { SecretRecord } from "../secrets/secret.ts";
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { isoTime, type WebhookEvent } from "./events.ts";
 import { accessEvents, type AccessScan } from "./access-events.ts";
+import { allOf } from "../services/all-records.ts";
 
 export interface Condition extends WebhookEvent {
   /** The condition is announced once while this stays the same. Default: `key`. */
@@ -37,6 +38,7 @@ export async function findConditions(scan: Scan): Promise<readonly Condition[]> 
   return [
     ...(await accessEvents(scan)),
     ...failedBackup(scan),
+    ...(await failingLeases(scan)),
     ...expiringCertificates(scan),
     ...(await laggingRegions(scan)),
     ...(await overdueRotations(scan)),
@@ -51,6 +53,22 @@ function failedBackup({ view, now, clusterId }: Scan): readonly Condition[] {
   const summary = `A scheduled backup failed. Last verified backup: ${lastVerifiedAt ?? "none"}. "holdfast status" has the cause.`;
   const key = `${clusterId} ${lastVerifiedAt}`;
   return [{ type: "backup.failed", key, at: now, summary, detail: { lastVerifiedAt } }];
+}
+
+async function failingLeases({ view, now }: Scan): Promise<readonly Condition[]> {
+  const all = await allOf(view, recordTables.leaseStatus);
+  return all.flatMap(([{ name, problem, isStuck, since }]) => {
+    const { arn, tags = [] } = view.secret(name) ?? {};
+    if (problem === undefined || arn === undefined) return [];
+    return {
+      type: isStuck ? "lease.stuck" : "lease.failing",
+      key: `${arn} ${since}`,
+      at: now,
+      summary: `Secret ${name} cannot ${isStuck ? "revoke" : "create"} logins. "holdfast lease list" has the cause.`,
+      detail: { name, since: isoTime(since) },
+      secret: { name, arn, tags },
+    } as const;
+  });
 }
 
 function expiringCertificates({ view, now }: Scan): readonly Condition[] {

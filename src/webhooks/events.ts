@@ -23,6 +23,8 @@ const subscribable = {
   "certificate.expiring": "Certificate Expiring",
   "region.lagging": "Region Lagging",
   "backup.failed": "Backup Failed",
+  "lease.stuck": "Lease Revocation Stuck",
+  "lease.failing": "Leased Secret Failing",
   "access.requested": "Access Requested",
   "access.decided": "Access Request Decided",
   "access.break_glass": "Break-Glass Access Granted",

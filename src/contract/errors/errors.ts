@@ -9,12 +9,14 @@ import { requestErrors } from "./requests.ts";
 import { rotationErrors } from "./rotation.ts";
 import { secretErrors, watchErrors } from "./secrets.ts";
 import { webhookErrors } from "./webhooks.ts";
+import { leaseErrors } from "./leases.ts";
 import { grantErrors } from "./grants.ts";
 
 export const errorTable = {
   ...accessErrors,
   ...clusterErrors,
   ...grantErrors,
+  ...leaseErrors,
   ...keyErrors,
   ...regionErrors,
   ...requestErrors,

@@ -16,6 +16,7 @@ export interface RegionCheck extends Check {
     | "ListWebhooks"
     | "ListRegions"
     | "CheckReadiness"
+    | "ListLeases"
     | "ListExposures";
   /** An error means that applications fail now or after a restart: the region cannot take over. */
   readonly stopsApplications?: true;
@@ -240,6 +241,19 @@ const leader = {
       summary: "A rotation is overdue.",
       runbook:
         "Run `holdfast rotation list`, then `holdfast rotation check` on the overdue secrets.",
+    },
+  },
+  leases: {
+    title: "Leases",
+    finds: "A leased secret whose logins cannot be created or revoked",
+    needs: "ListLeases",
+    alert: {
+      name: "HoldfastLeasesFailing",
+      severity: "warning",
+      after: "5m",
+      summary: "A leased secret cannot create or revoke its logins.",
+      runbook:
+        "`holdfast lease list` has the database's message. Revocation resumes once its cause is fixed.",
     },
   },
   webhooks: {

@@ -9,6 +9,7 @@ import {
   type Inquiry,
   type RegionActivity,
   type Report,
+  type Response,
   type Row,
 } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
@@ -87,7 +88,7 @@ async function revoke(
     for (const each of response.aliases) found.names.add(each);
     found.isKnown ||=
       response.isKnown === true || response.revoked.some(({ kind }) => kind === "grant");
-    if (response.isPartial) inquiry.problems.add("Their webhooks need holdfast:ListWebhooks.");
+    noteProblems(inquiry, Region, response);
     if (response.isPending) pending.add(Region);
     else pending.delete(Region);
   };
@@ -100,6 +101,12 @@ async function revoke(
     if (pending.has(region)) await send(region, { withoutSource: true });
     if (pending.has(region)) inquiry.problems.add(`${region}: They still have access. Try again.`);
   });
+}
+
+function noteProblems({ problems }: Inquiry, region: string, response: Response<"Offboard">): void {
+  if (response.isPartial) problems.add("Their webhooks need holdfast:ListWebhooks.");
+  if (!response.hasStuckLeases) return;
+  problems.add(`${region}: A database may still have their login. See "holdfast lease list".`);
 }
 
 /** A person has a subject and a name, and a grant or a token may have only one of them. */
@@ -184,6 +191,8 @@ const createdKinds: Readonly<Record<string, string>> = {
   BindIdentity: "binding",
   CreateBackup: "backup",
   RotateSecret: "rotation",
+  CreateLeasedSecret: "leased secret",
+  UpdateLeasedSecret: "leased secret",
 };
 
 async function creations(

@@ -31,6 +31,7 @@ const tables: {
 } = {
   key: (key, { keys }) => keys.key(key),
   orphan: convertOrphan,
+  lease: (lease) => ({ ...lease, sealedLogin: undefined, state: "exposed" }),
   accessKey: (key, { keys }) => {
     using secret = keys.from.openAccessKey(key, key.sealedSecret);
     return { ...key, active: false, sealedSecret: keys.to.sealAccessKey(key, secret) };
@@ -70,6 +71,8 @@ const tables: {
   tokenCreator: "drop",
   expiringCertificates: "drop",
 
+  leaseRevocation: "keep",
+  leaseStatus: "keep",
   policy: "keep",
   group: "keep",
   principal: "keep",

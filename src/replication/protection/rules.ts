@@ -18,6 +18,9 @@ import { principalIn, decodeOrigin } from "../../services/principal-codec.ts";
 import { resourceNamed } from "../../services/secrets/find-secret.ts";
 import { isMet, required } from "../../services/requirements.ts";
 import { secretRequirements } from "../../services/secrets/requirements.ts";
+import { isLeased } from "../../secrets/owning-service.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { definitionOf } from "../../services/secrets/lease-definition.ts";
 
 /** Whether this region accepts writes for the secret, and it is not scheduled for deletion. */
 export function isLivePrimary(secret: SecretRecord): boolean {
@@ -91,7 +94,7 @@ type Call = Pick<OperationCall, "deps" | "keyring">;
 
 /** Undefined if the secret has no rotation, names no superuser, or names one that is not here. */
 export function superuserOf(call: Call, secret: SecretRecord): SecretRecord | undefined {
-  if (secret.rotation === undefined) return undefined;
+  if (secret.rotation === undefined && !isLeased(secret)) return undefined;
   const named = masterArnOf(call, secret);
   if (named === undefined) return undefined;
   // Resolve it as the rotation does: an ARN of any region refers to the local secret.
@@ -119,10 +122,11 @@ export function dependenciesOf(call: Call, secret: SecretRecord): readonly strin
 
 const maxChain = 8;
 
-function mayRead({ deps }: Call, { rotation }: SecretRecord, secret: SecretRecord): boolean {
-  const principal = rotation && principalIn(rotation.principal);
-  if (rotation === undefined || principal === undefined) return false;
-  const reader = { deps, caller: { principal, ...decodeOrigin(rotation.principal) } };
+function mayRead({ deps }: Call, user: SecretRecord, secret: SecretRecord): boolean {
+  const stored = isLeased(user) ? utf8(definitionOf(deps, user).creator) : user.rotation?.principal;
+  const principal = stored && principalIn(stored);
+  if (stored === undefined || principal === undefined) return false;
+  const reader = { deps, caller: { principal, ...decodeOrigin(stored) } };
   return isMet(
     reader,
     required(secretRequirements, reader, "GetSecretValue", { secretId: secret.arn }),

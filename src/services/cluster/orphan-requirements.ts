@@ -22,6 +22,7 @@ import {
 } from "../requirements.ts";
 import { requireOwner } from "../managed/ownership.ts";
 import { contentsOf } from "../all-records.ts";
+import { requireNotLeased } from "../leases/read-lease.ts";
 
 const { orphan: table } = recordTables;
 /** Requires another operation's action on the orphan's secret: current, then as retained. */
@@ -78,6 +79,7 @@ export const orphanRequirements = {
       const target = { named: secret.name, arn: secret.arn, secret };
       yield own({ operation: "PutSecretValue", context: {} }, target);
       requireOwner(scope, secret);
+      requireNotLeased(secret);
     }
     // Writing through a replica requires the permission to make this region the primary.
     if (isReplica(secret)) yield own({ operation: "FailOver", context: {} });

@@ -37,7 +37,7 @@ type Name =
     >
   | StreamName
   | "Status"
-  | keyof typeof nodeRows;
+  | Exclude<keyof typeof nodeRows, "IssueLease">;
 
 export const clusterRequirements: RequirementTable<Name> = {
   Status: nothing,

@@ -9,6 +9,7 @@ import type { PendingRequirements, RequirementTable } from "../requirements.ts";
 import { rotationRequirements } from "../rotation/requirements.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
 import { grantRequirements } from "../grants/requirements.ts";
+import { leaseRequirements } from "../secrets/lease-requirements.ts";
 
 export const requirements: RequirementTable<CallName | OperationName, PendingRequirements> = {
   ...accessRequirements,
@@ -16,6 +17,7 @@ export const requirements: RequirementTable<CallName | OperationName, PendingReq
   ...grantRequirements,
   ...incidentRequirements,
   ...keyRequirements,
+  ...leaseRequirements,
   ...orphanRequirements,
   ...rotationRequirements,
   ...secretRequirements,

@@ -21,6 +21,7 @@ import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { versionState } from "./version-state.ts";
+import { isLeased } from "../../secrets/owning-service.ts";
 
 export const keyReplacementId = "latest";
 
@@ -104,7 +105,9 @@ export async function exposedSecrets(
   for (const { name } of names) {
     if (slices.isOver()) await slices.rest();
     const secret = deps.group.view.secret(name, "once");
-    if (secret && hasOldValue(deps, at, secret)) exposures.push({ kind: "secret", name });
+    if (secret && !isLeased(secret) && hasOldValue(deps, at, secret)) {
+      exposures.push({ kind: "secret", name });
+    }
   }
   return exposures;
 }

@@ -56,9 +56,11 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const revoked = dryRun ? plan(new PlannedRecords(group.view)) : await changeRecords(call, plan);
   const tokens = await tokensCreatedBy(call.deps, (creator) => isBehind(who, creator));
   for (const tokenId of dryRun ? [] : tokens) await revokeJoinToken(call, { tokenId });
+  const { leases, isStuck } = await revokeLeases(leaver, { dryRun });
   const holders = new Set(leaver.requests.map(({ holder }) => holder?.name ?? ""));
   return {
-    revoked: [...revoked, ...named("join token", tokens)],
+    revoked: [...revoked, ...named("join token", tokens), ...named("lease", leases)],
+    hasStuckLeases: isStuck,
     ...(await webhooksOf(leaver)),
     isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
     isKnown: access.known.principal(who.holder) !== undefined || holders.size > 0,
@@ -79,6 +81,11 @@ export const reinstate: Handler<"Reinstate"> = async (call, request) => {
   });
   return {};
 };
+
+async function revokeLeases(leaver: Leaver, options: { readonly dryRun: boolean }) {
+  const { deps, caller } = leaver.call;
+  return deps.leases?.().offboard(caller, leaver, options) ?? { leases: [], isStuck: false };
+}
 
 function requireOther({ caller }: AuthorizedCall, who: Who): void {
   if (who.entity.kind === "role") {

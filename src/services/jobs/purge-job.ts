@@ -20,6 +20,7 @@ import {
   jobCall,
   type ServiceJobDeps,
 } from "../background-job.ts";
+import { mayHaveUsers } from "../leases/read-lease.ts";
 
 /** Until the index is complete, each round scans this many secrets and then pauses. */
 const scanned = { secrets: 200, restMs: 100 } as const;
@@ -85,7 +86,9 @@ export class PurgeJob extends BackgroundJob {
     if (deleted.length === 0) return true;
     const call = jobCall(this.#deps);
     const isOver = await this.#windows.update(call);
-    const due = deleted.filter((secret) => isEmptied(secret) || isOver(secret));
+    const due = deleted.filter(
+      (secret) => isEmptied(secret) || (isOver(secret) && !mayHaveUsers(view, secret)),
+    );
     if (due.length === 0) return true;
     const targets = due.map(({ name, arn }) => ({ name, arn }));
     await propose(call, { kind: "purge_secrets", targets });

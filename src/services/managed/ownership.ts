@@ -4,7 +4,7 @@ import { hasSessionPolicy, type Principal } from "../../access/principal.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ManagingService, PrincipalRecord } from "../../generated/record-types.ts";
 import { requireSupport } from "../../machine/feature-level.ts";
-import { owningServiceOf } from "../../secrets/owning-service.ts";
+import { isLeased, owningServiceOf } from "../../secrets/owning-service.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import type { CallerInState } from "../requirements.ts";
@@ -39,7 +39,7 @@ function isService(caller: Principal, service: ManagingService | undefined): boo
 export function requireOwner(call: Call, secret: SecretRecord): void {
   const name = owningServiceOf(secret);
   const { principal } = call.caller;
-  if (name === undefined || principal.kind === "node") return;
+  if (name === undefined || principal.kind === "node" || isLeased(secret)) return;
   const service = registered(call, name);
   if (isService(principal, service)) return;
   const isGone = principalOfService(call, service) === undefined;
@@ -76,6 +76,7 @@ export interface Rotator {
 export function rotatorOf(call: Call, secret: SecretRecord): Rotator {
   const name = owningServiceOf(secret);
   if (name === undefined) return {};
+  if (isLeased(secret)) throw refuseCall("secret_leased", {});
   const service = registered(call, name);
   const functionName = service?.rotationFunction;
   if (isService(call.caller.principal, service)) return { functionName };

@@ -20,6 +20,8 @@ import { addressedCaller } from "../regions/stand-in.ts";
 import { enforce, required } from "../requirements.ts";
 import { secretRequirements } from "./requirements.ts";
 import { searchVisible } from "../listing/visible-secrets.ts";
+import { isLeased } from "../../secrets/owning-service.ts";
+import { readLease, requireNotLeased } from "../leases/read-lease.ts";
 
 const maxValues = 20;
 
@@ -99,6 +101,8 @@ async function searched(call: OperationCall, request: BatchRequest): Promise<Sel
       requireReadable(call, arn);
       const found = view.secret(name);
       const secret = found?.arn === arn ? found : undefined;
+      // A search must not create logins.
+      requireNotLeased(secret);
       // Omit a secret that was scheduled for deletion after the search: it no longer matches.
       return secret?.deletion === undefined ? secret : undefined;
     },
@@ -124,7 +128,7 @@ async function responseFor(
   let last: SelectedItem | undefined;
   for (const item of items) {
     if (slices.isOver()) await slices.rest();
-    const entry = read(call, item);
+    const entry = await read(call, item);
     if (!room.takes(entry) && last !== undefined) {
       wipe(entry);
       return { secretValues, errors, nextToken: sealPosition(call, listing, last.place) };
@@ -138,14 +142,16 @@ async function responseFor(
 }
 
 /** Returns one value, one error, or neither if the secret is gone. */
-function read(call: OperationCall, { secretId, find }: SelectedItem): BatchResponse {
+async function read(call: OperationCall, { secretId, find }: SelectedItem): Promise<BatchResponse> {
   try {
     const secret = find();
     if (secret === undefined) return {};
     call.deps.callCounts.count(call.caller.principal, secret.tags);
     const choice = { versionId: undefined, label: undefined };
 
-    return { secretValues: [readVersion(call, secret, choice)] };
+    return {
+      secretValues: [await (isLeased(secret) ? readLease : readVersion)(call, secret, choice)],
+    };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     const { refusal } = error;
@@ -165,6 +171,9 @@ export const errorCodes: ReadonlyMap<RefusalCode, string> = new Map<RefusalCode,
   ["secret_not_found", "ResourceNotFoundException"],
   ["label_not_found", "ResourceNotFoundException"],
   ["secret_deleted", "InvalidRequestException"],
+  ["secret_leased", "InvalidRequestException"],
+  ["lease_limit", "LimitExceededException"],
+  ["lease_unavailable", "ServiceUnavailableException"],
   ["decryption_failed", "DecryptionFailure"],
   ["kms_access_denied", "AccessDeniedException"],
 ]);

@@ -34,6 +34,7 @@ import {
   type RequirementTable,
 } from "../requirements.ts";
 import { inBatch, secretRequirements, secretResource } from "./requirements.ts";
+import { requireNotLeased } from "../leases/read-lease.ts";
 
 export type Change = NonNullable<RequestOf<"ChangeSecrets">["changes"]>[number];
 type Version = NonNullable<Change["versions"]>[number];
@@ -343,7 +344,15 @@ class StagedSecret {
     request: RequestOf<NoInfer<Name>>,
   ): Promise<ResponseOf<Name>> {
     const table = secretRequirements as RequirementTable<Name>;
-    const response = await perform(this.call, { name: step.operation, table, handler }, request);
+    const checked: typeof handler = (call, valid) => {
+      requireNotLeased(this.secret);
+      return handler(call, valid);
+    };
+    const response = await perform(
+      this.call,
+      { name: step.operation, table, handler: checked },
+      request,
+    );
     this.done.push(step);
     return response;
   }

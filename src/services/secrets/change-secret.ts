@@ -2,7 +2,7 @@
 import { mintSecretArn, type SecretReference } from "../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";
-import { owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
+import { isLeased, owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
 import { isReplica, explicitCopies } from "../../secrets/placement.ts";
 import { pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -10,6 +10,7 @@ import { findOwnSecret, findSecret, lookUpSecret, findLiveSecret } from "./find-
 import { propose, type Handler, type OperationCall } from "../operation-call.ts";
 import { auditAbandoned, auditVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
+import { mayHaveUsers, requireNotLeased } from "../leases/read-lease.ts";
 
 /** AWS: UpdateSecretVersionStage. */
 export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = async (
@@ -20,6 +21,7 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
 
   const secret = findOwnSecret(call, secretId);
   const { name, arn } = secret;
+  requireNotLeased(secret);
   if (removeFromVersionId === undefined && moveToVersionId === undefined) {
     throw refuseCall("label_change_missing", {});
   }
@@ -100,6 +102,7 @@ export const deleteSecret: Handler<"DeleteSecret"> = async (call, request) => {
   const days = recoveryWindow(request);
   if (secret === undefined) return nothingToDelete(call, reference);
   const { name, arn } = secret;
+  if (days === 0 && isLeased(secret)) await dropUsersFirst(call, secret);
   const command = { kind: "delete_secret", name, arn, recoveryWindowDays: days } as const;
   const outcome = await call.deps.group.propose(command, call.caller);
   if (outcome.ok) {
@@ -113,6 +116,17 @@ export const deleteSecret: Handler<"DeleteSecret"> = async (call, request) => {
   }
   throw new RefusedError(outcome.refusal);
 };
+
+/** Scheduling the deletion stops new logins. Throws `leases_remain`. */
+async function dropUsersFirst(call: OperationCall, secret: SecretRecord): Promise<void> {
+  const { name, arn, deletion } = secret;
+  const { group, leases } = call.deps;
+  if (!mayHaveUsers(group.view, secret)) return;
+  const window = { recoveryWindowDays: recoveryWindowDays.least };
+  if (deletion === undefined) await propose(call, { kind: "delete_secret", name, arn, ...window });
+  await leases?.().clear(call.caller, secret);
+  if (mayHaveUsers(group.view, findSecret(call, arn))) throw refuseCall("leases_remain", {});
+}
 
 /** Throws `secret_not_found` and `secret_already_deleted`. */
 function requireUndeleted(secret: SecretRecord | undefined): void {
@@ -163,6 +177,7 @@ export const releaseSecret: Handler<"ReleaseSecret"> = async (call, { secretId }
   if (isReplica(secret)) throw refuseCall("replica_read_only", {});
   const { name, arn } = secret;
   if (owningServiceOf(secret) === undefined) return { arn, name };
+  requireNotLeased(secret);
   const tagKeys = [owningServiceTag];
   return propose(call, { kind: "untag_resource", name, arn, tagKeys });
 };

@@ -14,13 +14,15 @@ import { chooseVersion, type VersionChoice } from "../../secrets/queries/get-sec
 import { openingMaterial } from "../keys/key-of-secret.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
+import { isLeased } from "../../secrets/owning-service.ts";
+import { readLease } from "../leases/read-lease.ts";
 
 /** AWS: GetSecretValue. Also throws `decryption_failed` if the stored value does not decrypt. */
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
   const { secretId, versionId, versionStage: label } = request;
 
   const secret = findSecret(call, secretId);
-  return readVersion(call, secret, { versionId, label });
+  return (isLeased(secret) ? readLease : readVersion)(call, secret, { versionId, label });
 };
 
 /** AWS: DescribeSecret. Works on a secret marked for deletion. */

@@ -29,6 +29,7 @@ import { auditAbandoned, auditPruned } from "./audit-events.ts";
 import { localArn, standInPlacement } from "../regions/stand-in.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { contentsOf } from "../all-records.ts";
+import { requireNotLeased } from "../leases/read-lease.ts";
 
 /**
  * AWS: CreateSecret. A retry plans another ARN, but returns the stored one. Replicas are requested
@@ -93,6 +94,7 @@ export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) =
 
   const found = findOwnSecret(call, request.secretId);
   const { name, arn } = found;
+  requireNotLeased(found);
   const { rotationToken } = request;
   if (rotationToken !== undefined) requireOwnRotation(found, rotationToken, versionId);
   using value = requireValue(request);
@@ -130,6 +132,7 @@ export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
   const found = findOwnSecret(call, request.secretId);
   const { name, arn } = found;
   using value = takeValue(request);
+  if (value !== undefined) requireNotLeased(found);
   const reply = await planUntilApplied(call, () => {
     const secret = asItIs(call, found);
     const chosen =
@@ -173,6 +176,7 @@ function requirePossibleRetry(call: OperationCall, existing: SecretRecord, token
   if (isHiddenTombstone(existing)) return;
   if (existing.deletion !== undefined) throw refuseCall("secret_name_scheduled", {});
   if (!mayBeRetry(existing, token)) throw refuseCall("secret_exists", { name: existing.name });
+  requireNotLeased(existing);
   // A retry may add replicas.
   requireOwner(call, existing);
 }

@@ -1,0 +1,159 @@
+// CreateLeasedSecret and UpdateLeasedSecret, and their check with a throw-away login.
+import { mintSecretArn } from "../base/arn.ts";
+import { textOf } from "../base/bytes.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
+import { leaseService } from "../contract/leases.ts";
+import { misconfigured } from "../rotation/functions/rotation-function.ts";
+import { isHiddenTombstone } from "../secrets/placement.ts";
+import { currentLabel } from "../secrets/secret.ts";
+import { invalid } from "../services/access/provider-check.ts";
+import { base36, hashOfSecret, periodPrefix } from "../services/leases/lease-names.ts";
+import { propose, type AuthorizedCall, type Handler } from "../services/operation-call.ts";
+import { encodePrincipal, storedPrincipal } from "../services/principal-codec.ts";
+import {
+  findLiveSecret,
+  findOwnSecret,
+  requireAllowedName,
+} from "../services/secrets/find-secret.ts";
+import { definitionOf, type LeaseDefinition } from "../services/secrets/lease-definition.ts";
+import { requireNotOnHold } from "../storage/recovery-hold.ts";
+import { newPassword, requireSameTime } from "./issuer.ts";
+import { expiryAt, sealDefinition } from "./lease-store.ts";
+import type { Leases } from "./leases.ts";
+import { problemOf, superuserFields, SuperuserSession, type Database } from "./superuser.ts";
+import { inTime } from "./waiting.ts";
+
+const hour = 3_600;
+
+export function createLeasedSecret(leases: Leases): Handler<"CreateLeasedSecret"> {
+  return async (call, request) => {
+    const { name, databaseRole, database } = request;
+    const { periodSeconds = 12 * hour, graceSeconds = 4 * hour, maxHolders = 200 } = request;
+    const { identity, entropy, group, clock, limits } = call.deps;
+    requireAllowedName(name);
+    if ([databaseRole, database].join().includes("\0")) {
+      throw invalid("databaseRole", "have no NUL");
+    }
+    const existing = group.view.secret(name);
+    if (existing && !isHiddenTombstone(existing)) throw refuseCall("secret_exists", { name });
+    const terms = { databaseRole, database, periodSeconds, graceSeconds, maxHolders };
+    const definition = { format: 1, ...terms, ...originOf(call, request.superuser) } as const;
+    const arn = mintSecretArn(identity, name, (limit) => entropy.below(limit));
+    const hash = hashOfSecret(arn);
+    await check(leases, call, hash, definition);
+    const period = { hash, counter: 0, expiresAt: expiryAt(clock.now(), definition) };
+    const home = { name, arn, kmsKeyId: undefined };
+    const version = sealDefinition(call, home, period, definition);
+    await propose(call, {
+      kind: "create_secret",
+      ...home,
+      token: version.versionId,
+      description: undefined,
+      type: undefined,
+      tags: undefined,
+      version,
+      limits: limits.secret,
+      regionSecretLimit: limits.secretsPerRegion,
+      keepsToken: true,
+      owningService: leaseService,
+    });
+    return { arn, name, warnings: warningsFor(definition) };
+  };
+}
+
+export function updateLeasedSecret(leases: Leases): Handler<"UpdateLeasedSecret"> {
+  return async (call, request) => {
+    const secret = findOwnSecret(call, request.secretId);
+    const before = definitionOf(call.deps, secret);
+    const settings = {
+      ...before,
+      periodSeconds: request.periodSeconds ?? before.periodSeconds,
+      graceSeconds: request.graceSeconds ?? before.graceSeconds,
+      maxHolders: request.maxHolders ?? before.maxHolders,
+      ...originOf(call, request.superuser ?? before.masterarn),
+    };
+    if (settings.masterarn !== before.masterarn) {
+      await requireSameServer(leases, [before, settings]);
+    }
+    const { store, revoker } = leases.of(secret);
+    await check(leases, call, store.hash, settings);
+    await store.advance({ settings });
+    revoker.noteIssue(undefined);
+    await inTime(call, revoker.pass({ sweep: true, eager: true }));
+    return { ...store.target, warnings: warningsFor(settings) };
+  };
+}
+
+function originOf(
+  call: AuthorizedCall,
+  superuser: string,
+): Pick<LeaseDefinition, "masterarn" | "creator"> {
+  const creator = encodePrincipal(storedPrincipal(call.caller.principal), call.caller);
+  return { masterarn: findLiveSecret(call, superuser).arn, creator: textOf(creator) ?? "" };
+}
+
+function warningsFor({ graceSeconds }: LeaseDefinition): readonly string[] {
+  if (graceSeconds >= 2 * hour) return [];
+  return [
+    "The grace is under two hours. AWS's caching clients refresh only once an hour, and could keep an expired login.",
+  ];
+}
+
+/** On another server, the existing users would never be dropped. */
+async function requireSameServer(
+  { deps }: Leases,
+  definitions: readonly LeaseDefinition[],
+): Promise<void> {
+  const all = definitions.map((each) =>
+    superuserFields(deps, each, currentLabel).catch(() => undefined),
+  );
+  const servers = (await Promise.all(all)).flatMap((each) =>
+    each ? [String([each["host"], each["port"]])] : [],
+  );
+  if (new Set(servers).size > 1) {
+    throw invalid("superuser", "have the host and port of the present one");
+  }
+}
+
+/** Throws `lease_check_failed`. */
+async function check(
+  leases: Leases,
+  call: AuthorizedCall,
+  hash: string,
+  definition: LeaseDefinition,
+): Promise<void> {
+  requireNotOnHold(call.deps.group.view);
+  const session = new SuperuserSession(leases.deps, leases.issuing);
+  const trying = session.use(definition, (database) => tryLogin(call, database, hash, definition));
+  const problem = await inTime(call, trying.catch(problemOf));
+  if (problem !== undefined) {
+    const reason = problem === "late" ? "The database did not respond in time." : problem;
+    throw refuseCall("lease_check_failed", { reason });
+  }
+  await call.reauthorize();
+}
+
+/** Creates a user, logs in, and revokes it while it is connected. */
+async function tryLogin(
+  { deps: { clock, entropy } }: AuthorizedCall,
+  { users, engine, login, signal }: Database,
+  hash: string,
+  { databaseRole: role, database: dbname = login.dbname }: LeaseDefinition,
+): Promise<undefined> {
+  const now = await users.now();
+  requireSameTime(clock.now(), now);
+  await users.checkRole(role);
+  const expiresAt = Math.ceil(now / 1_000 + 60) * 1_000;
+  const username = `${periodPrefix({ hash, expiresAt })}throwaway${base36(entropy.below(36 ** 6), 6)}`;
+  const credential = { username, password: newPassword(entropy) };
+  try {
+    await users.create(role, [{ ...credential, expiresAt }]);
+    await using session = await engine.open({ ...login, ...credential, dbname }, signal);
+    await session.prove();
+    const left = (await users.drop(role, [username]))[username];
+    if (left !== undefined) throw misconfigured(`The user ${username} cannot be dropped: ${left}`);
+  } catch (error) {
+    await users.drop(role, [username]).catch(problemOf);
+    throw error;
+  }
+}

@@ -1,0 +1,135 @@
+// The operations on leases, and their metrics.
+import { personOf } from "../access/principal.ts";
+import { utf8 } from "../base/bytes.ts";
+import { epochMs } from "../base/ids.ts";
+import { refuseCall } from "../contract/errors/errors.ts";
+import type { RequestOf } from "../contract/operations.ts";
+import type { Metric } from "../observability/node-metrics.ts";
+import { isReplica } from "../secrets/placement.ts";
+import { invalid } from "../services/access/provider-check.ts";
+import { parseWho } from "../services/incidents/who.ts";
+import { expiryIn, holderText, stemOf } from "../services/leases/lease-names.ts";
+import type { Handler, Handlers, OperationCall } from "../services/operation-call.ts";
+import { openPosition, sealPosition } from "../services/page-token.ts";
+import { decodePrincipal } from "../services/principal-codec.ts";
+import { findSecret } from "../services/secrets/find-secret.ts";
+import { currentPeriod, definitionOf } from "../services/secrets/lease-definition.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import { createLeasedSecret, updateLeasedSecret } from "./define-leases.ts";
+import { isHeldBy } from "./holders.ts";
+import { forgetLeases } from "./lease-store.ts";
+import type { Leases, Selection } from "./leases.ts";
+
+const { lease: live, leaseRevocation: revocations, leaseStatus: statuses } = recordTables;
+const limit = 500;
+
+export function leaseHandlers(leases: Leases): Handlers {
+  return {
+    CreateLeasedSecret: createLeasedSecret(leases),
+    UpdateLeasedSecret: updateLeasedSecret(leases),
+    ListLeases: listLeases,
+    RevokeLeases: revokeLeases(leases),
+    IssueLease: leases.serveIssue.bind(leases),
+  };
+}
+
+const listLeases: Handler<"ListLeases"> = async (call, { secretId, nextToken }) => {
+  const { view } = call.deps.group;
+  const secret = findSecret(call, secretId);
+  const { hash } = currentPeriod(secret);
+  const { masterarn: superuser, creator, ...terms } = definitionOf(call.deps, secret);
+  const { problem, isStuck } = readRecord(view, statuses, hash) ?? {};
+  const listing = { operation: "ListLeases", query: hash } as const;
+  const cursors = (openPosition(call, listing, nextToken) ?? []) as readonly string[];
+  const pages = await Promise.all(
+    [live, revocations].map(({ name: table }, at) =>
+      view.records({ table, prefix: `hf_${hash}`, after: cursors[at], limit }),
+    ),
+  );
+  const [held = [], revoked = []] = pages;
+  const leases = [
+    ...held.map(({ content }) => {
+      const lease = live.decode(content);
+      const state = lease.state === "exposed" ? "revoking" : lease.state;
+      return { leaseId: lease.username, holder: holderText(lease), state };
+    }),
+    ...revoked.map(({ id: leaseId, content }) => {
+      const { holder, error = isStuck ? problem : undefined } = revocations.decode(content);
+      return { leaseId, holder, error, state: error === undefined ? "revoking" : "stuck" };
+    }),
+  ];
+  // No ID sorts after a tilde.
+  const next = pages.map((page) => page[limit - 1]?.id ?? "~");
+  return {
+    settings: { ...terms, superuser, createdBy: personOf(decodePrincipal(utf8(creator))) },
+    leases: leases.map((each) => ({ ...each, expiresDate: epochMs(expiryIn(each.leaseId)) })),
+    nextToken: next.every((id) => id === "~") ? undefined : sealPosition(call, listing, next),
+    problem,
+  };
+};
+
+function revokeLeases(leases: Leases): Handler<"RevokeLeases"> {
+  return async (call, request) => {
+    const secret = findSecret(call, request.secretId);
+    const { hash } = currentPeriod(secret);
+    if (isReplica(secret)) throw refuseCall("replica_read_only", {});
+    if (request.forget === true) {
+      if (secret.deletion === undefined || (request.leaseId ?? request.who) !== undefined) {
+        throw invalid("forget", "be used for a whole secret that is scheduled for deletion");
+      }
+      await forgetLeases(leases.deps, hash);
+      await leases
+        .of(secret)
+        .store.report({ isStuck: false, clearedFor: secret.deletion.requestedAt });
+      return { revoked: 0, pending: 0 };
+    }
+    const { leaseId } = request;
+    const isKnown = leaseId === undefined || readRecord(call.deps.group.view, revocations, leaseId);
+    const { revoked, pending, problem } = await leases.revoke(
+      call.caller,
+      secret,
+      selectionOf(call, hash, request),
+    );
+    if (![isKnown, revoked.length, problem].some(Boolean)) throw refuseCall("lease_not_found", {});
+    return { revoked: revoked.length, pending, problem };
+  };
+}
+
+function selectionOf(
+  call: OperationCall,
+  hash: string,
+  { leaseId, who }: RequestOf<"RevokeLeases">,
+): Selection {
+  if (leaseId?.startsWith(`hf_${hash}`) === false) throw refuseCall("lease_not_found", {});
+  const holder = who === undefined ? undefined : parseWho(call, who);
+  return {
+    matches: (lease) =>
+      (leaseId ?? lease.username) === lease.username &&
+      (holder === undefined || isHeldBy(holder, lease)),
+    prefix: leaseId && stemOf(leaseId),
+    sweep: leaseId === undefined,
+  };
+}
+
+export function leaseMetrics(leases: Leases): readonly Metric[] {
+  const rows = [
+    ["active", "gauge", "Leased logins at the last sweep. Zero except on the leader."],
+    ["pending", "gauge", "Revoked logins that a database still has. Zero except on the leader."],
+    ["issued", "counter", "Leased logins that this node has created."],
+    ["dropped", "counter", "Leased logins that this node has dropped."],
+  ] as const;
+  return rows.map(([field, kind, help]) => ({
+    name: `holdfast_leases_${field}${kind === "counter" ? "_total" : ""}`,
+    help,
+    kind,
+    labels: [],
+    read: () => {
+      const isShown =
+        kind === "counter" || leases.deps.services.group.leadership().kind === "leader";
+      const counts = (isShown ? leases.tended : []).map(({ issuer, revoker }) =>
+        field === "issued" ? issuer.issued : revoker.counts[field],
+      );
+      return [[{}, counts.reduce((sum, each) => sum + each, 0)]];
+    },
+  }));
+}

@@ -1,0 +1,245 @@
+// Drops the revoked and expired users of one secret. The backlog stays on disk and is read a batch
+// at a time, so its length costs no memory.
+import type { LeaseRevocation } from "../generated/record-types.ts";
+import { isReplica } from "../secrets/placement.ts";
+import { expiryIn, isLeasedName } from "../services/leases/lease-names.ts";
+import { mayHaveUsers } from "../services/leases/read-lease.ts";
+import { recordTables } from "../storage/codecs/record-table.ts";
+import { holderLookup, leaverTest } from "./holders.ts";
+import { requireSameTime } from "./issuer.ts";
+import { inBatches, type LeaseStore } from "./lease-store.ts";
+import { problemOf, requireCreator, type SuperuserSession } from "./superuser.ts";
+import { Serial } from "./waiting.ts";
+
+const { lease: leases, leaseRevocation: revocations } = recordTables;
+const maxBackoffMs = 3_600_000;
+const maxSweepMs = 300_000;
+
+type Pending = readonly [LeaseRevocation, username: string];
+
+export interface Progress {
+  readonly pending: number;
+  /** Why a user may be left that should be gone. */
+  readonly problem: string | undefined;
+}
+
+export class Revoker {
+  /** As of the last sweep and the last pass. */
+  readonly counts = { active: 0, pending: 0, dropped: 0 };
+  /** Whether this leader has seen the database's users. */
+  hasSwept = false;
+  /** Why the last attempt to create logins failed. */
+  issueProblem: string | undefined;
+  readonly #store: LeaseStore;
+  readonly #session: SuperuserSession;
+  readonly #passes = new Serial();
+  #sweepProblem: string | undefined;
+  /** On the monotonic clock. */
+  #sweepAtMs = 0;
+  #retryAtMs = 0;
+  #failures = 0;
+  /** The state of the principals and of the secret at which the holders were last checked. */
+  #checked = "";
+  #role = "";
+
+  constructor(store: LeaseStore, session: SuperuserSession) {
+    this.#store = store;
+    this.#session = session;
+  }
+
+  /** Does what is due. */
+  async tend(): Promise<void> {
+    const store = this.#store;
+    const { group, clock } = store.deps.services;
+    const { secret } = store;
+    if (secret.deletion !== undefined && !mayHaveUsers(group.view, secret)) return;
+    const role = [secret.deletion?.requestedAt, isReplica(secret)].join();
+    if (role !== this.#role) [this.#role, this.#sweepAtMs, this.hasSwept] = [role, 0, false];
+    const state = `${group.view.counters().recordRevision ?? 0} ${role}`;
+    const revoked = state === this.#checked ? [] : await this.#revokeLeavers();
+    this.#checked = state;
+    const sweep = clock.monotonicMs() >= this.#sweepAtMs;
+    if (sweep || revoked.length > 0 || clock.monotonicMs() >= this.#retryAtMs) {
+      await this.pass({ sweep });
+    }
+  }
+
+  /** Makes the next `tend` report it. */
+  noteIssue(problem: string | undefined): void {
+    if (problem !== this.issueProblem) this.#retryAtMs = 0;
+    this.issueProblem = problem;
+  }
+
+  /** `eager`: also tries the users that are backing off. Throws only the region's errors. */
+  pass({ sweep, eager }: { readonly sweep?: boolean; readonly eager?: true }): Promise<Progress> {
+    return this.#passes.run(async () => {
+      const store = this.#store;
+      const { deletion } = store.secret;
+      const unswept = sweep ? await this.#sweep().catch(problemOf) : undefined;
+      const { pending, problem: stuck } = await this.#drain(unswept, { eager });
+      if (unswept !== undefined) {
+        this.#sweepProblem = unswept;
+        this.#sweepAtMs = this.#backOff();
+      }
+      const problem = stuck ?? unswept;
+      const isClear = sweep === true && problem === undefined && pending === 0;
+      await this.#report(stuck, isClear ? deletion?.requestedAt : store.status?.clearedFor);
+      return { pending, problem };
+    });
+  }
+
+  async #report(stuck: string | undefined, clearedFor: number | undefined): Promise<void> {
+    const {
+      prefix,
+      secret,
+      deps: { services },
+    } = this.#store;
+    const range = { table: leases.name, prefix, after: undefined, limit: 1 };
+    const [first] = await services.group.view.records(range);
+    const isOverdue =
+      secret.deletion !== undefined || expiryIn(first?.id ?? "") < services.clock.now();
+    const isStuck = stuck !== undefined || (isOverdue && this.#sweepProblem !== undefined);
+    const problem = stuck ?? this.#sweepProblem ?? this.issueProblem;
+    await this.#store.report({ problem, isStuck, clearedFor });
+  }
+
+  async #revokeLeavers(): Promise<readonly string[]> {
+    const store = this.#store;
+    const hasLeft = await leaverTest(store.deps.services);
+    return store.revoke(store.secret.deletion === undefined ? hasLeft : () => true);
+  }
+
+  /** Brings the records in line with the database's users, and revokes those that have expired. */
+  async #sweep(): Promise<undefined> {
+    const store = this.#store;
+    const { services } = store.deps;
+    const { definition } = store;
+    const intervalMs = Math.min(maxSweepMs, definition.periodSeconds * 250);
+    this.#sweepAtMs = services.clock.monotonicMs() + intervalMs;
+    this.#sweepProblem = undefined;
+    if (isReplica(store.secret)) return this.#forgetExpired();
+    // Read before the listing, so that each of these users must be in it.
+    const missing = new Set<string>();
+    for await (const [lease] of store.leases()) {
+      if (lease.state === "active") missing.add(lease.username);
+    }
+    const [names, theirs] = await this.#session.use(
+      definition,
+      async ({ users }) => [await users.list(store.prefix), await users.now()] as const,
+    );
+    const ours = services.clock.now();
+    const now = Math.min(ours, theirs);
+    await this.#adopt(names.filter((name) => !missing.delete(name) && isLeasedName(name)));
+    this.counts.active = 0;
+    await store.revoke(({ username }) => {
+      const leftMs = expiryIn(username) - now;
+      if (leftMs <= 0 || missing.has(username)) return true;
+      this.counts.active += 1;
+      this.#sweepAtMs = Math.min(this.#sweepAtMs, services.clock.monotonicMs() + leftMs);
+      return false;
+    });
+    await this.#revokeLeavers();
+    this.hasSwept = true;
+    this.#failures = 0;
+    try {
+      requireSameTime(ours, theirs);
+      if (store.secret.deletion === undefined) requireCreator(services, definition);
+    } catch (error) {
+      this.#sweepProblem = problemOf(error);
+    }
+  }
+
+  /** The primary region sweeps the database. */
+  async #forgetExpired(): Promise<undefined> {
+    const store = this.#store;
+    const now = store.deps.services.clock.now();
+    this.counts.active = 0;
+    for await (const batch of inBatches(store.leases(), ([, id]) => expiryIn(id) <= now)) {
+      await store.change((records) => {
+        for (const [, id] of batch) records.remove(leases, id);
+      });
+    }
+  }
+
+  /** Gives a record to each user that another region created, or that a restore has lost. */
+  async #adopt(names: readonly string[]): Promise<void> {
+    const store = this.#store;
+    const unknown = new Set(names);
+    if (unknown.size === 0) return;
+    // In this order: a revocation moves a record from the first table to the second.
+    for await (const [{ username }] of store.leases()) unknown.delete(username);
+    for await (const [, username] of store.revocations()) unknown.delete(username);
+    if (unknown.size === 0) return;
+    const principalsOf = await holderLookup(store.deps.services);
+    for await (const batch of inBatches(unknown)) {
+      await store.change((records) => {
+        for (const username of batch) {
+          records.put(leases, username, {
+            username,
+            principals: principalsOf(username),
+            state: "active",
+          });
+        }
+      });
+    }
+  }
+
+  /** `outage`: why the database is known to be unreachable. */
+  async #drain(
+    outage: string | undefined,
+    { eager }: { readonly eager: true | undefined },
+  ): Promise<Progress> {
+    const store = this.#store;
+    const { clock } = store.deps.services;
+    const now = clock.now();
+    const isDue = ([{ nextAttemptAt: at }]: Pending): boolean =>
+      eager ?? (at <= now || at > now + maxBackoffMs);
+    let failure = outage;
+    for await (const batch of inBatches(store.revocations(), isDue)) {
+      await store.advance({ above: Math.max(...batch.map(([{ counter = -1 }]) => counter)) });
+      failure ??= await this.#drop(batch).catch(problemOf);
+    }
+    let [pending, next] = [0, Infinity];
+    let problem: string | undefined;
+    for await (const [{ error, nextAttemptAt }, username] of store.revocations()) {
+      [pending, next] = [pending + 1, Math.min(next, nextAttemptAt)];
+      problem ??= failure ?? (error && `The user ${username} cannot be dropped: ${error}`);
+    }
+    this.counts.pending = pending;
+    this.#retryAtMs = failure === undefined ? clock.monotonicMs() + next - now : this.#backOff();
+    return { pending, problem };
+  }
+
+  async #drop(batch: readonly Pending[]): Promise<undefined> {
+    const store = this.#store;
+    const {
+      definition,
+      target,
+      deps: { services },
+    } = store;
+    const names = batch.map(([, username]) => username);
+    const errors = await this.#session.use(definition, ({ users }) =>
+      users.drop(definition.databaseRole, names),
+    );
+    await store.change((records) => {
+      for (const [before, username] of batch) {
+        const [error, attempts] = [errors[username]?.slice(0, 1_000), before.attempts + 1];
+        const nextAttemptAt = services.clock.now() + Math.min(maxBackoffMs, 1_000 * 2 ** attempts);
+        if (error === undefined) records.remove(revocations, username);
+        else records.put(revocations, username, { ...before, attempts, nextAttemptAt, error });
+      }
+    });
+    for (const [{ holder }, leaseId] of batch.filter(([, name]) => errors[name] === undefined)) {
+      this.counts.dropped += 1;
+      services.trail.record("DropLease", { SecretId: target.arn, leaseId, holder });
+    }
+  }
+
+  /** For a database that is down. One attempt covers all users, so it can be frequent. */
+  #backOff(): number {
+    this.#failures += 1;
+    return (
+      this.#store.deps.services.clock.monotonicMs() + Math.min(30_000, 500 * 2 ** this.#failures)
+    );
+  }
+}

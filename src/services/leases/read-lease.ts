@@ -1,0 +1,78 @@
+// What the operations on secrets do differently for a leased one. src/leases has the leader's side.
+import { textOf } from "../../base/bytes.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { parseLeaseVersion } from "../../contract/leases.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { isLeased } from "../../secrets/owning-service.ts";
+import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
+import { chooseVersion, type VersionChoice } from "../../secrets/queries/get-secret-value.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { openingMaterial } from "../keys/key-of-secret.ts";
+import type { OperationCall } from "../operation-call.ts";
+import { hashOfSecret, holderOf, leaseRecordId } from "./lease-names.ts";
+
+/** The caller's login for the chosen version's period. Only the first read involves the leader. */
+export async function readLease(
+  call: OperationCall,
+  secret: SecretRecord,
+  choice: VersionChoice,
+): Promise<ResponseOf<"GetSecretValue">> {
+  const { deps, caller } = call;
+  const { arn, name } = secret;
+  const { versionId, version, labels, period } = choosePeriod(call, secret, choice);
+  // A disabled key stops reads, as for any secret.
+  openingMaterial(call, version.keyRef);
+  const holder = holderOf(caller.principal);
+  const id = leaseRecordId(period, holder);
+  const stored = (): Uint8Array | undefined => {
+    const lease = readRecord(deps.group.view, recordTables.lease, id);
+    return lease?.state === "active" ? lease.sealedLogin : undefined;
+  };
+  let sealed = stored();
+  if (sealed === undefined) {
+    await deps.leases?.().issue(caller, { name, versionId, holder: JSON.stringify(holder) });
+    await deps.group.readBarrier(caller);
+    sealed = stored();
+  }
+  if (sealed === undefined) throw leaseUnavailable("it was revoked meanwhile");
+  using login = call.keyring.openLease(id, sealed);
+  deps.accessNotes.note(secret, versionId);
+  const versionStages = labels.length === 0 ? undefined : labels;
+  const secretString = textOf(login.reveal());
+  return { arn, name, versionId, versionStages, createdDate: version.createdAt, secretString };
+}
+
+function choosePeriod({ deps }: OperationCall, secret: SecretRecord, choice: VersionChoice) {
+  const chosen = chooseVersion(secret, choice);
+  if (!chosen.ok) throw new RefusedError(chosen.refusal);
+  // A replica does not learn of revocations, so it serves no login, not even an earlier one.
+  if (isReplica(secret)) {
+    throw leaseUnavailable(`only the primary region, ${homeRegionOf(secret)}, has them`);
+  }
+  const { versionId, version, labels } = chosen.reply;
+  const period = parseLeaseVersion(versionId);
+  if (period !== undefined && period.expiresAt > deps.clock.now()) {
+    return { versionId, version, labels, period };
+  }
+  throw labels.includes("AWSCURRENT")
+    ? leaseUnavailable('no new period has begun; see "holdfast doctor"')
+    : refuseCall("version_not_found", { versionId });
+}
+
+export function leaseUnavailable(reason: string): RefusedError {
+  return refuseCall("lease_unavailable", { reason });
+}
+
+/** Throws `secret_leased`. */
+export function requireNotLeased(secret: SecretRecord | undefined): void {
+  if (secret !== undefined && isLeased(secret)) throw refuseCall("secret_leased", {});
+}
+
+/** Whether a purge would lose the settings that dropping the secret's users needs. */
+export function mayHaveUsers(view: Pick<StateView, "record">, secret: SecretRecord): boolean {
+  if (!isLeased(secret) || isReplica(secret) || secret.versions.size === 0) return false;
+  const status = readRecord(view, recordTables.leaseStatus, hashOfSecret(secret.arn));
+  return secret.deletion === undefined || status?.clearedFor !== secret.deletion.requestedAt;
+}
