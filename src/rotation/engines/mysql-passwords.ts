@@ -135,6 +135,15 @@ export async function identification(
   return `IDENTIFIED WITH ${clauses.join(client.isMariadb ? " OR " : " AND IDENTIFIED WITH ")}`;
 }
 
+/** Makes `IDENTIFIED` clauses for the server's default plugin. */
+export async function defaultIdentification(client: MysqlClient): Promise<(password: string) => string> {
+  const withHashes = client.isMariadb && (await takesHashes(client));
+  return (password) => {
+    const hash = withHashes ? hashOf("mysql_native_password", password) : undefined;
+    return `IDENTIFIED BY ${hash === undefined ? client.text(password) : `PASSWORD '${hash}'`}`;
+  };
+}
+
 /** `logsIn`: tries a login to the same server. */
 export async function holdsPassword(
   client: MysqlClient,

@@ -28,6 +28,7 @@ import {
   type DescribedAccount,
 } from "./mysql-accounts.ts";
 import { openMysql, type MysqlClient } from "./mysql-client.ts";
+import { MysqlLeasedUsers } from "./mysql-leased-users.ts";
 import {
   alterUsers,
   hasSeveralPasswords,
@@ -73,6 +74,7 @@ async function open(login: Login, signal: AbortSignal): Promise<Session> {
   const hasSeveral = (username: string) =>
     hasSeveralPasswords(client, username).catch(ignoreLasting);
   const session: Session = {
+    leased: new MysqlLeasedUsers(client, () => requireWritable(client, login)),
     async prove() {
       await client.run("SELECT NOW()");
     },

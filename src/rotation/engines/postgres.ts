@@ -12,13 +12,14 @@ import { isLoginRejection, misconfigured, RotationError } from "../functions/rot
 import { scramParametersOf, scramVerifier } from "./scram-verifier.ts";
 import { tryTwinOnThrowAway, type ThrowAwayMeans } from "../strategies/throw-away-login.ts";
 import { openPostgres, type PostgresClient } from "./postgres-client.ts";
+import { PostgresLeasedUsers } from "./postgres-leased-users.ts";
 import {
   isVerifierOf,
   expiryOf,
   newVerifier,
   roleOf,
   storedVerifier,
-  transactionSettings,
+  transact,
   twinStatements,
   untimed,
 } from "./postgres-roles.ts";
@@ -31,18 +32,20 @@ export const postgres: DatabaseEngine = {
   cloneSuffix: "_clone",
   async open(login, signal) {
     const { dbname = "postgres" } = login;
-    const connect = (other?: Credential) => openPostgres({ ...login, ...other, dbname }, signal);
+    const connect = (other?: Override) => openPostgres({ ...login, dbname, ...other }, signal);
     return new PostgresSession(await connect(), login, connect);
   },
 };
 
 type TransactionEnd = "COMMIT" | "ROLLBACK";
-type Connect = (credential: Credential) => Promise<PostgresClient>;
+type Override = Credential | { readonly dbname: string };
+type Connect = (other: Override) => Promise<PostgresClient>;
 
 /** How long a pooler may take to notice a new password. */
 const poolerWait = { attempts: 4, pauseMs: 500 };
 
 class PostgresSession implements Session {
+  readonly leased: PostgresLeasedUsers;
   readonly #client: PostgresClient;
   readonly #login: Login;
   readonly #connect: Connect;
@@ -51,6 +54,7 @@ class PostgresSession implements Session {
     this.#client = client;
     this.#login = login;
     this.#connect = connect;
+    this.leased = new PostgresLeasedUsers(client, login, (dbname) => connect({ dbname }));
   }
 
   async prove(): Promise<void> {
@@ -129,7 +133,7 @@ class PostgresSession implements Session {
       logIn: async (credential) =>
         new PostgresSession(await this.#connect(credential), this.#login, this.#connect),
       exists,
-      drop: (username) => this.#transact("COMMIT", [`DROP ROLE ${client.name(username)}`]),
+      drop: (username) => transact(this.#client, "COMMIT", [`DROP ROLE ${client.name(username)}`]),
     };
     return await tryTwinOnThrowAway(means, change).catch((error: unknown) => {
       throw !hasRule && isLoginRejection(error) ? rejection : error;
@@ -158,28 +162,17 @@ class PostgresSession implements Session {
   async #changeTwin(end: TransactionEnd, change: TwinChange): Promise<void> {
     const statements = await twinStatements(this.#client, change);
     const verifier = await newVerifier(this.#client, this.#login, change);
-    await this.#transact(end, [...statements, this.#passwordStatement(change.username, verifier)]);
+    await transact(this.#client, end, [...statements, this.#passwordStatement(change.username, verifier)]);
   }
 
   async #setVerifier(end: TransactionEnd, username: string, verifier: string): Promise<void> {
     // A user that acts as another role may not change its own password in that role.
     const role = username === this.#login.username ? ["SET LOCAL ROLE NONE"] : [];
-    await this.#transact(end, [...role, this.#passwordStatement(username, verifier)]);
+    await transact(this.#client, end, [...role, this.#passwordStatement(username, verifier)]);
   }
 
   #passwordStatement(username: string, verifier: string): string {
     return `ALTER ROLE ${this.#client.name(username)} PASSWORD ${this.#client.text(verifier)}`;
-  }
-
-  /** Sends the whole transaction in one message, which even a pooler in statement mode accepts. */
-  async #transact(end: TransactionEnd, statements: readonly string[]): Promise<void> {
-    const { run } = this.#client;
-    await run(["BEGIN READ WRITE", transactionSettings, ...statements, end].join("; ")).catch(
-      async (error: unknown) => {
-        await run("ROLLBACK").catch(() => undefined);
-        throw error;
-      },
-    );
   }
 
   /**

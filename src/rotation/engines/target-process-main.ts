@@ -48,7 +48,7 @@ async function carryOut(order: TargetOrder): Promise<unknown> {
     assert(engine !== undefined, "the node names engines of its own release");
     // No abort signal is needed: the node kills this process when the step is aborted.
     session = await engine.open(order.login, new AbortController().signal);
-    return [];
+    return session.leased !== undefined;
   }
   assert(session !== undefined, "whoever asks has logged in");
   // Not every engine can read stored passwords, or has several logins for a user.
@@ -58,12 +58,16 @@ async function carryOut(order: TargetOrder): Promise<unknown> {
   if (order.kind === "hasSeveralLogins") {
     return (await session.hasSeveralLogins?.(order.username)) ?? false;
   }
+  if (order.kind === "leased") {
+    assert(session.leased !== undefined, "the node was told whether the engine has leases");
+    return await Reflect.apply(session.leased[order.method], session.leased, order.args);
+  }
   return await callSession(session, order);
 }
 
 async function callSession(
   session: Session,
-  order: Exclude<TargetOrder, { kind: "open" | "holdsPassword" | "hasSeveralLogins" }>,
+  order: Exclude<TargetOrder, { kind: "open" | "leased" | "holdsPassword" | "hasSeveralLogins" }>,
 ): Promise<unknown> {
   switch (order.kind) {
     case "prove":

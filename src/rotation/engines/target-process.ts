@@ -9,6 +9,7 @@ import type {
   Session,
   TwinChange,
 } from "../strategies/database-engine.ts";
+import type { LeasedUsers } from "../strategies/leased-users.ts";
 import type { Login } from "../functions/login.ts";
 import {
   RotationError,
@@ -20,6 +21,7 @@ import {
 export type TargetOrder =
   | { readonly kind: "open"; readonly engine: string; readonly login: Login }
   | { readonly kind: "prove" | "close" }
+  | { readonly kind: "leased"; readonly method: keyof LeasedUsers; readonly args: unknown[] }
   | { readonly kind: "holdsPassword"; readonly credential: Credential }
   | { readonly kind: "hasSeveralLogins"; readonly username: string }
   | { readonly kind: "setPassword" | "tryPassword"; readonly change: PasswordChange }
@@ -59,12 +61,12 @@ export function inOwnProcess(engineName: string, engine: DatabaseEngine): Databa
       const target = held ?? new TargetProcess(place);
       target.take(signal);
       try {
-        await target.ask({ kind: "open", engine: engineName, login });
+        const hasLeases = await target.ask<boolean>({ kind: "open", engine: engineName, login });
+return { ...sessionIn(target), ...(hasLeases && { leased: leasedUsersIn(target) }) };
       } catch (error) {
         target.rest();
         throw error;
       }
-      return sessionIn(target);
     },
   };
 }
@@ -96,6 +98,16 @@ function sessionIn(target: TargetProcess): Session {
       );
     },
   };
+}
+
+function leasedUsersIn(target: TargetProcess): LeasedUsers {
+  return {
+now: (...args) => target.ask({ kind: "leased", method: "now", args }),
+list: (...args) => target.ask({ kind: "leased", method: "list", args }),
+checkRole: (...args) => target.ask({ kind: "leased", method: "checkRole", args }),
+create: (...args) => target.ask({ kind: "leased", method: "create", args }),
+drop: (...args) => target.ask({ kind: "leased", method: "drop", args }),
+};
 }
 
 interface PendingOrder {
